@@ -70,16 +70,20 @@ def settings() -> str:
 
 def _keys(model: type[BaseModel]) -> Iterator[tuple[str, str, str, str]]:
     schema = model.model_json_schema()["properties"]
-    [definition] = ast.parse(textwrap.dedent(inspect.getsource(model))).body
-    assert isinstance(definition, ast.ClassDef)
-    for field, note in pairwise(definition.body):
-        if isinstance(field, ast.AnnAssign) and isinstance(field.target, ast.Name):
-            name = field.target.id
-            assert isinstance(note, ast.Expr), f"describe {model.__name__}.{name}"
-            text = " ".join(ast.literal_eval(note.value).split())
-            text, _, default = text.partition(" Default: ")
-            default = default.removesuffix(".") or _default(field.value)
-            yield f"`{name}`", _type(ast.unparse(field.annotation), schema[name]), default, text
+    for base in reversed(model.__mro__[: model.__mro__.index(BaseModel)]):
+        [definition] = ast.parse(textwrap.dedent(inspect.getsource(base))).body
+        assert isinstance(definition, ast.ClassDef)
+        for field, note in pairwise(definition.body):
+            if isinstance(field, ast.AnnAssign) and isinstance(field.target, ast.Name):
+                name = field.target.id
+                text = model.model_fields[name].description
+                if text is None:
+                    assert isinstance(note, ast.Expr), f"describe {model.__name__}.{name}"
+                    text = " ".join(ast.literal_eval(note.value).split())
+                text, _, default = text.partition(" Default: ")
+                default = default.removesuffix(".") or _default(field.value)
+                kind = _type(ast.unparse(field.annotation), schema[name])
+                yield f"`{name}`", kind, default, text
 
 
 def _type(annotation: str, schema: dict[str, object]) -> str:

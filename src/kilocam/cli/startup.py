@@ -17,6 +17,7 @@ from kilocam.core.settings import Settings
 from kilocam.database import SYSTEM
 from kilocam.engines.nats import NatsEngine
 from kilocam.fleet import (
+    InvalidField,
     InvalidFleetRequest,
     Principal,
     Role,
@@ -301,6 +302,8 @@ def check_cameras(settings: Settings) -> None:
             check_camera_url(camera.id, camera.url, local=True)
             if camera.detect_url:
                 check_camera_url(camera.id, camera.detect_url, local=True)
+            if problem := camera.problem_with(camera.url, camera.detect_url):
+                raise InvalidField(problem[0], f"camera {camera.id!r}: {problem[1]}")
         except InvalidFleetRequest as error:
             raise ConfigError(str(error)) from None
 

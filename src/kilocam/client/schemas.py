@@ -228,6 +228,11 @@ class CameraStatusOut(TypedDict):
 
 
 class CameraOut(TypedDict):
+    record: NotRequired[Literal["main", "sub", "both"]]
+    onvif_url: NotRequired[str]
+    camera_events: NotRequired[Literal["off", "add", "trigger", "replace"]]
+    fill_gaps: NotRequired[bool]
+    health: NotRequired[bool]
     id: str
     name: str
     groups: list[str]

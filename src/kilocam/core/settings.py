@@ -29,6 +29,7 @@ from pydantic_settings import (
     SettingsError,
 )
 
+from kilocam.core.camera_options import CameraOptions, Transport
 from kilocam.core.camera_url import is_loopback
 from kilocam.core.errors import ConfigError
 from kilocam.core.ids import check_id
@@ -565,17 +566,16 @@ class SecuritySettings(_Section):
     data directory."""
 
 
-class CameraSettings(_Section):
-    """A camera. Write one `[[camera]]` for each."""
-
+class _CameraBasics(_Section):
     id: Annotated[str, _checked("camera")]
     """Name of the camera in searches, on the page and in the API."""
     url: str
     """Address, such as `rtsp://user:password@192.168.1.10/stream1`."""
     detect_url: str = ""
-    """Accepted, but without effect."""
-    transport: Literal["tcp"] = "tcp"
-    """Transport of RTSP. For UDP write the address as `gst+rtsp://`."""
+    """Address of the smaller sub stream, which is analysed in place of `url`."""
+    transport: Transport = "auto"
+    """How packets travel: `tcp`, `udp`, or in an `http` or `websocket` tunnel. `auto` finds one
+    that works."""
     tenant: Annotated[str, _checked("tenant")] = "default"
     """Tenant that owns the camera."""
     keep: Retention | None = None
@@ -592,6 +592,10 @@ class CameraSettings(_Section):
     weight: Weight = 1.0
     """How often this camera is analysed if the machine is overloaded: `2` means twice as often as
     others. Between 0.1 and 10."""
+
+
+class CameraSettings(CameraOptions, _CameraBasics):
+    """A camera. Write one `[[camera]]` for each."""
 
 
 _OUTPUT_KEYS: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {

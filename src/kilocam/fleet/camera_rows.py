@@ -4,17 +4,19 @@ from dataclasses import fields
 from typing import Any
 
 from kilocam.core import redact_camera_url
+from kilocam.core.camera_options import CameraOptions
 from kilocam.core.settings import MAX_RETENTION_US, MAX_WEIGHT, MIN_WEIGHT
 from kilocam.database import Row
 from kilocam.fleet.camera_urls import check_camera_url
 from kilocam.fleet.encryption import AddressCipher
-from kilocam.fleet.errors import DecryptionFailed, InvalidFleetRequest
+from kilocam.fleet.errors import DecryptionFailed, InvalidField, InvalidFleetRequest
 from kilocam.fleet.types import UNSET, Assignment, Camera, CameraChange, CameraInput
 
 
 def camera_from_row(row: Row) -> Camera:
     """A stored camera without its credentials."""
-    return Camera(**{field.name: row[field.name] for field in fields(Camera)})
+    values = {field.name: row[field.name] for field in fields(Camera)}
+    return Camera(**values | {"options": CameraOptions(**row["options"])})
 
 
 class CameraRows:
@@ -49,12 +51,15 @@ class CameraRows:
         detect = camera.detect_url and check_camera_url(
             camera.id, camera.detect_url, local=declared
         )
+        if problem := camera.options.problem_with(url, detect):
+            raise InvalidField(problem[0], f"camera {camera.id!r}: {problem[1]}")
         return {
             "url": redact_camera_url(url),
             "detect_url": redact_camera_url(detect) if detect else "",
             "sealed_url": self._cipher.seal(url, context),
             "sealed_detect_url": self._cipher.seal(detect, context) if detect else "",
             "transport": camera.transport,
+            "options": camera.options.as_json(),
             "keep_us": camera.keep_us,
             "enabled": camera.enabled,
             "weight": camera.weight,
@@ -73,6 +78,7 @@ class CameraRows:
             url=self._decrypted(row, "url"),
             detect_url=self._decrypted(row, "detect_url"),
             transport=row["transport"],
+            options=CameraOptions(**row["options"]),
             keep_us=row["keep_us"],
             version=row["version"],
         )
@@ -90,10 +96,11 @@ class CameraRows:
             now.keep_us,
             row["enabled"],
             row["weight"],
+            now.options,
         )
         return stored == (
             camera.url, camera.detect_url, camera.transport, camera.keep_us, camera.enabled,
-            camera.weight,
+            camera.weight, camera.options,
         )  # fmt: skip
 
     def apply_change(self, row: Row, change: CameraChange) -> CameraInput:
@@ -107,6 +114,7 @@ class CameraRows:
             url=self._address(row, "url", change.url),
             detect_url=self._address(row, "detect_url", change.detect_url),
             transport=row["transport"] if change.transport is UNSET else change.transport,
+            options=CameraOptions(**{**row["options"], **change.options}),
             keep_us=row["keep_us"] if change.keep_us is UNSET else change.keep_us,
             enabled=row["enabled"] if change.enabled is UNSET else change.enabled,
             weight=row["weight"] if change.weight is UNSET else change.weight,

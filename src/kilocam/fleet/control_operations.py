@@ -173,6 +173,7 @@ def _input(camera: CameraSettings) -> CameraInput:
         url=camera.url,
         detect_url=camera.detect_url,
         transport=camera.transport,
+        options=camera.options,
         keep_us=camera.keep,
         weight=camera.weight,
     )

@@ -76,6 +76,7 @@ async def update_projections(transaction: Transaction, event: FleetEvent) -> Non
                 data["sealed_url"], data["sealed_detect_url"], data["transport"], data["keep_us"],
                 data["enabled"], data["declared"], event.version, event.at_us,
                 data.get("weight", 1.0),  # events from before migration 0003 have none
+                data.get("options", {}),  # nor these before 0006
             )  # fmt: skip
         case "camera_removed":
             await transaction.execute(_SQL["drop_camera"], event.tenant, object_id)

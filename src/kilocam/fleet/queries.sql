@@ -51,13 +51,13 @@ where tenant = $1 and id > $2 order by id limit $3;
 -- name: put_camera
 -- Projection of camera_added and camera_changed.
 insert into camera (tenant, id, url, detect_url, sealed_url, sealed_detect_url, transport, keep_us,
-  enabled, declared, version, created, updated, weight)
-values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $12, $13)
+  enabled, declared, version, created, updated, weight, options)
+values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $12, $13, $14)
 on conflict (tenant, id) do update set url = excluded.url, detect_url = excluded.detect_url,
   sealed_url = excluded.sealed_url, sealed_detect_url = excluded.sealed_detect_url,
   transport = excluded.transport, keep_us = excluded.keep_us, enabled = excluded.enabled,
   declared = excluded.declared, version = excluded.version, updated = excluded.updated,
-  weight = excluded.weight;
+  weight = excluded.weight, options = excluded.options;
 
 -- name: drop_camera
 -- Projection of camera_removed.
@@ -70,13 +70,13 @@ select 1 from camera where tenant = $1 and id = $2;
 -- name: camera
 -- One camera, held until the transaction ends.
 select tenant, id, url, detect_url, sealed_url, sealed_detect_url, transport, keep_us, enabled,
-  weight, declared, version, created as created_us, updated as updated_us
+  weight, options, declared, version, created as created_us, updated as updated_us
 from camera where tenant = $1 and id = $2 for update;
 
 -- name: cameras
 -- A page of cameras by id.
 select tenant, id, url, detect_url, sealed_url, sealed_detect_url, transport, keep_us, enabled,
-  weight, declared, version, created as created_us, updated as updated_us
+  weight, options, declared, version, created as created_us, updated as updated_us
 from camera where tenant = $1 and id > $2 and ($4::text[] is null or id = any($4))
 order by id limit $3;
 
@@ -106,7 +106,7 @@ select count(*) as many, sum(version) as versions, max(updated) as updated_us fr
 
 -- name: enabled_cameras
 -- Control only: cameras to record.
-select tenant, id, sealed_url, sealed_detect_url, transport, keep_us, version
+select tenant, id, sealed_url, sealed_detect_url, transport, options, keep_us, version
 from camera where enabled and url not like 'site:%' order by tenant, id;
 
 -- name: retentions

@@ -3,9 +3,10 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import Enum, StrEnum
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Generic, TypeVar
 
 from kilocam.core import CameraKey
+from kilocam.core.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
 from kilocam.database import SYSTEM
 from kilocam.fleet.errors import Forbidden
 
@@ -47,7 +48,8 @@ class Camera:
     id: str
     url: str
     detect_url: str
-    transport: str
+    transport: Transport
+    options: CameraOptions = DEFAULT_OPTIONS
     keep_us: int | None
     """None: the installation's default."""
     enabled: bool
@@ -72,7 +74,8 @@ class CameraInput:
     id: str
     url: str = field(repr=False)
     detect_url: str = field(default="", repr=False)
-    transport: Literal["tcp"] = "tcp"
+    transport: Transport = "auto"
+    options: CameraOptions = DEFAULT_OPTIONS
     keep_us: int | None = None
     enabled: bool = True
     weight: float = 1.0
@@ -84,7 +87,9 @@ class CameraChange:
 
     url: str | Unset = field(default=UNSET, repr=False)
     detect_url: str | Unset = field(default=UNSET, repr=False)
-    transport: Literal["tcp"] | Unset = UNSET
+    transport: Transport | Unset = UNSET
+    options: Mapping[str, Any] = field(default_factory=dict)
+    """The changed keys of `CameraOptions`."""
     keep_us: int | Unset | None = UNSET
     enabled: bool | Unset = UNSET
     weight: float | Unset = UNSET
@@ -98,7 +103,8 @@ class Assignment:
     camera: str
     url: str = field(repr=False)
     detect_url: str = field(repr=False)
-    transport: str
+    transport: Transport
+    options: CameraOptions = DEFAULT_OPTIONS
     keep_us: int | None
     version: int
 

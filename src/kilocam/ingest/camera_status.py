@@ -5,6 +5,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from kilocam.core import CameraKey, GapCause
+from kilocam.core.camera_options import Transport
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -14,6 +15,7 @@ class CameraSpec:
     tenant: str
     camera: str
     url: str = field(repr=False)
+    transport: Transport = "auto"
 
     @property
     def key(self) -> CameraKey:

@@ -84,7 +84,9 @@ class LocalAssignments:
 
 def recorded_elsewhere(camera: AssignedCamera) -> AssignedCamera:
     """The camera for a recorder that only has to know its retention."""
-    return camera if camera.paused else replace(camera, url="", paused=True, elsewhere=True)
+    if camera.paused:
+        return camera
+    return replace(camera, url="", detect_url="", paused=True, elsewhere=True)
 
 
 def _merge(files: Iterable[list[AssignedCamera]]) -> list[AssignedCamera]:

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from kilocam.core import CameraKey, ConfigError
+from kilocam.core.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import CameraSettings
 from kilocam.fleet import DecryptionFailed
@@ -49,6 +50,9 @@ class AssignedCamera:
     tenant: str
     camera: str
     url: str = field(repr=False)
+    detect_url: str = field(default="", repr=False)
+    transport: Transport = "auto"
+    options: CameraOptions = DEFAULT_OPTIONS
     keep_us: int
     declared: bool = False
     own_keep: bool | None = None
@@ -74,7 +78,9 @@ class AssignedCamera:
     @property
     def spec(self) -> CameraSpec:
         """The camera for `kilocam.ingest`."""
-        return CameraSpec(tenant=self.tenant, camera=self.camera, url=self.url)
+        return CameraSpec(
+            tenant=self.tenant, camera=self.camera, url=self.url, transport=self.transport
+        )
 
 
 def declared_camera(camera: CameraSettings, default_keep_us: int) -> AssignedCamera:
@@ -83,6 +89,9 @@ def declared_camera(camera: CameraSettings, default_keep_us: int) -> AssignedCam
         tenant=camera.tenant,
         camera=camera.id,
         url=camera.url,
+        detect_url=camera.detect_url,
+        transport=camera.transport,
+        options=camera.options,
         keep_us=camera.keep or default_keep_us,
         declared=True,
     )
@@ -94,6 +103,9 @@ def camera_item(camera: AssignedCamera, seal: CameraUrlCipher) -> dict[str, obje
         "tenant": camera.tenant,
         "camera": camera.camera,
         "url": seal.seal(camera.url, str(camera.key)),
+        "detect_url": camera.detect_url and seal.seal(camera.detect_url, str(camera.key)),
+        "transport": camera.transport,
+        "options": camera.options.as_json(),
         "keep_us": camera.keep_us,
         "declared": camera.declared,
         "own_keep": camera.own_keep,
@@ -131,8 +143,10 @@ def read_assignment(file: Path, seal: CameraUrlCipher) -> list[AssignedCamera]:
 def read_camera(item: Mapping[str, Any], seal: CameraUrlCipher) -> AssignedCamera | None:
     """Parse one camera; None if its address was encrypted with a key that is lost."""
     # `Any`: JSON; `read_assignment` catches the errors of wrong types.
+    context = f"{item['tenant']}/{item['camera']}"
     try:
-        url = seal.unseal(item["url"], f"{item['tenant']}/{item['camera']}")
+        url = seal.unseal(item["url"], context)
+        detect_url = seal.unseal(item["detect_url"], context) if item.get("detect_url") else ""
     except DecryptionFailed as error:
         _log.warning("%s", error)
         return None
@@ -140,6 +154,9 @@ def read_camera(item: Mapping[str, Any], seal: CameraUrlCipher) -> AssignedCamer
         tenant=item["tenant"],
         camera=item["camera"],
         url=url,
+        detect_url=detect_url,
+        transport=item.get("transport", "tcp"),
+        options=CameraOptions(**item["options"]) if item.get("options") else DEFAULT_OPTIONS,
         keep_us=item["keep_us"],
         declared=item.get("declared", False),
         own_keep=item.get("own_keep"),

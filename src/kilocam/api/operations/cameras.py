@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Annotated, Literal, Protocol
+from typing import Annotated, Protocol
 
 from pydantic import AfterValidator, Field
 
@@ -12,6 +12,7 @@ from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operatio
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.mask_access import redact_urls_for, sees_unmasked
 from kilocam.core import CameraKey, format_duration, format_time
+from kilocam.core.camera_options import CameraOptions, Transport
 from kilocam.core.settings import MAX_WEIGHT, MIN_WEIGHT
 from kilocam.events import explain_unknown_class
 from kilocam.fleet import (
@@ -33,6 +34,10 @@ from kilocam.fleet import (
 )
 
 CameraId = Annotated[str, Field(description="Id of the camera, unique in its tenant.")]
+DetectUrl = Annotated[
+    str,
+    Field(repr=False, description="The sub stream, which is analysed in place of `url`."),
+]
 Keep = Annotated[
     str | None, Field(max_length=30, description="How long footage is stored, such as 30d.")
 ]
@@ -96,7 +101,7 @@ class PipelineOut(ApiModel):
     ]
 
 
-class CameraOut(ApiModel):
+class CameraOut(CameraOptions, ApiModel):
     """A camera. Its URL has no password; viewers see the host only."""
 
     id: str
@@ -202,24 +207,24 @@ class DescribedCamera(CameraAddress):
     ] = ()
 
 
-class AddCamera(DescribedCamera):
+class AddCamera(CameraOptions, DescribedCamera):
     """A new camera."""
 
     id: Annotated[str, Field(description="Unique in its tenant. Default: made from `name`.")] = ""
-    detect_url: Annotated[str, Field(description="Accepted, but without effect.")] = ""
-    transport: Literal["tcp"] = "tcp"
+    detect_url: DetectUrl = ""
+    transport: Transport = "auto"
     keep: Keep = None
     enabled: bool = True
     weight: CameraWeight = 1.0
 
 
-class ChangeCamera(DescribedCamera):
+class ChangeCamera(CameraOptions, DescribedCamera):
     """Changed fields of a camera; all others stay."""
 
     id: CameraId
     url: str = ""
-    detect_url: str = ""
-    transport: Literal["tcp"] = "tcp"
+    detect_url: DetectUrl = ""
+    transport: Transport = "auto"
     keep: Keep = None
     enabled: bool = True
     weight: CameraWeight = 1.0
@@ -354,6 +359,7 @@ class CameraOperations:
             url=given.full_url(),
             detect_url=given.detect_url,
             transport=given.transport,
+            options=given.options,
             keep_us=_keep(given.keep),
             enabled=given.enabled,
             weight=given.weight,
@@ -378,6 +384,7 @@ class CameraOperations:
             url=given.full_url() if "url" in changed else UNSET,
             detect_url=given.detect_url if "detect_url" in changed else UNSET,
             transport=given.transport if "transport" in changed else UNSET,
+            options=given.model_dump(include=changed & CameraOptions.model_fields.keys()),
             keep_us=_keep(given.keep) if "keep" in changed else UNSET,
             enabled=given.enabled if "enabled" in changed else UNSET,
             weight=given.weight if "weight" in changed else UNSET,
@@ -449,6 +456,8 @@ def _camera_out(
         url=redact_urls_for(caller, camera.url),
         detect_url=redact_urls_for(caller, camera.detect_url),
         transport=camera.transport,
+        **camera.options.model_dump()
+        | {"onvif_url": redact_urls_for(caller, camera.options.onvif_url)},
         keep=None if camera.keep_us is None else format_duration(camera.keep_us),
         enabled=camera.enabled,
         weight=camera.weight,

@@ -30,7 +30,7 @@ export type TrackOut = { media: string; codec: string; clock_rate: number; chann
 export type ProbeOut = { tracks: Array<TrackOut>; picture: string; same_as: Array<string>; };
 export type StorageOut = { keep: string; max_bytes: number; free_bytes: number; };
 export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; pipeline?: string; };
-export type CameraOut = { id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; };
+export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; };
 export type CameraList = { items: Array<CameraOut>; next_cursor: string | null; };
 export type CameraStateOut = { id: string; status: CameraStatusOut; };
 export type FleetStatusOut = { items: Array<CameraStateOut>; next_cursor: string | null; };
@@ -143,10 +143,10 @@ export type Operations = {
   probe_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; }, ProbeOut];
   get_storage: [{ }, StorageOut];
   list_cameras: [{ cursor?: string | null; limit?: number; }, CameraList];
-  add_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; id?: string; detect_url?: string; transport?: "tcp"; keep?: string | null; enabled?: boolean; weight?: number; }, CameraOut];
+  add_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; id?: string; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; }, CameraOut];
   get_status: [{ cursor?: string | null; limit?: number; }, FleetStatusOut];
   get_camera: [{ id: string; }, CameraOut];
-  change_camera: [{ id: string; url?: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; detect_url?: string; transport?: "tcp"; keep?: string | null; enabled?: boolean; weight?: number; version?: number | null; }, CameraOut];
+  change_camera: [{ id: string; url?: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; version?: number | null; }, CameraOut];
   remove_camera: [{ id: string; }, null];
   get_pipeline: [{ id: string; }, PipelineOut];
   restore_camera: [{ id: string; version: number; }, CameraOut];

@@ -1,0 +1,77 @@
+"""Options of a camera, with the same keys in the settings file, the API and the database."""
+
+from typing import Annotated, Any, Literal
+from urllib.parse import urlsplit
+
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field
+
+Transport = Literal["auto", "tcp", "udp", "http", "websocket"]
+"""How the packets of an RTSP session travel."""
+
+
+def _check_onvif_url(url: str) -> str:
+    if "@" in url:
+        raise ValueError("leave the login out: that of the camera's address is used")
+    try:
+        parts = urlsplit(url)
+        is_valid = parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
+    except ValueError:
+        is_valid = False
+    if url and not (is_valid and url.isprintable() and " " not in url):
+        raise ValueError("write it as http://192.168.1.10/onvif/device_service")
+    return url
+
+
+class CameraOptions(BaseModel):
+    """Which streams and functions of a camera are used."""
+
+    model_config = ConfigDict(frozen=True)
+
+    record: Annotated[
+        Literal["main", "sub", "both"],
+        Field(description="Streams that are recorded: `main` is `url`, `sub` is `detect_url`."),
+    ] = "main"
+    onvif_url: Annotated[
+        str,
+        Field(
+            max_length=2000,
+            description="Address of the camera's ONVIF service, such as "
+            "`http://192.168.1.10/onvif/device_service`. It has the host and the login of `url`.",
+        ),
+        AfterValidator(_check_onvif_url),
+    ] = ""
+    camera_events: Annotated[
+        Literal["off", "add", "trigger", "replace"],
+        Field(
+            description="With `onvif_url`, the camera's own detections become events. `add`: "
+            "beside Kilocam's. `trigger`: analysis runs only around them. `replace`: Kilocam "
+            "detects no objects."
+        ),
+    ] = "add"
+    fill_gaps: Annotated[
+        bool, Field(description="With `onvif_url`, missing footage is fetched from the SD card.")
+    ] = True
+    health: Annotated[
+        bool, Field(description="Trouble, such as a frozen or covered picture, becomes an event.")
+    ] = True
+
+    @property
+    def options(self) -> "CameraOptions":
+        """The options alone, without the fields of a subclass."""
+        return CameraOptions(**self.model_dump(include=set(CameraOptions.model_fields)))
+
+    def as_json(self) -> dict[str, Any]:
+        """The options that differ from the defaults, for storing."""
+        return self.options.model_dump(exclude_defaults=True)
+
+    def problem_with(self, url: str, detect_url: str) -> tuple[str, str] | None:
+        """The key that does not fit the camera's addresses, and why; None if all fit."""
+        if self.record != "main" and not detect_url:
+            return "record", f"record = {self.record} needs the sub stream: set detect_url"
+        # Otherwise the right to change a camera would be enough to send its login elsewhere.
+        if self.onvif_url and urlsplit(self.onvif_url).hostname != urlsplit(url).hostname:
+            return "onvif_url", "onvif_url and url name different hosts: write the same in both"
+        return None
+
+
+DEFAULT_OPTIONS = CameraOptions()
