@@ -67,10 +67,12 @@ from kilocam.rtsp.server import (
     TornDown,
 )
 from kilocam.rtsp.server_quirks import ServerQuirk
+from kilocam.rtsp.session_request import LIVE_MEDIA, SessionRequest
 from kilocam.rtsp.url import CameraUrl, Credentials, parse_url
 
 __all__ = [
     "H265_SPROPS",
+    "LIVE_MEDIA",
     "NEED_DATA",
     "RTCP",
     "SYNC_PERIOD_US",
@@ -109,6 +111,7 @@ __all__ = [
     "SequenceTracker",
     "ServedTrack",
     "ServerQuirk",
+    "SessionRequest",
     "SkippedBytes",
     "TimestampUnwrapper",
     "TornDown",
