@@ -1,6 +1,7 @@
 """Ids of cameras and tenants, the partition of a camera, and event ids that contain a time."""
 
 import re
+from enum import StrEnum
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -10,9 +11,26 @@ from kilocam.core.errors import ConfigError
 
 PARTITIONS = 64
 _PARTITION_CACHE_SIZE = 16_384
-_TIMED = "8b1c-a5e7"
-"""Marks ids that begin with a time (RFC 9562, version 8). One random id in four billion has it."""
 _ID = re.compile(r"[a-z0-9][a-z0-9_-]{0,62}")
+
+
+class EventSource(StrEnum):
+    """Who found an event. Its id says so, and thus sites, withdrawals and outputs know it, too."""
+
+    ANALYSIS = "analysis"
+    CAMERA = "camera"
+    """The camera's own detection."""
+    HEALTH = "health"
+    """A fault of the camera."""
+
+
+_MARKS = {
+    EventSource.ANALYSIS: "8b1c-a5e7",
+    EventSource.CAMERA: "8b1c-a5e8",
+    EventSource.HEALTH: "8b1c-a5e9",
+}
+"""Mark ids that begin with a time (RFC 9562, version 8). One random id in a billion has one."""
+_SOURCES = {mark: source for source, mark in _MARKS.items()}
 
 
 def check_id(kind: str, value: str) -> str:
@@ -48,16 +66,21 @@ def _partition(key: CameraKey) -> int:
     return int.from_bytes(blake3(str(key).encode()).digest(8), "big") % PARTITIONS
 
 
-def make_timed_id(at_us: int, name: bytes) -> str:
+def make_timed_id(at_us: int, name: bytes, source: EventSource = EventSource.ANALYSIS) -> str:
     """A UUID made of a time and the first 6 bytes of `name`, which is a digest.
 
     Ids of about the same time are neighbours in an index, so new ones are written at its end. The
     time also limits the partitions in which a query looks for an event.
     """
     time = f"{at_us // 1000 & 0xFFFF_FFFF_FFFF:012x}"
-    return f"{time[:8]}-{time[8:]}-{_TIMED}-{name[:6].hex()}"
+    return f"{time[:8]}-{time[8:]}-{_MARKS[source]}-{name[:6].hex()}"
 
 
 def parse_timed_id(id_: str) -> int | None:
     """The time in an id of `make_timed_id`, rounded down to 1 ms; None for other ids."""
-    return int(id_[:8] + id_[9:13], 16) * 1000 if id_[14:23] == _TIMED else None
+    return int(id_[:8] + id_[9:13], 16) * 1000 if id_[14:23] in _SOURCES else None
+
+
+def source_of_event(id_: str) -> EventSource:
+    """Who found the event with this id."""
+    return _SOURCES.get(id_[14:23], EventSource.ANALYSIS)

@@ -1,11 +1,13 @@
 -- name: events
 -- The events of some cameras within a range, from the windows in which they were seen. Parked
--- things are no events, but a person who stands still is one.
+-- things are no events, but a person who stands still is one. Of a fault, only the first 20 s count.
 select each.tenant, each.camera, seen.start_us, seen.end_us
 from unnest($1::text[], $2::text[]) each (tenant, camera), lateral (
-  select min(first) as start_us, max(last) as end_us from contribution
+  select min(first) as start_us,
+    max(case sense when 'health' then least(last, first + interval '20 s') else last end) as end_us
+  from contribution
   where tenant = each.tenant and camera = each.camera and start >= $3 and start < $4
-    and (not still or label = 'person')
+    and (not still or label = 'person' or sense = 'health')
   group by event
 ) seen;
 

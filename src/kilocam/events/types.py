@@ -9,6 +9,7 @@ from uuid import UUID
 
 from kilocam.core.analysis_results import EmbeddingOutcome, StageCount
 from kilocam.core.geometry import Box
+from kilocam.core.ids import EventSource, source_of_event
 from kilocam.database import Row
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase
@@ -58,7 +59,7 @@ class ChangeCursor:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Event:
-    """One tracked object, one OCR text or one utterance."""
+    """One tracked object, OCR text, utterance, detection of the camera, or fault."""
 
     id: str
     camera: str
@@ -80,10 +81,20 @@ class Event:
     described_by: str
     """The model that wrote the caption."""
     still: bool
-    """The object was not moving when it was last seen."""
+    """The object was not moving when it was last seen; the fault still lasts."""
     zones: tuple[str, ...]
     """Names of the zones it was in, by the rules at the time it was last seen."""
     changed: ChangeCursor
+
+    @property
+    def source(self) -> EventSource:
+        """Who found it."""
+        return source_of_event(self.id)
+
+    @property
+    def is_fault(self) -> bool:
+        """It is about the camera, not about what the camera sees."""
+        return self.source is EventSource.HEALTH
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

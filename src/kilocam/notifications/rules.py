@@ -8,6 +8,7 @@ from typing import Annotated, Literal
 from pydantic import BaseModel, ConfigDict, Field
 
 from kilocam.core import now_us
+from kilocam.core.reported_events import SIGNAL_LABELS
 from kilocam.core.rules import Hours, Schedule
 from kilocam.events import Event, EventFilter, matches_filter
 from kilocam.fleet import DisplayName, Document, OptionalName, Tags
@@ -84,7 +85,7 @@ class RuleConditions(BaseModel):
             return False
         if self.trigger == "search":
             return self.search == occurrence.search
-        if not self.classes and event.text:
+        if not self.classes and (event.text or event.label in SIGNAL_LABELS):
             return False
         parked = event.still and event.label != "person" and not event.text
         return not parked and matches_filter(EventFilter(labels=self.classes), event)

@@ -39,7 +39,7 @@ SENSORS = (
     ),
     PresenceSensor(
         kind="vehicle",
-        labels=frozenset(("car", "truck", "bus", "motorcycle")),
+        labels=frozenset(("car", "truck", "bus", "motorcycle", "vehicle")),
         device_class="motion",
         counts_still=False,
     ),

@@ -21,8 +21,8 @@ from kilocam.events import (
     EventQueries,
     SavedSearchStore,
     WithdrawnEvent,
-    labels_of_class,
 )
+from kilocam.events.search.query_parser import stored_labels
 from kilocam.fleet import Fleet
 from kilocam.outputs import (
     BEGINNING,
@@ -46,7 +46,7 @@ class EventChangeSource:
     def __init__(self, insight: EventQueries, tenant: str, classes: tuple[str, ...] = ()) -> None:
         self._events = insight
         self._tenant = tenant
-        self._labels = {label for word in classes for label in labels_of_class(word)}
+        self._labels = set(stored_labels(classes))
 
     async def now_at(self) -> str:
         """The cursor after the last change."""
@@ -79,7 +79,7 @@ class AlertSource:
     ) -> None:
         self._searches = searches
         self._tenant = tenant
-        self._labels = {label for word in classes for label in labels_of_class(word)}
+        self._labels = set(stored_labels(classes))
 
     async def now_at(self) -> str:
         """The number of the last alert."""

@@ -218,6 +218,7 @@ async def test_events_have_the_documented_shape(gateway: GatewayFixture) -> None
         "description": "",
         "described_by": "",
         "still": False,
+        "source": "analysis",
         "best": format_time(T0),
         "snapshot_url": f"/v1/cameras/gate/snapshot.jpg?at={format_time(T0)}",
         "clip_url": f"/v1/cameras/gate/clip.mp4?from={format_time(T0 - 2 * S)}"

@@ -15,6 +15,7 @@ from kilocam.api.operations.footage import Moment
 from kilocam.api.problems import Problem
 from kilocam.core import KilocamError, format_time
 from kilocam.core.analysis_results import ResultDeferred, ResultRejected, TimedBox
+from kilocam.core.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events import (
     CYCLIST,
     TEXT_AND_AUDIO_CLASSES,
@@ -53,7 +54,7 @@ MAX_CLIP_US = 60_000_000
 """For longer events, such as a parked car, the clip shows the time around the best picture."""
 MAX_WAIT_S = 60.0
 _MAX_NAMES = 100
-_EXTRA_CLASSES = TEXT_AND_AUDIO_CLASSES | {CYCLIST}
+_EXTRA_CLASSES = TEXT_AND_AUDIO_CLASSES | {CYCLIST, *SIGNAL_LABELS, *FAULT_LABELS}
 """Classes for filters, in addition to those of the detectors."""
 
 Limit = Annotated[int, Field(ge=1, le=500, description="Largest number of items.")]
@@ -100,6 +101,13 @@ class EventOut(ApiModel):
     description: Description
     described_by: DescribedBy
     still: bool
+    source: Annotated[
+        str,
+        Field(
+            description="`analysis`: found by Kilocam. `camera`: the camera's own detection. "
+            "`health`: a fault of the camera; `still` is true while it lasts."
+        ),
+    ] = "analysis"
     best: Annotated[str, Field(description="Time of the best picture. `box` belongs to it.")]
     snapshot_url: str
     clip_url: str
@@ -494,6 +502,7 @@ def event_out(event: Event) -> EventOut:
         description=event.description,
         described_by=event.described_by,
         still=event.still,
+        source=event.source,
         best=format_time(event.best_us),
         snapshot_url=snapshot_url(event),
         clip_url=clip_url(event),
@@ -503,7 +512,9 @@ def event_out(event: Event) -> EventOut:
 def event_title(event: Event) -> str:
     """`red car at gate`, `person in black and blue at gate`, `speech "stop" at gate`."""
     colours = " and ".join(event.colours)
-    if event.text:
+    if event.is_fault:
+        what = f"{event.label.replace('_', ' ')} ({event.text})"
+    elif event.text:
         what = f'{event.label} "{event.text}"'
     elif not colours:
         what = event.label
@@ -532,7 +543,7 @@ def clip_url(event: Event) -> str:
 def _result(event: Event, score: float) -> ResultOut:
     return ResultOut(
         score=score,
-        kind=event.label if event.text else "event",
+        kind=event.label if event.text and event.label in TEXT_AND_AUDIO_CLASSES else "event",
         camera=event.camera,
         start=format_time(event.start_us),
         end=format_time(event.end_us),

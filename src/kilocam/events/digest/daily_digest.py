@@ -16,6 +16,7 @@ from itertools import pairwise
 
 from kilocam.core import Clock, Span, SystemClock, merge_spans
 from kilocam.core.analysis_results import SkipReason
+from kilocam.core.reported_events import FAULT_LABELS
 from kilocam.database import Row, TenantDatabase, Transaction, load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.digest.anomalies import (
@@ -148,7 +149,7 @@ class DigestService:
             if not account:
                 await self._check_day_is_stored(transaction, tenant, day, end_us)
             span = (tenant, bounds, bounds[0], end_us)
-            seen = await transaction.fetch(_SQL["seen"], *span)
+            seen = await transaction.fetch(_SQL["seen"], *span, list(FAULT_LABELS))
             watched = await transaction.fetch(_SQL["watched"], *span)
             middles = [(a + b) // 2 // SPAN_US * SPAN_US for a, b in pairwise(bounds)]
             left_out = await transaction.fetch(_SQL["left_out"], tenant, middles)

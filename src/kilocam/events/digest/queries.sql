@@ -1,10 +1,10 @@
 -- name: seen
 -- Events by class, camera and time: the n-th count is for events that began between the n-th and
--- the next of the given times ($2).
+-- the next of the given times ($2). Faults of cameras are not counted.
 select camera, class as label, array_agg(part) as parts, array_agg(events) as events from (
   select camera, class, width_bucket(start, $2::timestamptz[]) - 1 as part, count(*)::int as events
   from event
-  where tenant = $1 and start >= $3 and start < $4
+  where tenant = $1 and start >= $3 and start < $4 and class <> all($5::text[])
   group by camera, class, part
 ) each group by camera, class order by camera, class;
 

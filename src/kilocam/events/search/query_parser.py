@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, tzinfo
 
+from kilocam.core.reported_events import VEHICLE
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
 from kilocam.events.search.time_parser import parse_time_expression, reject_unparsed_time
@@ -234,6 +235,15 @@ def labels_of_class(word: str) -> tuple[str, ...]:
     return ("bicycle",) if word == CYCLIST else CLASS_GROUPS.get(word, (word,))
 
 
+def stored_labels(words: Iterable[str]) -> list[str]:
+    """Return the labels of events in some classes or groups.
+
+    A camera's own detection of a vehicle is among them if all kinds of vehicles are.
+    """
+    labels = [label for word in words for label in labels_of_class(word)]
+    return [*labels, VEHICLE] if set(CLASS_GROUPS[VEHICLE]) <= set(labels) else labels
+
+
 def explain_unknown_class(name: str) -> str:
     """Explain why a name is not an object class, with a suggestion; empty if it is one."""
     if name in OBJECT_CLASSES:
@@ -245,7 +255,7 @@ def explain_unknown_class(name: str) -> str:
 
 def matches_filter(wanted: EventFilter, event: Event) -> bool:
     """Whether an event has a wanted camera and class; times and text are not compared."""
-    labels = {label for word in wanted.labels for label in labels_of_class(word)}
+    labels = stored_labels(wanted.labels)
     return (not labels or event.label in labels) and (
         not wanted.cameras or event.camera in wanted.cameras
     )

@@ -14,7 +14,7 @@ from math import ceil
 from kilocam.core import now_us
 from kilocam.database import Row, Transaction, load_queries
 from kilocam.events.partitions import DAY_US
-from kilocam.events.search.query_parser import SearchQuery, labels_of_class
+from kilocam.events.search.query_parser import SearchQuery, stored_labels
 from kilocam.events.types import Event, EventFilter, SearchMatch, event_from_row
 
 _SQL = load_queries("kilocam.events")
@@ -33,7 +33,7 @@ FilterParameters = tuple[list[str] | None, list[str] | None, int | None, int | N
 
 def filter_parameters(wanted: EventFilter) -> FilterParameters:
     """Return cameras, labels, start and end as parameters of SQL queries."""
-    labels = [label for word in wanted.labels for label in labels_of_class(word)]
+    labels = stored_labels(wanted.labels)
     return (list(wanted.cameras) or None, labels or None, wanted.from_us, wanted.to_us)
 
 

@@ -67,6 +67,7 @@ with fresh as materialized (
   from fresh f join saved_search s on s.tenant = $1 and f.changed >= s.since
     and (s.cameras = '{}' or f.camera = any(s.cameras)) and (s.zones = '{}' or f.zones && s.zones)
     and (s.labels = '{}' or f.class = any(s.labels)
+      or f.class = 'vehicle' and s.labels @> '{car,truck,bus}'
       or f.class = 'bicycle' and 'cyclist' = any(s.labels) and f.id = any($7::text[]::uuid[]))
     and (s.words = '' or f.document @@ websearch_to_tsquery('english', s.words))
     and f.text ~* all(s.phrases)

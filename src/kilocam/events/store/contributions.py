@@ -29,6 +29,8 @@ class ContributionKind(StrEnum):
     AUDIO = "heard"
     BACKFILL = "sought"
     """Detections of a backfill, for classes that live analysis had disabled."""
+    CAMERA = "camera"
+    HEALTH = "health"
 
 
 async def replace_contributions(

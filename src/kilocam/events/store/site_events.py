@@ -10,6 +10,7 @@ from dataclasses import dataclass
 
 from kilocam.core import CameraKey, Clock, SystemClock, Window
 from kilocam.core.analysis_results import SOUND, SPEECH, TEXT, Contribution, TimedBox
+from kilocam.core.ids import EventSource, source_of_event
 from kilocam.database import NoPartition, TenantDatabase, Transaction, load_queries
 from kilocam.events.errors import InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us, valid_day
@@ -45,7 +46,9 @@ class SiteEvent(Contribution):
 
     @property
     def kind(self) -> ContributionKind:
-        """The contribution kind of the event's class."""
+        """The contribution kind of the event's source and class."""
+        if (source := source_of_event(self.event_id)) is not EventSource.ANALYSIS:
+            return ContributionKind(source)
         return _KIND_BY_CLASS.get(self.label, ContributionKind.DETECTION)
 
 

@@ -1,0 +1,49 @@
+"""Events that no detector of Kilocam found: a camera's own detections, and its faults."""
+
+from dataclasses import dataclass
+from typing import Literal, get_args
+
+from blake3 import blake3
+
+from kilocam.core.ids import CameraKey, EventSource, make_timed_id
+
+__all__ = ["FAULT_LABELS", "SIGNAL_LABELS", "VEHICLE", "EventSource", "FaultLabel", "ReportedEvent"]
+
+FaultLabel = Literal[
+    "offline", "frozen", "black", "covered", "moved", "out_of_focus", "wrong_clock",
+    "low_frame_rate", "low_bit_rate",
+]  # fmt: skip
+FAULT_LABELS: tuple[FaultLabel, ...] = get_args(FaultLabel)
+"""Labels of the source `HEALTH`."""
+SIGNAL_LABELS = ("motion", "line", "input")
+"""Labels of the source `CAMERA` that are not objects."""
+VEHICLE = "vehicle"
+"""The label of a camera that does not tell cars from trucks."""
+_CONTEXT = "kilocam 2026 reported event id"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReportedEvent:
+    """The present state of an event that has times, but no position in the picture."""
+
+    key: CameraKey
+    source: EventSource
+    label: str
+    start_us: int
+    end_us: int
+    """While the event lasts: the last time at which it was known to."""
+    text: str = ""
+    """The name of a line or an input, or what was measured; empty for an object."""
+    channel: str = ""
+    """Tells events of one label apart that begin at the same time; it is not stored."""
+    best_us: int | None = None
+    """Time of its picture; by default the start."""
+    ongoing: bool = False
+    """For faults: it has not ended."""
+
+    @property
+    def id(self) -> str:
+        """The same for all states of the event."""
+        name = f"{self.key}/{self.start_us}/{self.label}/{self.channel}"
+        digest = blake3(name.encode(errors="replace"), derive_key_context=_CONTEXT).digest(6)
+        return make_timed_id(self.start_us, digest, self.source)

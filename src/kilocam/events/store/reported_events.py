@@ -1,0 +1,136 @@
+"""Stores events that no detector found: a camera's own detections, and its faults.
+
+The caller passes the whole state of an event, to begin, extend or end it. It becomes contributions
+of its own kind, so that search, the event stream, outputs and notifications need nothing special.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from kilocam.core import Clock, ConfigError, SystemClock, Window
+from kilocam.core.analysis_results import Contribution, ResultDeferred, ResultRejected, TimedBox
+from kilocam.core.reported_events import EventSource, ReportedEvent
+from kilocam.database import (
+    NoPartition,
+    RowRejected,
+    TenantDatabase,
+    Transaction,
+    UnknownShard,
+    UnknownTenant,
+    load_queries,
+)
+from kilocam.events.partitions import earliest_row_us, valid_day
+from kilocam.events.store.contributions import ContributionKind, add_contributions
+from kilocam.events.store.unstorable_windows import UnstorableWindows
+
+_SQL = load_queries("kilocam.events")
+_OWN_SQL = load_queries("kilocam.events.store", "reported_events.sql")
+
+MAX_TEXT_LENGTH = 200
+_WHOLE_PICTURE = (0.0, 0.0, 1.0, 1.0)
+_PART_US = 60_000_000
+"""Retention finds a contribution only within 90 s of its start, so a long event needs several."""
+_MAX_PARTS = 60
+"""An input that stays closed for days keeps only its first hour as event footage."""
+_KINDS = {EventSource.CAMERA: ContributionKind.CAMERA, EventSource.HEALTH: ContributionKind.HEALTH}
+
+
+class ReportedEventStore:
+    """Stores reported events; calls can be repeated, in any order."""
+
+    def __init__(self, database: TenantDatabase, clock: Clock | None = None) -> None:
+        self._database = database
+        self._unstorable = UnstorableWindows(database, clock or SystemClock())
+
+    async def save(self, events: Sequence[ReportedEvent]) -> None:
+        """Begin, extend or end events, in one transaction for each tenant.
+
+        An end never moves back. A state that is stored already changes nothing.
+
+        Raises:
+            ResultDeferred: the tenant or the day's partition does not exist yet.
+            ResultRejected: an event can never be stored.
+            DatabaseError: nothing can be stored at the moment.
+        """
+        by_tenant: dict[str, list[ReportedEvent]] = defaultdict(list)
+        for event in events:
+            if event.source not in _KINDS or valid_day(event.start_us) is None:
+                raise ResultRejected(f"camera {event.key}: the event's source or date is invalid")
+            by_tenant[event.key.tenant].append(event)
+        for tenant, group in by_tenant.items():
+            await self._save(tenant, group)
+
+    async def _save(self, tenant: str, events: Sequence[ReportedEvent]) -> None:
+        try:
+            async with self._database.for_tenant(tenant) as transaction:
+                partitions = sorted({event.key.partition for event in events})
+                await transaction.execute(_SQL["hold"], tenant, partitions)
+                await save_reported_events(transaction, tenant, events)
+        except UnknownTenant as error:
+            self._unstorable.tenant_missing(tenant)
+            raise ResultRejected(str(error)) from error
+        except UnknownShard as error:
+            raise ResultDeferred(str(error)) from error
+        except NoPartition:
+            days = {valid_day(window.start_us) for each in events for window, _ in _parts(each)}
+            await self._unstorable.days_missing(day for day in days if day is not None)
+        except (RowRejected, ConfigError) as error:
+            raise ResultRejected(str(error)) from error
+
+
+async def save_reported_events(
+    transaction: Transaction, tenant: str, events: Sequence[ReportedEvent]
+) -> None:
+    """Store events in a transaction that holds the partitions of their cameras."""
+    news = await _news(transaction, tenant, events)
+    if not news:
+        return
+    ids = [event.id for event in news]
+    await transaction.execute(_SQL["drop_site_events"], tenant, ids, earliest_row_us(ids))
+    for source, kind in _KINDS.items():
+        added = [part for event in news if event.source is source for part in _parts(event)]
+        await add_contributions(transaction, tenant, kind, added)
+    # A search knows a camera's name even if none of its windows is analysed.
+    last = dict(sorted((event.key.camera, event.end_us) for event in news))
+    await transaction.execute(_SQL["put_cameras"], tenant, list(last), list(last.values()))
+
+
+async def _news(
+    transaction: Transaction, tenant: str, events: Sequence[ReportedEvent]
+) -> list[ReportedEvent]:
+    """The newest state of each event, if it is newer than the stored one."""
+    ordered = sorted(events, key=lambda event: _progress(event.end_us, ongoing=event.ongoing))
+    newest = {e.id: replace(e, end_us=max(e.start_us, e.end_us)) for e in ordered}
+    ids = sorted(newest)
+    for row in await transaction.fetch(_OWN_SQL["states"], tenant, ids, earliest_row_us(ids)):
+        event, stored = newest[row["id"]], _progress(row["end_us"], ongoing=row["still"])
+        if _progress(event.end_us, ongoing=event.ongoing) <= stored:
+            del newest[row["id"]]
+    return list(newest.values())
+
+
+def _progress(end_us: int, *, ongoing: bool) -> tuple[int, bool]:
+    return end_us, not ongoing
+
+
+def _parts(event: ReportedEvent) -> Iterator[tuple[Window, Contribution]]:
+    count = 1 if event.source is EventSource.HEALTH else _MAX_PARTS
+    starts = range(event.start_us, event.end_us + 1, _PART_US)[:count]
+    text = "".join(filter(str.isprintable, event.text[:MAX_TEXT_LENGTH]))
+    for start_us, end_us in zip(starts, [*starts[1:], event.end_us], strict=False):
+        best_us = min(max(start_us, event.best_us or start_us), end_us)
+        # The first box with the highest score gives the event its picture.
+        boxes = [
+            TimedBox(at_us=at_us, box=_WHOLE_PICTURE, score=1.0 if at_us >= best_us else 0.99)
+            for at_us in sorted({start_us, best_us, end_us})
+        ]
+        yield (
+            Window(
+                tenant=event.key.tenant, camera=event.key.camera, start_us=start_us, end_us=end_us
+            ),
+            Contribution(
+                event_id=event.id, opens=start_us == event.start_us, label=event.label,
+                still=event.ongoing, boxes=boxes, text=text,
+            ),
+        )  # fmt: skip
