@@ -47,6 +47,7 @@ from kilocam.events.search.query_parser import (
     explain_unknown_class,
     labels_of_class,
     matches_filter,
+    stored_labels,
 )
 from kilocam.events.search.saved_searches import Alert, SavedSearch, SavedSearchStore
 from kilocam.events.search.similarity import SimilarityIndex
@@ -55,6 +56,7 @@ from kilocam.events.store.change_numbers import continue_change_numbers
 from kilocam.events.store.contributions import EVENTS_TOPIC
 from kilocam.events.store.enrichments import EnrichmentStore
 from kilocam.events.store.partition_maintenance import PartitionMaintenance
+from kilocam.events.store.reported_events import ReportedEventStore
 from kilocam.events.store.site_events import (
     HourlyWindowCount,
     SiteEvent,
@@ -133,6 +135,7 @@ __all__ = [
     "MissRate",
     "NoEmbedding",
     "PartitionMaintenance",
+    "ReportedEventStore",
     "ResultPage",
     "RuleHit",
     "RuleHitStore",
@@ -158,6 +161,7 @@ __all__ = [
     "hourly_window_counts",
     "labels_of_class",
     "matches_filter",
+    "stored_labels",
     "thin_positions",
     "total_stages",
 ]
