@@ -1,4 +1,4 @@
-"""Writes the generated parts of docs/reference: settings, commands, operations, metrics.
+"""Writes the generated parts of docs/reference: settings, commands, operations, metrics, brands.
 
     python -m tools.reference       # after a change of a setting, command, operation or metric
 
@@ -19,6 +19,7 @@ from fastapi.routing import APIRoute
 from pydantic import BaseModel
 from starlette.routing import WebSocketRoute
 from tools.api_description import describe_api
+from tools.compatibility import address_row, section, sorted_brands
 
 from kilocam.api.openapi import OPEN_OPERATIONS
 from kilocam.cli.main import cli
@@ -220,6 +221,16 @@ def _literal(node: ast.expr) -> object:
         return None
 
 
+# -- known cameras ---------------------------------------------------------------------------------
+
+
+def compatibility() -> str:
+    """A table of the addresses of all brands, and a section for each."""
+    heads = ("brand", "main stream", "sub stream", "RTSP port", "ONVIF port")
+    addresses = table(heads, map(address_row, sorted_brands()))
+    return f"## Addresses\n{addresses}\n## Brands\n" + "\n".join(map(section, sorted_brands()))
+
+
 # -- pages -----------------------------------------------------------------------------------------
 
 PARTS = {
@@ -227,6 +238,7 @@ PARTS = {
     "commands.md": commands,
     "api.md": http_operations,
     "metrics.md": metrics,
+    "compatibility.md": compatibility,
 }
 
 

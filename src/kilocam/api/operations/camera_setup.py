@@ -14,7 +14,8 @@ from kilocam.api.operations.cameras import CameraAddress
 from kilocam.api.problems import Problem
 from kilocam.core import format_duration, redact_camera_url
 from kilocam.core.settings import StorageSettings
-from kilocam.fleet import BRANDS, Fleet, Role, check_camera_url
+from kilocam.fleet import Fleet, Role, check_camera_url
+from kilocam.fleet.camera_brands import known_brands
 
 _MAX_PROBES = 4
 
@@ -93,7 +94,9 @@ class CameraSetupOperations:
 
     async def brands(self, _caller: Caller, _given: Nothing) -> BrandList:
         """All brands."""
-        return BrandList(items=list(BRANDS))
+        return BrandList(
+            items=sorted((e.name for e in known_brands().values() if e.main), key=str.casefold)
+        )
 
     async def probe(self, caller: Caller, given: CameraAddress) -> ProbeOut:
         """Play an address that could be added as a camera."""
