@@ -8,7 +8,7 @@ Start reading at: `fleet.py`, then `event_sourcing.py`.
 
 from kilocam.database import SYSTEM
 from kilocam.fleet.audit_log import AuditEntry, AuditLog
-from kilocam.fleet.camera_brands import BRANDS, brand_url, with_login
+from kilocam.fleet.camera_brands import brand_url
 from kilocam.fleet.camera_csv import read_camera_csv, write_camera_csv
 from kilocam.fleet.camera_details import (
     CameraDetails,
@@ -17,6 +17,7 @@ from kilocam.fleet.camera_details import (
     Tags,
     id_from_name,
 )
+from kilocam.fleet.camera_logins import share_login, with_login
 from kilocam.fleet.camera_urls import check_camera_url
 from kilocam.fleet.control_operations import Assignments, DeclaredChanges, FleetControl
 from kilocam.fleet.documents import Document, DocumentStore, missing_document, random_id
@@ -61,7 +62,6 @@ from kilocam.fleet.types import (
 )
 
 __all__ = [
-    "BRANDS",
     "DEFAULT_TENANT",
     "SYSTEM",
     "UNSET",
@@ -123,6 +123,7 @@ __all__ = [
     "missing_document",
     "random_id",
     "read_camera_csv",
+    "share_login",
     "tenant_transaction",
     "token_subject",
     "with_login",

@@ -1,5 +1,6 @@
 """Conversion between database rows and camera types."""
 
+from contextlib import suppress
 from dataclasses import fields
 from typing import Any
 
@@ -7,6 +8,7 @@ from kilocam.core import redact_camera_url
 from kilocam.core.camera_options import CameraOptions
 from kilocam.core.settings import MAX_RETENTION_US, MAX_WEIGHT, MIN_WEIGHT
 from kilocam.database import Row
+from kilocam.fleet.camera_logins import share_login
 from kilocam.fleet.camera_urls import check_camera_url
 from kilocam.fleet.encryption import AddressCipher
 from kilocam.fleet.errors import DecryptionFailed, InvalidField, InvalidFleetRequest
@@ -109,10 +111,17 @@ class CameraRows:
         Raises:
             DecryptionFailed: no key of the key file decrypts an unchanged address.
         """
+        url = self._address(row, "url", change.url)
+        detect_url = self._address(row, "detect_url", change.detect_url)
+        if change.url is not UNSET or change.detect_url is not UNSET:
+            earlier_url = ""
+            with suppress(DecryptionFailed):  # new addresses are the remedy for a lost key
+                earlier_url = self._decrypted(row, "url")
+            detect_url = share_login(url, detect_url, earlier_url=earlier_url)
         return CameraInput(
             id=row["id"],
-            url=self._address(row, "url", change.url),
-            detect_url=self._address(row, "detect_url", change.detect_url),
+            url=url,
+            detect_url=detect_url,
             transport=row["transport"] if change.transport is UNSET else change.transport,
             options=CameraOptions(**{**row["options"], **change.options}),
             keep_us=row["keep_us"] if change.keep_us is UNSET else change.keep_us,

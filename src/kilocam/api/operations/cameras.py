@@ -30,6 +30,7 @@ from kilocam.fleet import (
     Tags,
     brand_url,
     id_from_name,
+    share_login,
     with_login,
 )
 
@@ -357,7 +358,7 @@ class CameraOperations:
         camera = CameraInput(
             id=given.id or id_from_name(given.name),
             url=given.full_url(),
-            detect_url=given.detect_url,
+            detect_url=share_login(given.full_url(), given.detect_url),
             transport=given.transport,
             options=given.options,
             keep_us=_keep(given.keep),
