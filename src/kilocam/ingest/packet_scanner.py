@@ -41,6 +41,8 @@ _FRAME_SIZE = 4
 _MARKER = 0x80
 _JUMP_S = 10
 """A larger step of media time between two frames is a discontinuity."""
+_MAX_REORDERED = 17
+"""B-frames step back by fewer frames than this; a larger step back is a discontinuity, too."""
 _SETS_BYTES = 4096
 """More than the size of parameter sets and SEI before a frame."""
 _DOLLAR = 0x2400
@@ -94,7 +96,7 @@ class PieceScanner:
         "_activity_meter", "_au_bytes", "_back", "_bye_prefix", "_channels", "_expected",
         "_extended", "_flags", "_frame_starts", "_jump", "_last_ts", "_last_type", "_limit",
         "_packet_filter", "_reference", "_reports", "_slice_search", "_tail", "_types",
-        "_usual_step", "bye_received", "messages", "skipped",
+        "_gop_frames", "_gop_ts", "_usual_step", "bye_received", "messages", "skipped",
     )  # fmt: skip
 
     def __init__(
@@ -120,6 +122,8 @@ class PieceScanner:
         self._limit = int(clock_rate * max_piece_s)
         self._jump = clock_rate * _JUMP_S
         self._back = _MASK - self._jump
+        self._gop_frames = self._gop_ts = 0
+        """Frames since the last piece with a key frame, and the timestamp at its end."""
         self._usual_step = min(self._limit, self._jump)
         """A step of media time that is certainly no discontinuity and fills no piece."""
         self._tail = b""
@@ -316,8 +320,10 @@ class PieceScanner:
                     step if 0 <= step < _HALF else signed_step(before, first_ts)
                 )
             newest = first + (span if 0 <= span < _HALF else signed_step(first_ts, last_ts))
+            self._gop_frames += frames
             if key_offset >= 0:
                 key = first + signed_step(first_ts, key_ts)
+                self._limit_reversal(newest, is_first=before < 0)
             self._extended = newest
         pieces.append(
             ScannedPiece(
@@ -334,6 +340,13 @@ class PieceScanner:
             )
         )
         return pos, stop
+
+    def _limit_reversal(self, newest: int, *, is_first: bool) -> None:
+        """Take the longest step back that is no jump from the last GOP's frame rate (quirk 21)."""
+        if not is_first and newest > self._gop_ts and self._gop_frames:
+            reordered = _MAX_REORDERED * (newest - self._gop_ts) // self._gop_frames
+            self._back = _MASK - min(self._jump, max(self._limit, reordered))
+        self._gop_frames, self._gop_ts = 0, newest
 
     def _newest(self, data: bytes, pos: int, end: int, newest: int) -> int:
         """The timestamp of the track's last packet before `end`."""

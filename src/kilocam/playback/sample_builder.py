@@ -97,10 +97,11 @@ class VideoSampleBuilder:
     def _release(self, keep: int) -> list[Sample]:
         out: list[Sample] = []
         while len(self._waiting) > keep:
-            # If frames are reordered more than the SPS says, decoding time must not step back.
-            time = max(self._times.pop(0), self._last)
+            # Decoding time must grow, also if frames are reordered more than the SPS says, or if
+            # the camera's clock stepped back a little (quirk 21).
+            time = max(self._times.pop(0), self._last + 1)
             unit = self._waiting.popleft()
-            if self._last >= 0 and time > self._last:
+            if self._last >= 0 and time > self._last + 1:
                 self._interval = time - self._last
             self._last = time
             if not self._hold:
