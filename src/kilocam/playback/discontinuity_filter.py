@@ -17,6 +17,7 @@ from kilocam.record import PieceRef
 _BREAK = PieceFlag.DISCONTINUITY | PieceFlag.LOST
 _HEADER = struct.Struct(">xBHII")
 _JUMP_S = 10
+_SHORT_JUMP_S = 0.5
 _PERIOD_US = 70_000_000
 """An RTSP server sends packets of a dead session for at most 65 s."""
 _SURE = 3
@@ -92,13 +93,13 @@ class DiscontinuityFilter:
             if own is not None and own.session != piece.session:
                 own, mixed = None, False
             if mixed or piece.flags & PieceFlag.DISCONTINUITY:
-                corrected, mixed = self._corrected(session, own, piece)
+                corrected, mixed = self._corrected(session, own, piece, mixed=mixed)
             if not mixed:
                 own = piece
             yield session, corrected
 
     def _corrected(
-        self, session: CameraSession, own: Piece | None, piece: Piece
+        self, session: CameraSession, own: Piece | None, piece: Piece, *, mixed: bool
     ) -> tuple[Piece, bool]:
         """The corrected piece, and whether it holds no packets of the video."""
         track = next((t for t in session.tracks if t.media == "video"), None)
@@ -107,7 +108,8 @@ class DiscontinuityFilter:
         here = _packets(track, piece.payload)
         before = _packets(track, own.payload) if own else self._before(session, track, piece)
         if here and before and here[0].ssrc == before[-1].ssrc:
-            if not _continues(track, before[-1], here[0]):
+            is_alone = own is not None and not mixed and _is_alone(track, (own, piece))
+            if not _continues(track, before[-1], here[0], is_alone=is_alone):
                 return piece, False
             return piece._replace(flags=piece.flags & ~_BREAK), False
         if not before:
@@ -179,7 +181,27 @@ def _without(track: Track, payload: bytes) -> bytes:
     return b"".join(others)
 
 
-def _continues(track: Track, before: _Packet, after: _Packet) -> bool:
+def _is_alone(track: Track, pieces: Iterable[Piece]) -> bool:
+    """Whether the video's channel has only packets of the video's type, from one source."""
+    sources = set[int]()
+    for piece in pieces:
+        if len(own := _packets(track, piece.payload)) != _count(track, piece.payload):
+            return False
+        sources.update(packet.ssrc for packet in own)
+    return len(sources) == 1
+
+
+def _count(track: Track, payload: bytes) -> int:
+    """The number of all packets on the track's channel."""
+    count = pos = 0
+    while pos + 4 <= len(payload):
+        count += payload[pos + 1] == track.rtp_channel
+        pos += 4 + (payload[pos + 2] << 8 | payload[pos + 3])
+    return count
+
+
+def _continues(track: Track, before: _Packet, after: _Packet, *, is_alone: bool) -> bool:
+    """`is_alone`: no other packet explains the break, so a shorter step is a jump (quirk 21)."""
     step = (after.timestamp - before.timestamp) & _MASK
-    near = min(step, (1 << 32) - step) < _JUMP_S * track.clock_rate
+    near = min(step, (1 << 32) - step) < (_SHORT_JUMP_S if is_alone else _JUMP_S) * track.clock_rate
     return near and after.sequence == (before.sequence + 1) & 0xFFFF

@@ -69,6 +69,10 @@ _STATIC = {
     34: ("h263", 90000, 1),
     35: ("h264", 90000, 1),  # Bosch, quirk 25
 }
+_OTHER_NAMES = {
+    "h.264": "h264", "h.265": "h265", "hevc": "h265", "g711a": "pcma", "g711u": "pcmu",
+}  # fmt: skip
+"""Names that are not the registered ones (quirk 25)."""
 _DIRECTIONS = frozenset({"sendonly", "recvonly", "sendrecv", "inactive"})
 _MEDIUM = re.compile(
     r"([A-Za-z]+)\s+\d+(?:/\d+)?\s+([A-Za-z0-9/]+)\s+(\d{1,3})((?:\s+\d{1,3})*)(?:\s.*)?"
@@ -147,13 +151,14 @@ def _of_type(
     section: _Section, payload_type: int, head: _Section, sections: Sequence[_Section]
 ) -> SdpMedia:
     codec, clock_rate, channels = _format(section, payload_type)
+    fmtp = _parameters(section, payload_type, sections)
     return SdpMedia(
         media=section.media,
         payload_type=payload_type,
-        codec=codec,
+        codec=codec or _codec_by_parameters(fmtp),
         clock_rate=clock_rate,
         channels=channels,
-        fmtp=_parameters(section, payload_type, sections),
+        fmtp=fmtp,
         control=section.control,
         direction=section.direction or head.direction,
         protocol=section.protocol,
@@ -168,10 +173,17 @@ def _format(section: _Section, payload_type: int) -> tuple[str, int, int]:
     rtpmap = section.rtpmap.get(payload_type)
     if rtpmap is None:
         return fallback
-    codec = rtpmap[2].lower()
+    codec = _OTHER_NAMES.get(rtpmap[2].lower(), rtpmap[2].lower())
     if codec == "opus":  # RFC 7587 section 4.1, even if the SDP differs (quirk 25)
         return "opus", 48000, 2
     return codec, int(rtpmap[3] or 0) or fallback[1], int(rtpmap[4] or 0) or 1
+
+
+def _codec_by_parameters(fmtp: str) -> str:
+    """The codec of a medium without `a=rtpmap`, if its parameters show it (quirk 25)."""
+    if "sprop-sps" in fmtp:
+        return "h265"
+    return "h264" if "sprop-parameter-sets" in fmtp or "packetization-mode" in fmtp else ""
 
 
 def _parameters(section: _Section, wanted: int, sections: Iterable[_Section]) -> str:

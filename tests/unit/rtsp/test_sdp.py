@@ -188,3 +188,15 @@ def test_all_formats_of_a_medium_are_parsed() -> None:
     assert (medium.payload_type, medium.codec, medium.fmtp) == (98, "h265", "")
     assert (other.payload_type, other.codec, other.control) == (96, "h264", "t0")
     assert other.fmtp == "packetization-mode=1"
+
+
+@pytest.mark.parametrize(
+    ("line", "codec"),
+    [
+        (b"a=fmtp:96 sprop-parameter-sets=Z0LAHg==,aM48gA==", "h264"),
+        (b"a=fmtp:96 sprop-vps=QAE=; sprop-sps=QgE=; sprop-pps=RAE=", "h265"),
+        (b"a=rtpmap:96 HEVC/90000", "h265"),
+    ],
+)
+def test_quirk_25_video_is_recognised_without_its_registered_name(line: bytes, codec: str) -> None:
+    assert one(b"m=video 0 RTP/AVP 96\n" + line).codec == codec
