@@ -64,7 +64,7 @@ async def post(
         protocol = h11.Connection(h11.CLIENT)
         fields = [("Host", url.netloc), ("Content-Length", str(len(body))), *headers]
         fields += [("User-Agent", "Kilocam"), ("Connection", "close")]
-        encoded = [(name, value.encode(errors="surrogateescape")) for name, value in fields]
+        encoded = [(name.encode(), value.encode(errors="surrogateescape")) for name, value in fields]
         head = protocol.send(
             h11.Request(method="POST", target=request_target(url), headers=encoded)
         )
