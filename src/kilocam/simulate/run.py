@@ -5,6 +5,7 @@ import gc
 import os
 import signal
 from collections.abc import Callable, Coroutine, Sequence
+from contextlib import AsyncExitStack
 from pathlib import Path
 
 import uvloop
@@ -13,6 +14,7 @@ from kilocam.rtsp import Credentials
 from kilocam.simulate.control_socket import ControlSocket
 from kilocam.simulate.errors import SimulateError
 from kilocam.simulate.fleet import CameraGroup, SimulatedFleet
+from kilocam.simulate.onvif.fleet import OnvifOptions, serve_devices, with_sub_streams
 from kilocam.simulate.server import Simulator
 
 PASSWORD_VARIABLE = "KILOCAM_SIMULATE_PASSWORD"  # noqa: S105 - the variable's name, not a password
@@ -29,6 +31,7 @@ async def run_simulator(
     ledger: Path | None = None,
     control: Path | None = None,
     announce: Callable[[Simulator], None] = lambda _: None,
+    onvif: OnvifOptions | None = None,
 ) -> None:
     """Play a fleet until cancelled.
 
@@ -41,14 +44,19 @@ async def run_simulator(
         ledger: file for the ledger, written every 10 s and at the end.
         control: path of a Unix socket for commands (see `control_socket.py`).
         announce: called once, when the cameras are ready.
+        onvif: gives each camera a sub stream and an ONVIF device.
 
     Raises:
         ConfigError: a file cannot be read.
         SimulateError: the simulator cannot listen or has no cameras.
     """
+    fleet = fleet if onvif is None else with_sub_streams(fleet)
     simulator = Simulator(fleet, host=host, port=port, credentials=credentials, cache=cache)
     try:
-        async with simulator, ControlSocket(simulator, control, ledger):
+        async with simulator, ControlSocket(simulator, control, ledger), AsyncExitStack() as stack:
+            if onvif is not None:
+                devices = serve_devices(simulator, host=host, first_port=onvif.first_port)
+                onvif.devices = await stack.enter_async_context(devices)
             gc.freeze()  # the footage is never freed, so garbage collection can skip it
             announce(simulator)
             while True:
@@ -72,6 +80,7 @@ def simulate(
     ledger: Path | None = None,
     control: Path | None = None,
     announce: Callable[[Simulator], None] = lambda _: None,
+    onvif: OnvifOptions | None = None,
 ) -> None:
     """Play files as cameras until SIGINT or SIGTERM; the function behind `kilocam simulate`.
 
@@ -96,6 +105,7 @@ def simulate(
                 ledger=ledger,
                 control=control,
                 announce=announce,
+                onvif=onvif,
             )
         )
     )
