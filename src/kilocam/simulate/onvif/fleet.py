@@ -6,7 +6,7 @@ Of N cameras, camera K has the main stream `/cam/K` and the sub stream `/cam/N+K
 import base64
 import contextlib
 from collections.abc import AsyncIterator
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from kilocam.bitstream import parse_h264_sps
@@ -18,6 +18,14 @@ from kilocam.simulate.onvif.media_service import DeviceProfile
 from kilocam.simulate.server import Simulator
 
 _SUB_WIDTH, _SUB_HEIGHT, _SUB_KBPS = 320, 180, 96
+
+
+@dataclass(slots=True)
+class OnvifOptions:
+    """The port of the first device, and the devices once they listen."""
+
+    first_port: int = 0
+    devices: list[SimulatedDevice] = field(default_factory=list)
 
 
 def with_sub_streams(fleet: SimulatedFleet) -> SimulatedFleet:
