@@ -7,6 +7,7 @@ import click
 
 from kilocam.simulate import PASSWORD_VARIABLE, Simulator
 from kilocam.simulate import simulate as run
+from kilocam.simulate.onvif.fleet import OnvifOptions
 from kilocam.supervisor.open_file_limit import raise_file_limit
 
 
@@ -33,6 +34,14 @@ from kilocam.supervisor.open_file_limit import raise_file_limit
 @click.option(
     "--control", type=click.Path(path_type=Path), help="Unix socket that accepts commands."
 )
+@click.option("--onvif", is_flag=True, help="Give each camera a sub stream and an ONVIF service.")
+@click.option(
+    "--onvif-port",
+    type=click.IntRange(0, 60000),
+    default=8580,
+    show_default=True,
+    help="ONVIF port of the first camera; the others count up. 0: any free ones.",
+)
 def simulate(
     files: tuple[Path, ...],
     *,
@@ -43,15 +52,20 @@ def simulate(
     password: str | None,
     ledger: Path | None,
     control: Path | None,
+    onvif: bool,
+    onvif_port: int,
 ) -> None:
     """Simulate RTSP cameras that play FILES.
 
     Their addresses are rtsp://127.0.0.1:PORT/cam/0, …/cam/1 and so on. Without files they play a
     test pattern, with the frame number in its top row.
     """
+    options = OnvifOptions(first_port=onvif_port) if onvif else None
 
     def announce(simulator: Simulator) -> None:
         message = {"ready": simulator.url(0), "cameras": len(simulator.ledger.cameras)}
+        if options is not None:
+            message |= {"cameras": len(options.devices), "onvif": [d.url for d in options.devices]}
         click.echo(json.dumps(message))
 
     raise_file_limit((cameras or 1) + 100)
@@ -65,4 +79,5 @@ def simulate(
         ledger=ledger,
         control=control,
         announce=announce,
+        onvif=options,
     )
