@@ -38,6 +38,7 @@ from kilocam.analysis.detection.tiling import (
 )
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.pictures import TOLERANCE_US, Picture, PictureSource, StoredPieces
+from kilocam.analysis.streams.measurement import StreamMeasurement
 from kilocam.analysis.types import has_supported_audio
 from kilocam.core import CameraKey, Detection, Window
 from kilocam.core.analysis_results import Contribution, StageCount
@@ -103,6 +104,8 @@ class AnalysisTask:
     """The footage to read, [from, to); a process with access to it fills `footage`."""
     footage: StoredPieces = ()
     """The footage, once it is read."""
+    sub_stream: StreamMeasurement | None = None
+    """The window is one of the sub stream, which lies so on the main stream."""
     state: DetectionState
 
     @property
@@ -127,6 +130,8 @@ class AnalysisOutcome:
     """The key frame as motion detection used it."""
     audible: bool = False
     """The camera sends audio in a codec that can be decoded."""
+    sub_stream: StreamMeasurement | None = None
+    """For the camera's next task, if the sub stream was analysed."""
 
     @property
     def cost_us(self) -> int:
@@ -161,7 +166,9 @@ class WindowAnalyser:
         """
         run = _Analysis(task, self._detector, self._stopwatch_ns)
         sample_times = _sample_times(task)
-        pictures = self._pictures(task.footage, sample_times[0][0] - TOLERANCE_US)
+        sub_stream = task.sub_stream
+        source = sub_stream.alignment.apply(self._pictures) if sub_stream else self._pictures
+        pictures = source(task.footage, sample_times[0][0] - TOLERANCE_US)
         while sample_times and (task.audit or run.tracker.moving or not run.done_with_key):
             picture = self._next_picture(run, pictures)
             if picture is None or picture.at_us >= task.window.end_us:
