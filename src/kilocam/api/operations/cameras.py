@@ -67,6 +67,9 @@ class ReportedCameraStatus:
     pipeline: str = ""
     graph: str = ""
     """The socket that serves the graph of the pipeline."""
+    sub_state: str = ""
+    """The state of the sub stream; empty if the camera has one stream."""
+    sub_problem: str = ""
 
 
 class CameraStatusSource(Protocol):
@@ -91,6 +94,9 @@ class CameraStatusOut(ApiModel):
     fps: float
     last_packet_at: str | None
     pipeline: Annotated[str, Field(description="GStreamer pipeline, if the camera needs one.")] = ""
+    sub_stream_problem: Annotated[
+        str, Field(description="Why the main stream is analysed in place of the sub stream.")
+    ] = ""
 
 
 class PipelineOut(ApiModel):
@@ -441,6 +447,7 @@ def _status_out(caller: Caller, figures: ReportedCameraStatus) -> CameraStatusOu
         fps=round(figures.fps, 2),
         last_packet_at=format_time(figures.last_packet_us) if figures.last_packet_us else None,
         pipeline=figures.pipeline if sees_unmasked(caller) else "",
+        sub_stream_problem=redact_urls_for(caller, figures.sub_problem),
     )
 
 
