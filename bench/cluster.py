@@ -163,7 +163,7 @@ class Cluster:
         self._stack, self._namespaces = stack, namespaces
         Keyring.open(self.key_file)
         if namespaces:
-            stack.enter_context(_own_network())
+            stack.enter_context(own_network())
             _ip("link add hub type bridge", f"addr add {self.engine_address}/24 dev hub",
                 f"addr add {self.camera_address}/24 dev hub", "link set hub up")  # fmt: skip
 
@@ -320,7 +320,7 @@ def free_port() -> int:
 
 
 @contextmanager
-def _own_network() -> Iterator[None]:
+def own_network() -> Iterator[None]:
     """Move this thread into a new network namespace, which ends with its last process."""
     libc = ctypes.CDLL(None, use_errno=True)
     with Path("/proc/thread-self/ns/net").open() as before:

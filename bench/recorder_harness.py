@@ -61,12 +61,17 @@ class SimulatedCameras:
 
 @contextmanager
 def simulated_cameras(
-    groups: Sequence[CameraGroup], folder: Path, *, cache: Path | None = None
+    groups: Sequence[CameraGroup], folder: Path, *, cache: Path | None = None, **options: object
 ) -> Iterator[SimulatedCameras]:
-    """Run simulated cameras in their own process; the ledger is written to `folder`."""
+    """Run simulated cameras in their own process; the ledger is written to `folder`.
+
+    `options` are further arguments of `run_simulator`.
+    """
     ledger = folder / "ledger.jsonl"
     fleet = folder / "fleet.pickle"
-    fleet.write_bytes(pickle.dumps((SimulatedFleet(groups=groups), ledger, cache)))
+    fleet.write_bytes(
+        pickle.dumps((SimulatedFleet(groups=groups), {"ledger": ledger, "cache": cache, **options}))
+    )
     argv = [sys.executable, "-m", "bench.simulator_process", str(fleet)]
     with process(argv, cwd=_ROOT, stdout=subprocess.PIPE) as running:
         assert running.stdout is not None

@@ -15,10 +15,8 @@ def announce(simulator: Simulator) -> None:
 
 
 def main() -> None:
-    fleet, ledger, cache = pickle.loads(Path(sys.argv[1]).read_bytes())
-    uvloop.run(
-        run_until_signal(run_simulator(fleet, ledger=ledger, cache=cache, announce=announce))
-    )
+    fleet, options = pickle.loads(Path(sys.argv[1]).read_bytes())
+    uvloop.run(run_until_signal(run_simulator(fleet, announce=announce, **options)))
 
 
 main()
