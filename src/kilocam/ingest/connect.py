@@ -13,6 +13,7 @@ from kilocam.core import GapCause, Track
 from kilocam.ingest.dns import Address, DnsResolver, system_lookup
 from kilocam.ingest.errors import ConnectFailed
 from kilocam.rtsp import (
+    LIVE_MEDIA,
     NEED_DATA,
     Failed,
     FailureReason,
@@ -21,6 +22,7 @@ from kilocam.rtsp import (
     MediaSetup,
     Playing,
     Redirected,
+    SessionRequest,
     detect_formats,
 )
 
@@ -136,6 +138,21 @@ class CameraConnection:
     pipeline: str = ""
     """The pipeline of that process as text."""
 
+    async def receive(self) -> bytes:
+        """Wait for interleaved data after `rest`; empty at the end. Raises `OSError`."""
+        await asyncio.sleep(0)  # a read returns at once while there is data, so others would wait
+        return await asyncio.get_running_loop().sock_recv(self.connection, 4 * _READ_BYTES)
+
+    async def send(self, data: bytes) -> None:
+        """Send whole interleaved frames or RTSP messages. Raises `OSError`."""
+        await asyncio.get_running_loop().sock_sendall(self.connection, data)
+
+    def close(self) -> None:
+        """End the session and close the connection."""
+        with contextlib.suppress(OSError):  # the camera may be gone already
+            self.connection.send(self.handshake.teardown())
+        self.connection.close()
+
 
 def address_of(url: str) -> str:
     """`host:port` of a camera URL, to limit connections; the URL itself if it is not valid."""
@@ -146,14 +163,20 @@ def address_of(url: str) -> str:
     return f"{host}:{port}"
 
 
-async def connect(url: str, dialler: Dialler, *, within_s: float = HANDSHAKE_S) -> CameraConnection:
+async def connect(
+    url: str,
+    dialler: Dialler,
+    *,
+    within_s: float = HANDSHAKE_S,
+    request: SessionRequest = LIVE_MEDIA,
+) -> CameraConnection:
     """Connect to a camera and start its stream.
 
     Raises:
         ConnectFailed: the camera does not play; the text has cause and remedy.
     """
     try:
-        handshake = Handshake(url, cnonce=secrets.token_hex(8))
+        handshake = Handshake(url, cnonce=secrets.token_hex(8), request=request)
     except LocalProtocolError as error:
         raise ConnectFailed(GapCause.NOT_CONNECTED, str(error)) from None
     try:
@@ -250,7 +273,7 @@ async def _run_handshake(
             return None
         elif isinstance(event, Failed):
             cause = _CAUSES.get(event.reason, GapCause.PROTOCOL)
-            raise ConnectFailed(cause, event.text)
+            raise ConnectFailed(cause, event.text, status=event.status)
         elif isinstance(event, Playing):
             limit.reschedule(None)  # it plays; `_detect_formats` has its own limit
             media, rest = await _detect_formats(event, handshake.rest(), connection)

@@ -15,9 +15,13 @@ class ConnectFailed(IngestError):
     """A camera does not play; `cause` is the cause of the gap that follows.
 
     `answered` is true if the host speaks RTSP, so that only this camera failed and not the host.
+    `status` is that of the camera's refusal, or 0.
     """
 
-    def __init__(self, cause: GapCause, text: str, *, answered: bool = False) -> None:
+    def __init__(
+        self, cause: GapCause, text: str, *, answered: bool = False, status: int = 0
+    ) -> None:
         super().__init__(text)
         self.cause = cause
         self.answered = answered
+        self.status = status

@@ -1,6 +1,6 @@
 """Reads the response to DESCRIBE: base URLs and the media to set up."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
 from kilocam.rtsp.messages import Response
@@ -33,7 +33,12 @@ def empty_offer(requested: CameraUrl) -> MediaOffer:
     )
 
 
-def read_offer(response: Response, requested: CameraUrl, wanted: frozenset[str]) -> MediaOffer:
+def read_offer(
+    response: Response,
+    requested: CameraUrl,
+    wanted: frozenset[str],
+    choose: Callable[[Sdp], Sequence[SdpMedia]] | None = None,
+) -> MediaOffer:
     """Read the base URL and the media from the response to DESCRIBE.
 
     The base URL is Content-Base, else Content-Location, else the requested URL (RFC 2326 section
@@ -43,7 +48,7 @@ def read_offer(response: Response, requested: CameraUrl, wanted: frozenset[str])
     base_header = response.headers.get("Content-Base") or response.headers.get("Content-Location")
     is_absolute = sdp.control.lower().startswith(("rtsp://", "rtsps://"))
     base, repaired = repair_base(sdp.control if is_absolute else base_header, requested)
-    media = recordable_media(sdp, wanted)
+    media = tuple(choose(sdp)) if choose else recordable_media(sdp, wanted)
     found = [
         (Quirk.NO_CONTENT_BASE, not base_header),
         (Quirk.REPAIRED_BASE, repaired),

@@ -25,6 +25,7 @@ from kilocam.rtsp.messages import (
 )
 from kilocam.rtsp.quirks import Quirk
 from kilocam.rtsp.sdp import SdpMedia
+from kilocam.rtsp.session_request import LIVE_MEDIA, SessionRequest
 from kilocam.rtsp.states import CLIENT_TRANSITIONS, ClientInput, ClientState
 from kilocam.rtsp.transport import build_transport, parse_session, read_transport
 from kilocam.rtsp.url import Credentials, join_control, parse_url, resolve_location, same_peer
@@ -45,6 +46,7 @@ class Handshake:
         cnonce: a random word, new for each connection (RFC 7616 section 3.3).
         user_agent: sent with each request.
         media: the kinds of media to set up.
+        request: further headers, and another choice of media.
         limits: limits for buffered data.
 
     Raises:
@@ -59,6 +61,7 @@ class Handshake:
         cnonce: str,
         user_agent: str = "Kilocam",
         media: frozenset[str] = frozenset({"video", "audio"}),
+        request: SessionRequest = LIVE_MEDIA,
         limits: MessageLimits = DEFAULT_LIMITS,
     ) -> None:
         self._url = self._first_url = parse_url(url)
@@ -66,6 +69,7 @@ class Handshake:
         self._cnonce = cnonce
         self._user_agent = user_agent
         self._media_kinds = media
+        self._session_request = request
         self._limits = limits
         self._state = ClientState.IDLE
         self._quirks: set[Quirk] = set()
@@ -291,7 +295,9 @@ class Handshake:
         self._out += self._request("DESCRIBE", self._url.wire, accept)
 
     def _handle_description(self, response: Response) -> None:
-        offer = read_offer(response, self._url, self._media_kinds)
+        offer = read_offer(
+            response, self._url, self._media_kinds, self._session_request.choose_media
+        )
         self._sdp, self._offer, self._media_to_set_up = response.body, offer, list(offer.media)
         self._quirks |= offer.quirks
         if not self._media_to_set_up:
@@ -399,6 +405,7 @@ class Handshake:
             media=tuple(self._media),
             session_timeout_s=self._timeout_s,
             others=tuple(self._others),
+            headers=response.headers,
         )
 
     # -- while playing
@@ -428,11 +435,12 @@ class Handshake:
         if self._client.session is None or self._is_teardown_sent:
             return b""
         self._is_teardown_sent = True
-        return self._client.send(Request(method="TEARDOWN", url=self._offer.aggregate))
+        return self._request("TEARDOWN", self._offer.aggregate)
 
     # -- helpers
 
     def _request(self, method: str, url: str, headers: Headers = NO_HEADERS) -> bytes:
+        headers = self._session_request.headers_for(method, headers)
         return self._client.send(Request(method=method, url=url, headers=headers))
 
     def _advance(self, step: ClientInput) -> None:
@@ -457,11 +465,11 @@ class Handshake:
             reason, advice = FailureReason.NOT_FOUND, "check the path of its URL"
         else:
             reason, advice = FailureReason.REFUSED, "see the camera's log"
-        self._fail(reason, f"answered {answer} to {request.method}; {advice}")
+        self._fail(reason, f"answered {answer} to {request.method}; {advice}", response.status)
 
-    def _fail(self, reason: FailureReason, what: str) -> None:
+    def _fail(self, reason: FailureReason, what: str, status: int = 0) -> None:
         self._move(ClientInput.FAILED)
-        self._result = Failed(reason=reason, text=f"camera {self.url} {what}")
+        self._result = Failed(reason=reason, text=f"camera {self.url} {what}", status=status)
 
     def check_invariants(self) -> None:
         """For tests: check what must hold after every call."""

@@ -1,8 +1,9 @@
 """Results of a handshake: a playing session, a redirect or a failure."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 
+from kilocam.rtsp.messages import NO_HEADERS, Headers
 from kilocam.rtsp.packet_filter import RTCP
 
 _MAX_PACKETS = 200
@@ -44,6 +45,8 @@ class Playing:
     session_timeout_s: int
     others: tuple[MediaSetup, ...] = ()
     """Other possible formats of the media, with the same `index`; see `detect_formats`."""
+    headers: Headers = field(default=NO_HEADERS, compare=False)
+    """Headers of the response to PLAY."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -61,6 +64,8 @@ class Failed:
 
     reason: FailureReason
     text: str
+    status: int = field(default=0, compare=False)
+    """Status of the camera's refusal; 0 for other failures."""
 
 
 def detect_formats(playing: Playing, data: bytes) -> tuple[MediaSetup, ...] | None:

@@ -5,16 +5,18 @@ and VLC ask for TCP. Tests can switch on the deviations of faulty cameras (`Serv
 """
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from kilocam.rtsp.errors import LocalProtocolError, RemoteProtocolError
 from kilocam.rtsp.messages import (
     DEFAULT_LIMITS,
     NEED_DATA,
+    NO_HEADERS,
     REASONS,
     Headers,
     MessageLimits,
     MessageReader,
+    RawFrame,
     Request,
     Response,
     encode,
@@ -61,6 +63,7 @@ class PlayRequested:
 
     path: str
     tracks: tuple[ServedTrack, ...]
+    headers: Headers = field(default=NO_HEADERS, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -91,6 +94,8 @@ class RtspServer:
         digest: use Digest authentication, otherwise Basic.
         session_timeout_s: timeout in the Session header.
         quirks: deviations to simulate.
+        features: option tags that a Require header may name; see `required`.
+        on_frame: gets channel and packet of each interleaved frame from the client.
         limits: limits for buffered data.
     """
 
@@ -105,8 +110,14 @@ class RtspServer:
         digest: bool = True,
         session_timeout_s: int = 60,
         quirks: frozenset[ServerQuirk] = frozenset(),
+        features: frozenset[str] = frozenset(),
+        on_frame: Callable[[int, bytes], None] | None = None,
         limits: MessageLimits = DEFAULT_LIMITS,
     ) -> None:
+        self.required: frozenset[str] = frozenset()
+        """Option tags of the current request; `resolve` may depend on them."""
+        self._features = features
+        self._on_frame = on_frame
         self._resolve = resolve
         self._session_id = session_id
         self._authenticator = ServerAuthenticator(
@@ -156,6 +167,8 @@ class RtspServer:
                 break
             if isinstance(message, Request):
                 self._serve(message)
+            elif isinstance(message, RawFrame) and self._on_frame is not None:
+                self._on_frame(message.channel, message.data[4:])
             if self._event is not None:
                 event, self._event = self._event, None
                 return event
@@ -167,11 +180,11 @@ class RtspServer:
         self._out.clear()
         return data
 
-    def play(self, info: Sequence[RtpInfo] = ()) -> None:
+    def play(self, info: Sequence[RtpInfo] = (), *, played_range: str = "npt=0.000-") -> None:
         """Accept the pending `PlayRequested`; packets may follow."""
         request = self._take_pending()
         self._state = SERVER_TRANSITIONS[self._state, "PLAY"]
-        fields = [("Session", self._session()), ("Range", "npt=0.000-")]
+        fields = [("Session", self._session()), ("Range", played_range)]
         if text := self._rtp_info(info):
             fields.append(("RTP-Info", text))
         self._answer(request, 200, *fields)
@@ -186,6 +199,8 @@ class RtspServer:
     # -- requests
 
     def _serve(self, request: Request) -> None:
+        tags = ",".join(request.headers.get_all("Require")).split(",")
+        self.required = frozenset(tag.strip() for tag in tags) - {""}
         status = self._refusal_status(request)
         if status == 401:
             self._answer(request, 401, *self._authenticator.challenges())
@@ -202,7 +217,7 @@ class RtspServer:
             return 400
         if request.version != "1.0":
             return 505
-        if request.headers.get("Require") is not None:
+        if self.required - self._features:
             return 551
         if request.method not in _KNOWN:
             return self._unknown_method_status(request.method)
@@ -286,7 +301,7 @@ class RtspServer:
         self._pending = request
         self._url = _base(request.url).removesuffix("/")
         tracks = tuple(self._tracks[index] for index in sorted(self._tracks))
-        self._event = PlayRequested(path=self._path, tracks=tracks)
+        self._event = PlayRequested(path=self._path, tracks=tracks, headers=request.headers)
 
     def _serve_teardown(self, request: Request) -> None:
         self._state = SERVER_TRANSITIONS[self._state, "TEARDOWN"]
