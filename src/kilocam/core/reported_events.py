@@ -7,7 +7,10 @@ from blake3 import blake3
 
 from kilocam.core.ids import CameraKey, EventSource, make_timed_id
 
-__all__ = ["FAULT_LABELS", "SIGNAL_LABELS", "VEHICLE", "EventSource", "FaultLabel", "ReportedEvent"]
+__all__ = [
+    "FAULT_LABELS", "SIGNAL_LABELS", "VEHICLE", "EventSource", "FaultLabel", "FaultVerdict",
+    "ReportedEvent",
+]  # fmt: skip
 
 FaultLabel = Literal[
     "offline", "frozen", "black", "covered", "moved", "out_of_focus", "wrong_clock",
@@ -36,8 +39,6 @@ class ReportedEvent:
     """The name of a line or an input, or what was measured; empty for an object."""
     channel: str = ""
     """Tells events of one label apart that begin at the same time; it is not stored."""
-    best_us: int | None = None
-    """Time of its picture; by default the start."""
     ongoing: bool = False
     """For faults: it has not ended."""
 
@@ -47,3 +48,17 @@ class ReportedEvent:
         name = f"{self.key}/{self.start_us}/{self.label}/{self.channel}"
         digest = blake3(name.encode(errors="replace"), derive_key_context=_CONTEXT).digest(6)
         return make_timed_id(self.start_us, digest, self.source)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FaultVerdict:
+    """Whether a camera has a fault now."""
+
+    key: CameraKey
+    label: FaultLabel
+    is_present: bool
+    since_us: int
+    """Since when it has the fault, or has been without it."""
+    at_us: int
+    text: str = ""
+    """What was measured."""

@@ -21,8 +21,8 @@ from kilocam.events import (
     EventQueries,
     SavedSearchStore,
     WithdrawnEvent,
+    stored_labels,
 )
-from kilocam.events.search.query_parser import stored_labels
 from kilocam.fleet import Fleet
 from kilocam.outputs import (
     BEGINNING,

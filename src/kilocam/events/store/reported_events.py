@@ -96,6 +96,14 @@ async def save_reported_events(
     await transaction.execute(_SQL["put_cameras"], tenant, list(last), list(last.values()))
 
 
+async def stored_event_ids(transaction: Transaction, tenant: str, ids: Sequence[str]) -> set[str]:
+    """Those of some reported events that exist."""
+    if not ids:
+        return set()
+    rows = await transaction.fetch(_OWN_SQL["states"], tenant, ids, earliest_row_us(ids))
+    return {row["id"] for row in rows}
+
+
 async def _news(
     transaction: Transaction, tenant: str, events: Sequence[ReportedEvent]
 ) -> list[ReportedEvent]:
@@ -119,11 +127,10 @@ def _parts(event: ReportedEvent) -> Iterator[tuple[Window, Contribution]]:
     starts = range(event.start_us, event.end_us + 1, _PART_US)[:count]
     text = "".join(filter(str.isprintable, event.text[:MAX_TEXT_LENGTH]))
     for start_us, end_us in zip(starts, [*starts[1:], event.end_us], strict=False):
-        best_us = min(max(start_us, event.best_us or start_us), end_us)
-        # The first box with the highest score gives the event its picture.
+        # The first box gives the event its picture.
         boxes = [
-            TimedBox(at_us=at_us, box=_WHOLE_PICTURE, score=1.0 if at_us >= best_us else 0.99)
-            for at_us in sorted({start_us, best_us, end_us})
+            TimedBox(at_us=at_us, box=_WHOLE_PICTURE, score=1.0)
+            for at_us in sorted({start_us, end_us})
         ]
         yield (
             Window(

@@ -15,6 +15,7 @@ from kilocam.database import NoPartition, TenantDatabase, Transaction, load_quer
 from kilocam.events.errors import InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us, valid_day
 from kilocam.events.rules.hits import LoadRules, apply_rules
+from kilocam.events.store.camera_faults import CameraFault, save_lasting_faults
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.unstorable_windows import UnstorableWindows
 
@@ -128,6 +129,9 @@ class SiteEventStore:
             if sense is ContributionKind.DETECTION and self._rules_of is not None:
                 for window, copy in added:
                     await apply_rules(transaction, self._rules_of, window, [copy.event_id])
+        faults = [copy for copy in newest.values() if copy.kind is ContributionKind.HEALTH]
+        lasting = [_fault(copy) for copy in faults if copy.still and copy.boxes]
+        await save_lasting_faults(transaction, tenant, lasting, [c.event_id for c in faults])
         for copy in newest.values():
             if copy.description:
                 caption = (copy.description, copy.described_by)
@@ -173,3 +177,10 @@ async def hourly_window_counts(
 
 def _window(tenant: str, copy: SiteEvent) -> Window:
     return Window(tenant=tenant, camera=copy.camera, start_us=copy.first_us, end_us=copy.last_us)
+
+
+def _fault(copy: SiteEvent) -> CameraFault:
+    return CameraFault(
+        camera=copy.camera, label=copy.label, event=copy.event_id, start_us=copy.first_us,
+        end_us=copy.last_us, text=copy.text, of_site=True,
+    )  # fmt: skip

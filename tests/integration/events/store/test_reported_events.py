@@ -9,8 +9,7 @@ from tests.integration.events.sample_windows import GATE, T0, S, make_result
 
 from kilocam.core.analysis_results import ResultDeferred, ResultRejected
 from kilocam.core.reported_events import EventSource, ReportedEvent
-from kilocam.events import EventFilter
-from kilocam.events.store.reported_events import ReportedEventStore
+from kilocam.events import EventFilter, ReportedEventStore
 from kilocam.roles.event_times import DatabaseEventTimes
 
 pytestmark = pytest.mark.asyncio

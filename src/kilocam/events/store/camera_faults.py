@@ -1,0 +1,171 @@
+"""Turns verdicts about cameras into events: one for each fault, from its start to its end.
+
+The database knows which faults last. So a check may repeat its verdicts, and after a restart or on
+another machine it continues the event instead of beginning a second one.
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from kilocam.core import CameraKey, Clock, SystemClock
+from kilocam.core.reported_events import EventSource, FaultVerdict, ReportedEvent
+from kilocam.database import NoPartition, Row, TenantDatabase, Transaction, load_queries
+from kilocam.events.errors import map_event_errors
+from kilocam.events.partitions import valid_day
+from kilocam.events.store.reported_events import save_reported_events, stored_event_ids
+from kilocam.events.store.unstorable_windows import UnstorableWindows
+
+_EVENTS_SQL = load_queries("kilocam.events")
+_SQL = load_queries("kilocam.events.store", "camera_faults.sql")
+
+EXTEND_EVERY_US = 300_000_000
+MAX_EXTENSIONS = 3
+"""Of one call. Each is a message to all outputs, and a thousand cameras may be offline."""
+TURN_US = 60_000_000
+"""So long after a command, a camera may still travel and focus."""
+_CAUSED_BY_TURNS = frozenset({"moved", "covered", "out_of_focus"})
+_CLOCK_VALID_US = 3_600_000_000
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CameraFault:
+    """A fault that lasts."""
+
+    camera: str
+    label: str
+    event: str
+    start_us: int
+    end_us: int
+    text: str
+    of_site: bool = False
+    """A site reports it, and will end it."""
+
+
+class CameraFaultStore:
+    """The faults of cameras. Calls can be repeated, and raise the errors of `EventQueries`."""
+
+    def __init__(self, database: TenantDatabase, clock: Clock | None = None) -> None:
+        self._database = database
+        self._clock = clock or SystemClock()
+        self._unstorable = UnstorableWindows(database, self._clock)
+
+    async def lasting(self, tenant: str, cameras: Sequence[str] | None = None) -> list[CameraFault]:
+        """The faults that have not ended, by camera and start."""
+        return [CameraFault(**row) for row in await self._run("lasting", tenant, cameras)]
+
+    async def apply(self, tenant: str, verdicts: Sequence[FaultVerdict]) -> list[FaultVerdict]:
+        """Begin, extend and end events in one transaction.
+
+        Returns the verdicts that were left out because Kilocam had turned the camera.
+
+        Raises:
+            ResultDeferred, ResultRejected: the day on which a fault began has no partition.
+        """
+        if not verdicts:
+            return []
+        with map_event_errors():
+            try:
+                async with self._database.for_tenant(tenant) as transaction:
+                    return await _apply(transaction, tenant, verdicts)
+            except NoPartition:
+                days = {valid_day(each.since_us) for each in verdicts if each.is_present}
+                await self._unstorable.days_missing(day for day in days if day is not None)
+
+    async def note_turn(self, key: CameraKey) -> None:
+        """Note that Kilocam turns or zooms a camera, so that its new view is no fault."""
+        await self._run("note_turn", key.tenant, key.camera, self._clock.wall_us())
+
+    async def report_clock_offset(self, key: CameraKey, offset_us: int) -> None:
+        """Save the camera's clock minus ours, as ONVIF gives it; it counts for an hour."""
+        now_us = self._clock.wall_us()
+        await self._run("put_clock_offset", key.tenant, key.camera, offset_us, now_us)
+
+    async def clock_offsets(self, tenant: str) -> dict[str, int]:
+        """The recent results of `report_clock_offset` by camera."""
+        rows = await self._run("clock_offsets", tenant, self._clock.wall_us() - _CLOCK_VALID_US)
+        return {row["camera"]: row["clock_offset_us"] for row in rows}
+
+    async def usual_rates(self, tenant: str) -> dict[str, Any]:
+        """The JSON of `save_usual_rates` by camera."""
+        return {row["camera"]: row["rates"] for row in await self._run("rates", tenant)}
+
+    async def save_usual_rates(self, tenant: str, rates: Mapping[str, object]) -> None:
+        """Save JSON for each watched camera, and forget all other cameras."""
+        await self._run("put_rates", tenant, dict(rates))
+        await self._run("forget_others", tenant, list(rates))
+
+    async def _run(self, query: str, tenant: str, *values: object) -> list[Row]:
+        with map_event_errors():
+            async with self._database.for_tenant(tenant) as transaction:
+                return await transaction.fetch(_SQL[query], tenant, *values)
+
+
+async def save_lasting_faults(
+    transaction: Transaction, tenant: str, lasting: Sequence[CameraFault], ended: Collection[str]
+) -> None:
+    """Update the list of lasting faults, all of a site or none; `ended` are ids of events."""
+    if ended:
+        await transaction.execute(_SQL["drop"], tenant, list(ended))
+    rows = {(f.camera, f.label): (f.event, f.start_us, f.end_us, f.text) for f in lasting}
+    if rows:
+        columns = zip(*((*key, *row) for key, row in rows.items()), strict=True)
+        await transaction.execute(_SQL["put"], tenant, lasting[0].of_site, *map(list, columns))
+
+
+async def _apply(
+    transaction: Transaction, tenant: str, verdicts: Sequence[FaultVerdict]
+) -> list[FaultVerdict]:
+    cameras = sorted({each.key.camera for each in verdicts})
+    partitions = sorted({each.key.partition for each in verdicts})
+    await transaction.execute(_EVENTS_SQL["hold"], tenant, partitions)
+    known = {
+        (row["camera"], row["label"]): CameraFault(**row)
+        for row in await transaction.fetch(_SQL["lasting"], tenant, cameras)
+        if not row["of_site"]
+    }
+    turns = await transaction.fetch(_SQL["turns"], tenant, cameras)
+    turned_us = {row["camera"]: row["turned_us"] for row in turns}
+    begun, ended, extended, turned = [], [], [], []
+    for place, verdict in {(each.key.camera, each.label): each for each in verdicts}.items():
+        fault = known.get(place)
+        if fault is None and verdict.is_present:
+            is_turn = turned_us.get(place[0], 0) + TURN_US >= verdict.since_us
+            if is_turn and verdict.label in _CAUSED_BY_TURNS:
+                turned.append(verdict)
+            else:
+                begun.append(_event(verdict))
+        elif fault is not None and not verdict.is_present:
+            ended.append(_continued(verdict, fault, verdict.since_us))
+        elif fault is not None and verdict.at_us - fault.end_us >= EXTEND_EVERY_US:
+            extended.append((fault.end_us, _continued(verdict, fault, verdict.at_us)))
+    oldest = [event for _, event in sorted(extended, key=lambda each: each[0])[:MAX_EXTENSIONS]]
+    changed = [*ended, *oldest]
+    # A fault can last longer than the day of its start is stored.
+    stored = await stored_event_ids(transaction, tenant, [each.id for each in changed])
+    await save_reported_events(
+        transaction, tenant, [*begun, *(each for each in changed if each.id in stored)]
+    )
+    lasting = [_fault(each) for each in (*begun, *oldest)]
+    await save_lasting_faults(transaction, tenant, lasting, [each.id for each in ended])
+    return turned
+
+
+def _event(verdict: FaultVerdict) -> ReportedEvent:
+    return ReportedEvent(
+        key=verdict.key, source=EventSource.HEALTH, label=verdict.label, text=verdict.text,
+        start_us=verdict.since_us, end_us=verdict.at_us, ongoing=verdict.is_present,
+    )  # fmt: skip
+
+
+def _continued(verdict: FaultVerdict, fault: CameraFault, end_us: int) -> ReportedEvent:
+    return replace(
+        _event(verdict), start_us=fault.start_us, end_us=max(end_us, fault.end_us), text=fault.text
+    )
+
+
+def _fault(event: ReportedEvent) -> CameraFault:
+    return CameraFault(
+        camera=event.key.camera, label=event.label, event=event.id, start_us=event.start_us,
+        end_us=event.end_us, text=event.text,
+    )  # fmt: skip
