@@ -39,6 +39,7 @@ from kilocam.analysis.scheduling.types import (
     WindowQueue,
     to_window,
 )
+from kilocam.analysis.streams.measurement import StreamMeasurement
 from kilocam.analysis.window_spans import trace_received, traced_analysis
 from kilocam.bus import (
     LeaseGranted,
@@ -49,6 +50,7 @@ from kilocam.bus import (
 )
 from kilocam.core import CameraKey, Clock, GopRef
 from kilocam.core.analysis_results import ResumePoint, SkipReason, StageCount
+from kilocam.core.streams import MAX_KEY_FRAME_DISTANCE_US
 from kilocam.core.token_bucket import TokenBucket
 
 KEY_FRAME_ARRIVAL_US = 4_000_000
@@ -65,6 +67,7 @@ BACKLOG_READ_DELAY_S = 0.000_2
 """Pause between two backlog windows of all partitions: an hour of 1000 cameras in 6 minutes."""
 EXTRA_TASKS = 4
 """Additional tasks, which read footage or store results while the workers compute."""
+_UNMEASURED = StreamMeasurement()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -78,7 +81,7 @@ class AnalysisOptions:
     """Footage read after the start of a live window."""
     key_frame_waits_s: tuple[float, ...] = (0.3, 0.6, 1.2)
     """Waits before each new attempt if the key frame is not stored completely yet."""
-    max_key_frame_distance_us: int = 30_000_000
+    max_key_frame_distance_us: int = MAX_KEY_FRAME_DISTANCE_US
     """The largest distance between a window and its key frame."""
     write_timeout_s: float = 15.0
     writer: ResultWriterOptions = field(default_factory=ResultWriterOptions)
@@ -138,6 +141,7 @@ class AnalysisService:
         self._observers = companions
         self._scheduler = Scheduler(options.scheduler, learnt)
         self._states = DetectionStateStore()
+        self._sub_streams: dict[CameraKey, StreamMeasurement] = {}
         worker_count = options.scheduler.workers
         self._detection_budget = TokenBucket(
             PERIODIC_DETECTION_SHARE * worker_count, MAX_SAVED_US, clock
@@ -242,6 +246,7 @@ class AnalysisService:
         # First, so that no further window of it is analysed.
         self._scheduler.drop_partition(partition)
         self._states.drop_partition(partition)
+        self._sub_streams = {k: v for k, v in self._sub_streams.items() if k.partition != partition}
         self._writer.drop(partition)
         for observer in self._observers:
             observer.dropped(partition)
@@ -447,6 +452,8 @@ class AnalysisService:
     async def _analyse_once(self, job: ScheduledWindow) -> AnalysisOutcome:
         task = self._build_task(job)
         outcome = await self._workers.do(task)
+        if outcome.sub_stream is not None:
+            self._sub_streams[job.key] = outcome.sub_stream
         if not outcome.changed and not task.audit:
             self._detection_budget.spend(outcome.stages.get("detector", StageCount()).cost_us)
         self._tiling_budget.spend(outcome.stages.get("tiles", StageCount()).cost_us)
@@ -477,5 +484,8 @@ class AnalysisService:
             use_tiles=self._tiling_budget.is_available and not self._scheduler.key_frames_only,
             labels=self._options.labels(job.key),
             footage_range=(from_us, to_us),
+            sub_stream=self._sub_streams.get(job.key, _UNMEASURED)
+            if pending.of_sub_stream
+            else None,
             state=self._states.load(job.key, pending.start_us, newest=not is_backlog),
         )

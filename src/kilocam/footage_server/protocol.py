@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from kilocam.core import CameraKey, CameraSession, ConfigError, Piece, check_id
+from kilocam.core.streams import SUB_STREAM_SUFFIX
 from kilocam.footage_server.errors import InvalidResponseError, RequestRefusedError
 from kilocam.record import DiskStatus, IndexEntry, LogStatus, UnsealedFile, UnsealedFileList
 from kilocam.record.format import HeaderTemplate, PackedSession, RecordKind, pack_piece, pack_record
@@ -47,14 +48,15 @@ def decode_line(line: bytes | bytearray) -> Json:
 
 
 def key_of(request: Json) -> CameraKey:
-    """Read the camera of a request.
+    """Read the camera of a request, or its sub stream.
 
     Raises:
         RequestRefusedError: the camera is missing or not valid.
     """
+    camera = str(request.get("camera"))
     try:
         tenant = check_id("tenant", str(request.get("tenant")))
-        camera = check_id("camera", str(request.get("camera")))
+        check_id("camera", camera.removesuffix(SUB_STREAM_SUFFIX))
     except ConfigError as error:
         raise RequestRefusedError(str(error)) from None
     return CameraKey(tenant, camera)

@@ -78,9 +78,9 @@ class LocalFiles:
         """Files that get their mark at this monotonic time."""
 
     def open_files(self) -> list[LogFile]:
-        """The files that recorders write to."""
+        """The files that recorders write to, if they need a copy."""
         files = (file for storage in self._paths for file in storage.directory.files())
-        return [file for file in files if not file.name.sealed]
+        return [file for file in files if not (file.name.sealed or file.name.is_for_analysis)]
 
     def versions_of(self, identity: Identity) -> list[LogFile]:
         """Sealed files whose names suggest this identity."""
@@ -149,7 +149,7 @@ class LocalFiles:
             marks.remove(name)
         waiting: dict[LogFile, int] = {}
         for name in sorted(sealed.keys() - marks):
-            if (file := sealed[name]) not in self._copied:
+            if (file := sealed[name]) not in self._copied and not file.name.is_for_analysis:
                 with suppress(FileNotFoundError):
                     waiting[file] = storage.waiting.get(file) or file.path.stat().st_size
         for file in storage.waiting.keys() - waiting.keys():

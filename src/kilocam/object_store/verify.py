@@ -7,8 +7,16 @@ from pathlib import Path
 
 from kilocam.core import CameraKey
 from kilocam.core.settings import StorageSettings
+from kilocam.core.streams import sub_stream_key
 from kilocam.object_store.bucket import Bucket
-from kilocam.object_store.catalogue.format import FOOTAGE, ROOTS, Identity, Root, StoredFile
+from kilocam.object_store.catalogue.format import (
+    FOOTAGE,
+    ROOTS,
+    Identity,
+    PageHead,
+    Root,
+    StoredFile,
+)
 from kilocam.object_store.catalogue.heads import PageHeads
 from kilocam.object_store.catalogue.reader import CatalogueReader
 from kilocam.object_store.catalogue.rebuild import name_in_key, number_in_key
@@ -67,7 +75,7 @@ class StoreVerifier:
                 if isinstance(head, ObjectStoreError):
                     damages.append(self._damage(page.key, "it is missing or cannot be read"))
                 else:
-                    files += head.files if key is None else head.files_with(str(key))
+                    files += head.files if key is None else _files_of(head, key)
             if not damages:
                 break
         return roots, [f for f in files if overlaps(f.name.first_us, f.name.last_us)], damages
@@ -130,3 +138,9 @@ def _is_described_by(fd: int, file: StoredFile) -> bool:
     except FormatError:
         return False
     return (os.fstat(fd).st_size, footer.file_hash.hex()) == (file.size, file.file_hash)
+
+
+def _files_of(head: PageHead, key: CameraKey) -> list[StoredFile]:
+    """The files with one of a camera's streams, each once."""
+    files = (file for each in (key, sub_stream_key(key)) for file in head.files_with(str(each)))
+    return list({file.key: file for file in files}.values())

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from kilocam.core import ConfigError
+from kilocam.core.streams import ANALYSIS_KEEP_US
 from kilocam.record.disk_identity import DiskIdentities
 from kilocam.record.disk_timeout import TimeoutExecutor, start_in_thread
 from kilocam.record.errors import DiskMissing
@@ -63,6 +64,11 @@ class FileName:
     def identity(self) -> tuple[int, str, int]:
         """Identifies a file before and after sealing."""
         return self.created_us, self.recorder, self.keep_s
+
+    @property
+    def is_for_analysis(self) -> bool:
+        """Whether the file holds only sub streams that are analysed, and not recorded."""
+        return self.keep_s * 1_000_000 == ANALYSIS_KEEP_US
 
     def after_sealing(self, first_us: int, last_us: int) -> "FileName":
         """The name of this file once it is sealed."""

@@ -18,6 +18,7 @@ from kilocam.core import (
     Piece,
     SystemClock,
 )
+from kilocam.core.streams import ANALYSIS_KEEP_US, camera_of, is_sub_stream, sub_stream_key
 from kilocam.record.disk import Disk
 from kilocam.record.disk_identity import DiskIdentities
 from kilocam.record.file_names import check_recorder, unusable_path_error
@@ -106,6 +107,7 @@ class LogWriter:
         self._cameras: dict[tuple[str, str], CameraWriterState] = {}
         self._classes = {self._options.keep_us}
         self._retentions: dict[CameraKey, int] = {}
+        self._recorded_sub_streams: set[CameraKey] = set()
         self._recorded_elsewhere: set[CameraKey] = set()
         self._sequence = self._first_sequence = 0
         self._recovered = RecoveryResult()
@@ -227,9 +229,16 @@ class LogWriter:
     def set_keep(self, key: CameraKey, keep_us: int) -> None:
         """Set the retention of a camera, from its next piece on."""
         self._retentions[key] = keep_us
-        state = self._cameras.get((key.tenant, key.camera))
-        if state is not None:
-            state.keep_us = self._retention_class(key)
+        self._update_retention_class(key)
+        self._update_retention_class(sub_stream_key(key))
+
+    def set_sub_stream(self, key: CameraKey, *, is_recorded: bool) -> None:
+        """Store a camera's sub stream as long as its main stream, or only for analysis."""
+        if is_recorded:
+            self._recorded_sub_streams.add(key)
+        else:
+            self._recorded_sub_streams.discard(key)
+        self._update_retention_class(sub_stream_key(key))
 
     def set_keeps(self, keeps: Mapping[CameraKey, int]) -> None:
         """Set the retention of all cameras, in microseconds, for stored footage as well.
@@ -323,7 +332,7 @@ class LogWriter:
         return LogStatus(
             recorder=self.recorder,
             epoch=self.epoch,
-            cameras=len(self._cameras),
+            cameras=sum(not is_sub_stream(state.key) for state in list(self._cameras.values())),
             accepted=self._sequence,
             durable=self.durable(),
             disks=tuple(
@@ -375,7 +384,7 @@ class LogWriter:
         state.begun_us = until_us if last is None and not lasting else None
         if last is None:
             return
-        if until_us > last and state.key not in self._recorded_elsewhere:
+        if until_us > last and camera_of(state.key) not in self._recorded_elsewhere:
             stopped = self._recovered.stopped
             cause = GapCause.RECORDER_STOPPED if stopped else self._crash_cause
             self._push_gap(state, Gap(start_us=last, end_us=until_us, cause=cause))
@@ -407,9 +416,17 @@ class LogWriter:
                 known[state.key] = max(state.stored_us, known.get(state.key, 0))
         return {str(key): last for key, last in known.items() if last >= horizon}
 
+    def _update_retention_class(self, key: CameraKey) -> None:
+        if (state := self._cameras.get(key)) is not None:
+            state.keep_us = self._retention_class(key)
+
     def _retention_class(self, key: CameraKey) -> int:
         """The retention of a camera's file: its own, or the next longer of the eight in use."""
+        if is_sub_stream(key) and (key := camera_of(key)) not in self._recorded_sub_streams:
+            return ANALYSIS_KEEP_US
         retention_us = self._retentions.get(key, self._options.keep_us)
+        if retention_us // 1_000_000 == ANALYSIS_KEEP_US // 1_000_000:
+            retention_us += 1_000_000  # that name is for sub streams alone
         if retention_us in self._classes:
             return retention_us
         longer = [known for known in self._classes if known > retention_us]

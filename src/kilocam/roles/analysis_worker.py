@@ -9,14 +9,17 @@ import logging
 import sys
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.errors import FootageAwayError, FootageError
+from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.analysis.retry import TEMPORARY_ERRORS
+from kilocam.analysis.sub_stream_analysis import analyse_sub_stream
 from kilocam.analysis.workers.worker import load_analyser, prepare_process, serve_tasks
-from kilocam.core import GapCause
+from kilocam.core import CameraKey, GapCause
 from kilocam.footage_server import UnsealedFileClient
 from kilocam.record import Archive
 
@@ -51,12 +54,16 @@ def with_footage(
     archive: Archive, analyse: Callable[[AnalysisTask], AnalysisOutcome]
 ) -> Callable[[AnalysisTask], AnalysisOutcome]:
     """Wrap `analyse` so that it reads the footage of tasks with a `footage_range`."""
+    pictures = PictureReader(deblocking=False)
 
     def read_and_analyse(task: AnalysisTask) -> AnalysisOutcome:
         if task.footage_range is None:
             return analyse(task)
+        read = partial(_read, archive, task)
         try:
-            return analyse(replace(task, footage=_read(archive, task, task.footage_range)))
+            if task.sub_stream is not None:
+                return analyse_sub_stream(task, read, pictures, analyse)
+            return analyse(replace(task, footage=read(task.key, *task.footage_range)))
         except FootageError:
             _check_not_away(archive, task, task.footage_range)
             raise
@@ -64,9 +71,11 @@ def with_footage(
     return read_and_analyse
 
 
-def _read(archive: Archive, task: AnalysisTask, times: tuple[int, int]) -> StoredPieces:
+def _read(
+    archive: Archive, task: AnalysisTask, key: CameraKey, from_us: int, to_us: int
+) -> StoredPieces:
     try:
-        return tuple(archive.pieces(task.key, *times))
+        return tuple(archive.pieces(key, from_us, to_us))
     except TEMPORARY_ERRORS as error:
         raise FootageError(f"{task.what}: footage cannot be read: {error}") from error
 

@@ -31,10 +31,12 @@ from kilocam.analysis import (
     WorkerError,
     models_directory,
 )
+from kilocam.analysis.types import has_supported_audio
 from kilocam.bus import Bus, BusError
 from kilocam.core import CameraKey, SystemClock, Window, wilson_interval
 from kilocam.core.analysis_results import Contribution, UnwrittenResults, WindowResult
 from kilocam.core.metrics import counts_by_label
+from kilocam.core.streams import sub_stream_key
 from kilocam.database import DatabaseError, TenantDatabase
 from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
 from kilocam.fleet import load_camera_rules
@@ -76,6 +78,21 @@ class ArchiveFootage:
 
     def _read(self, key: CameraKey, from_us: int, to_us: int) -> StoredPieces:
         return tuple(self._archive.pieces(key, from_us, to_us, exact=self._exact))
+
+
+class ArchiveSound(ArchiveFootage):
+    """Reads footage from the requested time on, of the stream that has sound."""
+
+    def __init__(self, archive: Archive) -> None:
+        super().__init__(archive, exact=True)
+
+    @override
+    def _read(self, key: CameraKey, from_us: int, to_us: int) -> StoredPieces:
+        main = super()._read(key, from_us, to_us)
+        if not main or any(has_supported_audio(session) for session, _ in main):
+            return main
+        sub = super()._read(sub_stream_key(key), from_us, to_us)
+        return sub if any(has_supported_audio(session) for session, _ in sub) else main
 
 
 class LiveResultStorage(WindowWriter):
@@ -140,7 +157,7 @@ async def _work(child: RoleProcess) -> None:
         pool = await _start_pool(child, models, PoolOptions(workers=workers + 1))
         stack.push_async_exit(pool)
         archive = open_archive(installation)
-        footage, sound = ArchiveFootage(archive), ArchiveFootage(archive, exact=True)
+        footage, sound = ArchiveFootage(archive), ArchiveSound(archive)
         await stack.enter_async_context(leases)
         enrichments = await stack.enter_async_context(
             enrichment_services(footage, sound, database, clock, settings)

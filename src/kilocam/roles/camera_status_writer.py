@@ -5,12 +5,14 @@ that a recorder does not import the API.
 """
 
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
+from types import MappingProxyType
 
 from kilocam.core import CameraKey
 from kilocam.core.status_file import StatusFile
 from kilocam.ingest import CameraStatus
+from kilocam.roles.recorded_cameras import SubStreamStatus
 
 WRITE_EVERY_S = 2.0
 
@@ -25,7 +27,12 @@ class CameraStatusWriter:
         self._before: dict[CameraKey, CameraStatus] = {}
         self._before_us = 0
 
-    def write(self, statuses: Sequence[CameraStatus], now_us: int) -> None:
+    def write(
+        self,
+        statuses: Sequence[CameraStatus],
+        now_us: int,
+        sub_streams: Mapping[CameraKey, SubStreamStatus] = MappingProxyType({}),
+    ) -> None:
         """Replace the file; `now_us` is a monotonic time."""
         seconds = (now_us - self._before_us) / 1e6 if self._before_us else 0.0
         lines = []
@@ -47,5 +54,7 @@ class CameraStatusWriter:
                 "pipeline": status.pipeline,
                 "graph": status.graph,
             })  # fmt: skip
+            if sub_streams and (sub := sub_streams.get(key)):
+                lines[-1] |= {"sub_state": sub.connection.state, "sub_problem": sub.problem}
         self._before, self._before_us = current, now_us
         self._file.write(json.dumps(lines))

@@ -21,6 +21,7 @@ from kilocam.roles.camera_status_writer import WRITE_EVERY_S, CameraStatusWriter
 from kilocam.roles.corrected_clock import ClockCorrection, CorrectedClock
 from kilocam.roles.installation import Installation
 from kilocam.roles.message_schemas import create_bus
+from kilocam.roles.recorded_cameras import RecordedCameras
 from kilocam.roles.recorder_assignment import watch_assignment
 from kilocam.roles.recorder_metrics import show_recorder_metrics
 from kilocam.roles.recorder_retention import RecorderRetention
@@ -89,7 +90,8 @@ async def _record(
     archive = Archive(installation.footage, cipher=installation.record_cipher)
     server = FootageServer(data.recorder_socket(child.name), writer, archive, ingest.watch)
     await server.start()
-    show_recorder_metrics(child, ingest, writer)
+    cameras = RecordedCameras(ingest, publisher.selector.problem if publisher else lambda _: "")
+    show_recorder_metrics(child, cameras, writer)
     retention = RecorderRetention(installation, child.name, writer, ingest.status)
     retention.show_metrics(child)
     freeze_garbage_collector()
@@ -98,11 +100,11 @@ async def _record(
             tasks = [
                 group.create_task(ingest.run()),
                 group.create_task(
-                    _follow_assignment(child.name, installation, ingest, writer, retention)
+                    _follow_assignment(child.name, installation, cameras, writer, retention)
                 ),
                 group.create_task(retention.run()),
-                group.create_task(_report(child, ingest, writer)),
-                group.create_task(_show_cameras(data.camera_status(child.name), ingest, writer)),
+                group.create_task(_report(child, cameras, writer)),
+                group.create_task(_show_cameras(data.camera_status(child.name), cameras, writer)),
             ]
             if publisher is not None:
                 tasks.append(group.create_task(publisher.run(writer)))
@@ -140,7 +142,7 @@ class _LazyGStreamer:
 async def _follow_assignment(
     name: str,
     installation: Installation,
-    ingest: ConnectionManager,
+    recorded: RecordedCameras,
     writer: LogWriter,
     retention: RecorderRetention,
 ) -> None:
@@ -153,11 +155,12 @@ async def _follow_assignment(
             keyring = await asyncio.to_thread(Keyring.open, installation.key_file)
             async for cameras in watch_assignment(file, AddressCipher(keyring)):
                 keeps = {camera.key: camera.retention_us(default_us) for camera in cameras}
+                retention.set_sub_streams(cameras)
                 # Without the file the cameras are unknown, and no footage may be deleted.
                 if await asyncio.to_thread(file.exists):
                     await retention.set_assigned(keeps)
                 writer.skip_restart_gaps(camera.key for camera in cameras if camera.elsewhere)
-                ingest.apply(camera.spec for camera in cameras if not camera.paused)
+                recorded.apply(cameras)
                 loaded = True
                 retry.succeeded()
         except (KilocamError, OSError) as error:
@@ -166,25 +169,28 @@ async def _follow_assignment(
             await retry.wait(error)
 
 
-async def _report(child: RoleProcess, ingest: ConnectionManager, writer: LogWriter) -> None:
+async def _report(child: RoleProcess, cameras: RecordedCameras, writer: LogWriter) -> None:
     while True:
-        state = [f"recording {ingest.recording} of {ingest.cameras} cameras", writer.trouble()]
+        recording = cameras.recording
+        state = [f"recording {recording} of {cameras.cameras} cameras", writer.trouble()]
         child.report(
             "; ".join(filter(None, state)),
             ready=writer.stores(),
-            cameras=ingest.cameras,
-            recording=ingest.recording,
-            lag_ms=ingest.lag_us / 1000,
+            cameras=cameras.cameras,
+            recording=recording,
+            lag_ms=cameras.lag_us / 1000,
         )
         await asyncio.sleep(1)
 
 
-async def _show_cameras(file: Path, ingest: ConnectionManager, writer: LogWriter) -> None:
+async def _show_cameras(file: Path, cameras: RecordedCameras, writer: LogWriter) -> None:
     clock, status, problem = SystemClock(), CameraStatusWriter(file, writer.not_stored), ""
     while True:
         await asyncio.sleep(WRITE_EVERY_S)
         try:
-            await asyncio.to_thread(status.write, ingest.status(), clock.monotonic_us())
+            await asyncio.to_thread(
+                status.write, cameras.status(), clock.monotonic_us(), cameras.sub_streams()
+            )
             problem = ""
         except OSError as error:
             if problem != (problem := str(error)):

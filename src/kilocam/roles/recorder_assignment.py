@@ -10,7 +10,7 @@ import asyncio
 import json
 import logging
 from collections.abc import AsyncIterator, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -18,6 +18,7 @@ from kilocam.core import CameraKey, ConfigError
 from kilocam.core.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import CameraSettings
+from kilocam.core.streams import sub_stream_key
 from kilocam.fleet import DecryptionFailed
 from kilocam.ingest import CameraSpec
 
@@ -77,10 +78,22 @@ class AssignedCamera:
 
     @property
     def spec(self) -> CameraSpec:
-        """The camera for `kilocam.ingest`."""
-        return CameraSpec(
-            tenant=self.tenant, camera=self.camera, url=self.url, transport=self.transport
-        )
+        """The stream that is the camera's footage, for `kilocam.ingest`."""
+        url = self.detect_url if self.detect_url and self.options.record == "sub" else self.url
+        return CameraSpec(tenant=self.tenant, camera=self.camera, url=url, transport=self.transport)
+
+    @property
+    def has_two_streams(self) -> bool:
+        """Whether a sub stream is received beside the main stream."""
+        return bool(self.detect_url) and self.options.record != "sub"
+
+    @property
+    def specs(self) -> tuple[CameraSpec, ...]:
+        """All streams to connect."""
+        if not self.has_two_streams:
+            return (self.spec,)
+        name = sub_stream_key(self.key).camera
+        return self.spec, replace(self.spec, camera=name, url=self.detect_url)
 
 
 def declared_camera(camera: CameraSettings, default_keep_us: int) -> AssignedCamera:

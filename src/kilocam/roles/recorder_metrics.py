@@ -2,13 +2,13 @@
 
 from collections.abc import Callable, Iterable
 
-from kilocam.ingest import ConnectionManager
 from kilocam.record import LogWriter
 from kilocam.record.unsealed_files import DiskStatus
+from kilocam.roles.recorded_cameras import RecordedCameras
 from kilocam.supervisor.role_process import RoleProcess
 
 
-def show_recorder_metrics(child: RoleProcess, ingest: ConnectionManager, writer: LogWriter) -> None:
+def show_recorder_metrics(child: RoleProcess, ingest: RecordedCameras, writer: LogWriter) -> None:
     """Register the metrics of cameras and disks."""
 
     def by_disk(read: Callable[[DiskStatus], float]) -> Iterable[tuple[tuple[str], float]]:
@@ -20,6 +20,11 @@ def show_recorder_metrics(child: RoleProcess, ingest: ConnectionManager, writer:
         "cameras", "Cameras that this process has to record.", lambda: ingest.cameras
     )
     metrics.watch_gauge("cameras_recording", "Cameras that send footage.", lambda: ingest.recording)
+    metrics.watch_gauge(
+        "sub_streams_failed",
+        "Cameras whose sub stream is down or cannot be analysed.",
+        lambda: sum(bool(each.problem) for each in ingest.sub_streams().values()),
+    )
     metrics.watch_gauge(
         "lag_seconds", "Delay in reading the cameras' sockets.", lambda: max(0, ingest.lag_us) / 1e6
     )

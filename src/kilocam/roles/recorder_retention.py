@@ -17,10 +17,12 @@ from kilocam.core import CameraKey, KilocamError, RetryDelay, now_us
 from kilocam.core.child_process import start_process
 from kilocam.core.metrics import ReadLabelled
 from kilocam.core.status_file import StatusFile
+from kilocam.core.streams import camera_of, is_sub_stream
 from kilocam.fleet.storage_reports import REPORT_SUFFIX, StorageReport
 from kilocam.ingest import CameraStatus
 from kilocam.record import LogWriter, RetentionPolicy, StorageUsage
 from kilocam.roles.installation import Installation
+from kilocam.roles.recorder_assignment import AssignedCamera
 from kilocam.roles.retention_rules import RetentionRuleFile
 from kilocam.roles.storage_report import StorageReporter, ThinningStatus, read_thinning_status
 from kilocam.supervisor.role_process import RoleProcess
@@ -32,7 +34,7 @@ _log = logging.getLogger(__name__)
 
 
 class RecorderRetention:
-    """The retention of the recorder `name`; `statuses` gives the cameras that it records."""
+    """The retention of the recorder `name`; `statuses` gives the streams that it receives."""
 
     def __init__(
         self,
@@ -50,6 +52,8 @@ class RecorderRetention:
         self._rules = RetentionRuleFile(installation)
         self._following = asyncio.Lock()
         self._assigned: Mapping[CameraKey, int] | None = None
+        self._recorded_sub_streams: set[CameraKey] = set()
+        """Cameras whose sub stream stays as long as their main stream."""
         self._policy: RetentionPolicy | None = None
         self._reporter = StorageReporter(installation, name)
         self._file = installation.data.run / f"{name}{REPORT_SUFFIX}"
@@ -57,6 +61,14 @@ class RecorderRetention:
         self._report: StorageReport | None = None
         self._thinning = ThinningStatus()
         self._warned_s = -math.inf
+
+    def set_sub_streams(self, cameras: Sequence[AssignedCamera]) -> None:
+        """Take which sub streams are recorded, and which are only analysed."""
+        two = [camera for camera in cameras if camera.has_two_streams]
+        self._recorded_sub_streams = {each.key for each in two if each.options.record == "both"}
+        for camera in two:
+            is_recorded = camera.key in self._recorded_sub_streams
+            self._writer.set_sub_stream(camera.key, is_recorded=is_recorded)
 
     async def set_assigned(self, keeps: Mapping[CameraKey, int]) -> None:
         """Take the `keep` of the assigned cameras; call it before they are recorded."""
@@ -157,6 +169,8 @@ class RecorderRetention:
         self._first_seen = {}
         for status in self._statuses():
             key = CameraKey(status.tenant, status.camera)
+            if is_sub_stream(key) and camera_of(key) not in self._recorded_sub_streams:
+                continue  # it needs the space of an hour, whatever the rules are
             first_s, first_bytes = before.get(key, (now_s, status.bytes))
             if status.bytes < first_bytes:
                 first_s, first_bytes = now_s, status.bytes

@@ -63,7 +63,7 @@ class StorageReporter:
         """The report for the rate on the disks, which `bitrates` divide among the rules."""
         rates = Counter[RetentionRule]()
         for key, bitrate in bitrates.items():
-            if bitrate and (rule := policy.cameras.get(key)):
+            if bitrate and (rule := policy.current_rule(key)):
                 rates[rule] += bitrate
         total = rates.total()
         bytes_per_s = usage.bytes_per_s or total / 8

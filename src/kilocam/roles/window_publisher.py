@@ -12,7 +12,7 @@ import json
 import logging
 import time
 from collections import deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol
@@ -23,6 +23,7 @@ from kilocam.core.status_file import StatusFile
 from kilocam.record import NO_KEYS, LogPosition, LogStatus, RecordCipher, replay
 from kilocam.roles.message_schemas import gop_subject, gops_message_id
 from kilocam.roles.published_windows import trace_published, trace_when_published
+from kilocam.roles.window_selector import SILENT_US, WindowSelector
 
 _log = logging.getLogger(__name__)
 
@@ -35,6 +36,8 @@ _MAX_UNACKNOWLEDGED = 20_000
 """Limits the memory if the watermark cannot move because a disk hangs: 40 s of 1000 cameras."""
 _PAUSE_S = 0.01
 """Pause after each message: with 1000 cameras, 64 messages for 64 partitions every 0.6 s."""
+_SELECTOR_LEAD_US = 3 * SILENT_US
+"""So much earlier a replay begins, to choose the same streams as during recording."""
 _SETTLE_S = 0.5
 _WARN_AFTER_S = 5.0
 _SEND_S = 10.0
@@ -98,6 +101,7 @@ class WindowPublisher:
         self._logged = ""
         self._save_error = ""
         """Why the watermark cannot be written."""
+        self.selector = WindowSelector()
         self.announced = 0
         """Number of windows that the queue has acknowledged."""
 
@@ -108,13 +112,15 @@ class WindowPublisher:
 
     def announce(self, ref: GopRef, position: LogPosition) -> None:
         """Publish a window soon; while behind, it is read from stored footage later."""
-        if self._behind:
+        selected = self.selector.select(ref)
+        if self._behind or not selected:
             return
         if self._unacknowledged >= _MAX_UNACKNOWLEDGED:
             self._fall_behind("the queue or the disk does not respond")
             return
-        self._unacknowledged += 1
-        self._collected.append((ref, position))
+        self._unacknowledged += len(selected)
+        for each in selected:
+            self._collected.append((each, position))
         self._waiting.set()
 
     async def run(self, log: RecorderLog) -> None:
@@ -204,8 +210,8 @@ class WindowPublisher:
             raise BusUnavailable("the disk does not respond")
         # Sequence numbers are wall times in microseconds, or greater (I9).
         start = max(self._mark.sequence, now_us() - MAX_WINDOW_AGE_US)
-        position = LogPosition(recorder=self._recorder, sequence=start)
-        found = replay(self._paths, position, self._cipher)
+        position = LogPosition(recorder=self._recorder, sequence=start - _SELECTOR_LEAD_US)
+        found = _selected(replay(self._paths, position, self._cipher), start)
         wanted = itertools.takewhile(lambda item: item[1].sequence <= upto, found)
         while batch := await asyncio.to_thread(lambda: list(itertools.islice(wanted, _BATCH))):
             await self._send(batch)
@@ -260,6 +266,17 @@ class WindowPublisher:
 
     def _write(self, mark: LogPosition) -> None:
         StatusFile(self._file).write(json.dumps({"sequence": mark.sequence}))
+
+
+def _selected(
+    found: Iterable[tuple[GopRef, LogPosition]], after: int
+) -> Iterator[tuple[GopRef, LogPosition]]:
+    """The windows to publish of those after a sequence number."""
+    selector = WindowSelector()
+    for ref, position in found:
+        for each in selector.select(ref):
+            if position.sequence > after:
+                yield each, position
 
 
 def _by_subject(refs: Iterable[GopRef]) -> dict[str, tuple[GopRef, ...]]:

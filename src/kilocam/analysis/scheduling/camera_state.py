@@ -12,6 +12,7 @@ from kilocam.analysis.scheduling.types import (
     WindowCounts,
 )
 from kilocam.core import CameraKey
+from kilocam.core.streams import sub_stream_key
 
 MAX_SETTLED = 64
 """Settled windows that a camera remembers, to recognise repeated offers."""
@@ -42,6 +43,8 @@ class CameraQueueState:
     """The same for the first frame after the key frame. At a constant bit rate the key frame uses
     up the bits, so the next frame is quantised too coarsely for noise. Its size then shows
     motion."""
+    of_sub_stream: bool = False
+    """The stream that the thresholds are for; frames of the other one have other sizes."""
     active: bool = False
     """The last analysis found a change or motion."""
     newest: PendingWindow | None = None
@@ -72,6 +75,16 @@ class CameraQueueState:
         self.settled.append(start_us)
         if len(self.settled) > MAX_SETTLED:
             self.known.discard(self.settled.popleft())
+
+    @property
+    def baseline_key(self) -> CameraKey:
+        """The name under which the baseline is stored."""
+        return sub_stream_key(self.key) if self.of_sub_stream else self.key
+
+    def restore(self, known: ActivityBaseline) -> None:
+        """Continue with the thresholds of a baseline."""
+        self.threshold = ActivityThreshold.from_levels(known.levels)
+        self.onset_threshold = ActivityThreshold.from_levels(known.onsets)
 
     def baseline(self) -> ActivityBaseline:
         """Usual activity, for the next analysis process."""

@@ -17,10 +17,10 @@ import heapq
 from bisect import bisect_left, insort
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from types import MappingProxyType
 
-from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL, ActivityThreshold
+from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL
 from kilocam.analysis.scheduling.camera_state import CameraQueueState
 from kilocam.analysis.scheduling.live_queue import LiveQueue
 from kilocam.analysis.scheduling.load_control import LoadControl
@@ -36,6 +36,7 @@ from kilocam.analysis.scheduling.window_counters import WindowCounters
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
 from kilocam.core.analysis_results import SkippedWindow, SkipReason
+from kilocam.core.streams import ANALYSED_CODECS, window_stream
 
 WINDOW_US = 2_000_000
 BACKLOG_GROUP_US = 10_000_000
@@ -97,7 +98,7 @@ class SchedulerOptions:
     max_age_us: int = 3_600_000_000
     max_whole_window_lag_us: int = 1_000_000
     """The rest of the previous window is analysed only if the newest one is no older than this."""
-    codecs: frozenset[str] = frozenset({"h264", "h265"})
+    codecs: frozenset[str] = ANALYSED_CODECS
     """Codecs that can be decoded."""
     weight: Callable[[CameraKey], float] = lambda _key: 1.0
     """Current weight of a camera."""
@@ -181,7 +182,7 @@ class Scheduler:
 
         They include cameras without windows so far, and cameras whose lease has ended.
         """
-        met = {key: camera.baseline() for key, camera in self._cameras.items()}
+        met = {camera.baseline_key: camera.baseline() for camera in self._cameras.values()}
         return {**self._baselines, **met}
 
     def drain_skipped(self) -> list[SkippedWindow]:
@@ -198,8 +199,13 @@ class Scheduler:
         if ref.start_us in camera.known:
             self._check_onset(camera, ref)
             return False
+        late, (codec, of_sub_stream) = _is_late(camera, ref.start_us, now_us), window_stream(ref)
+        if of_sub_stream != camera.of_sub_stream:
+            if late:
+                ref = replace(ref, complexity=0.0)  # unknown: the thresholds are not for it
+            else:
+                self._switch_stream(camera)
         level, threshold = self.gate_level, camera.threshold
-        late = _is_late(camera, ref.start_us, now_us)
         # Late windows do not lie between two analyses, so they are not learnt as quiet.
         busy = (threshold.exceeds if late else threshold.observe)(ref.complexity, level)
         # A trained threshold gives the same answer for both.
@@ -210,8 +216,9 @@ class Scheduler:
         pending = PendingWindow(
             ref.start_us, ref.gop_us, position, busy, stands_out, end_us, (ref.complexity,)
         )
+        pending.of_sub_stream = of_sub_stream
         self._counters.record_offered(camera, pending)
-        if ref.codec not in self._options.codecs:
+        if codec not in self._options.codecs:
             self._counters.record_skipped(camera, pending, SkipReason.CODEC)
         elif now_us - pending.start_us > self._options.max_age_us:
             self._counters.record_skipped(camera, pending, SkipReason.TOO_OLD)
@@ -308,7 +315,7 @@ class Scheduler:
             camera = self._cameras.pop(key)
             self._live_queue.remove(camera)
             self._counters.remove_camera(camera)
-            self._baselines[key] = camera.baseline()
+            self._baselines[camera.baseline_key] = camera.baseline()
 
     def check_invariants(self) -> None:
         """For tests: check that every window is counted once and stored in exactly one place."""
@@ -325,14 +332,22 @@ class Scheduler:
 
     def _add_camera(self, key: CameraKey, now_us: int) -> CameraQueueState:
         known = self._baselines.get(key, ActivityBaseline())
-        return CameraQueueState(
+        camera = CameraQueueState(
             key=key,
             partition=key.partition,
             last_look_us=now_us - self._options.quiet_interval_us,
-            threshold=ActivityThreshold.from_levels(known.levels),
-            onset_threshold=ActivityThreshold.from_levels(known.onsets),
             active=known.active,
         )
+        camera.restore(known)
+        return camera
+
+    def _switch_stream(self, camera: CameraQueueState) -> None:
+        self._baselines[camera.baseline_key] = camera.baseline()
+        camera.of_sub_stream = not camera.of_sub_stream
+        known = self._baselines.get(camera.baseline_key, ActivityBaseline())
+        camera.restore(known)
+        if camera.last_offered is None:
+            camera.active = known.active
 
     def _note_time(self, now_us: int) -> None:
         """After the clock was set back, make all cameras wait from the new time on."""

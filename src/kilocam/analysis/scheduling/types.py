@@ -37,6 +37,7 @@ class PendingWindow:
     """Only its later packets showed activity."""
     audit: bool = False
     """It was skipped as quiet, and is analysed to measure the miss rate."""
+    of_sub_stream: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)

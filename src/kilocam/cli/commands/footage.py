@@ -23,6 +23,7 @@ from kilocam.core import (
 )
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
+from kilocam.core.streams import camera_of, describe_stream, is_sub_stream, sub_stream_key
 from kilocam.playback import ExportResult, FootageCache, FootageRange, NotPlayable, playable_tracks
 from kilocam.playback import export as write_mp4
 from kilocam.record import (
@@ -84,17 +85,26 @@ class ReaderError(KilocamError):
 @click.option("--from", "start", required=True, help="First moment, such as 2026-11-23T21:40:14Z.")
 @click.option("--to", "end", required=True, help="Last moment.")
 @click.option("-o", "--output", required=True, type=FILE, help="MP4 file to write; must not exist.")
+@click.option("--sub-stream", is_flag=True, help="Write the sub stream in place of the main one.")
 @data_option()
 @config_option()
 def export(
-    *, camera: str, start: str, end: str, output: Path, data: Path, config: Path | None
+    *,
+    sub_stream: bool,
+    camera: str,
+    start: str,
+    end: str,
+    output: Path,
+    data: Path,
+    config: Path | None,
 ) -> None:
     """Write footage to an MP4 file.
 
     The file begins at the last key frame at or before --from. It holds video and audio as the
     camera sent them.
     """
-    wanted = FootageRange(key=camera_key(camera), from_us=parse_time(start), to_us=parse_time(end))
+    key = sub_stream_key(camera_key(camera)) if sub_stream else camera_key(camera)
+    wanted = FootageRange(key=key, from_us=parse_time(start), to_us=parse_time(end))
     if wanted.from_us >= wanted.to_us:
         raise ConfigError(f"--from {start} is not before --to {end}; give an earlier start")
     if output.exists():
@@ -118,17 +128,19 @@ def export(
 
 def _nothing(archive: Archive, wanted: FootageRange, gaps: list[Gap]) -> ExportError:
     """The error for a range without footage, with the cause."""
-    what = f"camera {wanted.key}: nothing is recorded"
+    name = describe_stream(wanted.key)
+    what = f"camera {name}: nothing is recorded"
     if away := next((gap for gap in gaps if gap.cause is GapCause.AWAY), None):
-        return ExportError(f"camera {wanted.key}: this range was recorded, but {away.detail}")
+        return ExportError(f"camera {name}: this range was recorded, but {away.detail}")
     if gaps:
         causes = sorted({_why(gap) for gap in gaps})
         return ExportError(f"{what} in this range ({'; '.join(causes)}); choose another range")
     known = archive.keys()
-    if wanted.key not in known:
+    if camera_of(wanted.key) not in known:
         names = ", ".join(map(str, known[:10])) or "none"
         return ExportError(f"{what}; check the name, footage exists of: {names}")
-    return ExportError(f"{what} in this range; choose another range")
+    remedy = ', or set record = "both"' if is_sub_stream(wanted.key) else ""
+    return ExportError(f"{what} in this range; choose another range{remedy}")
 
 
 def _missing(wanted: FootageRange, spans: list[Span], gaps: list[Gap]) -> list[str]:
@@ -245,7 +257,7 @@ def _check_verified(files: list[Path], key: CameraKey | None, *, damaged: bool) 
 
 def _cameras_in(file: Path) -> set[CameraKey]:
     with contextlib.suppress(OSError):  # already reported as damaged
-        return {line.header.key for line in list_records(file) if line.header.tenant}
+        return {camera_of(line.header.key) for line in list_records(file) if line.header.tenant}
     return set()
 
 
@@ -254,7 +266,7 @@ def _damage(damage: Damage) -> str:
     if damage.key is None:
         return where
     times = [format_time(us) for us in (damage.from_us, damage.to_us) if us is not None]
-    return f"{where}; camera {damage.key} {' to '.join(times)}"
+    return f"{where}; camera {describe_stream(damage.key)} {' to '.join(times)}"
 
 
 @click.command(epilog="\b\nExample:\n  kilocam reader data/footage/FILE.kcw")

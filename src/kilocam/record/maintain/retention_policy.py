@@ -11,6 +11,7 @@ from typing import Protocol
 
 from kilocam.core import CameraKey, Span
 from kilocam.core.retention_rule import FootageParts, RetentionRule
+from kilocam.core.streams import camera_of, is_sub_stream
 from kilocam.record.file_names import FileName
 from kilocam.record.gop_tracker import MAX_GOP_US
 
@@ -37,7 +38,19 @@ class RetentionPolicy:
 
     def rule_of(self, key: CameraKey, name: FileName) -> RetentionRule:
         """The rule for a camera's footage in a file."""
-        return self.cameras.get(key) or RetentionRule(keep_us=name.keep_s * _S)
+        rule, named = self.current_rule(key), RetentionRule(keep_us=name.keep_s * _S)
+        if rule is None or (
+            name.is_for_analysis and is_sub_stream(key) and named.keep_us < rule.keep_us
+        ):
+            return named
+        return rule
+
+    def current_rule(self, key: CameraKey) -> RetentionRule | None:
+        """The rule of a camera or its recorded sub stream, of which no thinned footage stays."""
+        if not is_sub_stream(key):
+            return self.cameras.get(key)
+        rule = self.cameras.get(camera_of(key))
+        return rule and RetentionRule(keep_us=rule.keep_us)
 
     def earliest_due(self, name: FileName) -> int:
         """Until this time no footage in the file expires, whichever cameras it has."""

@@ -8,6 +8,7 @@ from pathlib import Path
 from blake3 import blake3
 
 from kilocam.core import CameraKey
+from kilocam.core.streams import camera_of
 from kilocam.record.errors import FormatError
 from kilocam.record.file_names import FileName, parse_name
 from kilocam.record.format import RecordHeader, RecordKind, payload_matches
@@ -116,7 +117,7 @@ class _RecordFilter:
     def header(self, header: RecordHeader) -> bool:
         if header.kind not in (RecordKind.PIECE, RecordKind.GAP):
             return True
-        if self.key is not None and header.key != self.key:
+        if self.key is not None and camera_of(header.key) != self.key:
             return False
         return self.span(header.wall_us, header.wall_us + header.duration_us)
 

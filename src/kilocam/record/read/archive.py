@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from kilocam.core import CameraKey, CameraSession, Gap, Piece, PieceFlag, Span
+from kilocam.core.streams import is_sub_stream
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.format import RecordKind
 from kilocam.record.gop_tracker import MAX_GOP_US
@@ -55,7 +56,7 @@ class Archive:
         return bool(self._finder.sources)
 
     def keys(self) -> list[CameraKey]:
-        """Cameras with stored footage."""
+        """Cameras with stored footage; their sub streams are not listed."""
         found: set[CameraKey] = set()
         for log_file in self._newest():
             record = self._files.first_record(log_file)
@@ -64,7 +65,7 @@ class Archive:
             found.update(self._files.cameras_in(log_file))
         for source in self._finder.sources:
             found.update(source.keys())
-        return sorted(found)
+        return sorted(key for key in found if not is_sub_stream(key))
 
     def spans(self, key: CameraKey, from_us: int, to_us: int) -> list[Span]:
         """Time ranges with footage; adjacent ones are joined (record.md, "Coverage")."""
