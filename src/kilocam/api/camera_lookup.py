@@ -9,6 +9,7 @@ from typing import Protocol, TypeVar
 from kilocam.api.catalogue import Caller
 from kilocam.api.mask_access import MaskAccess, sees_unmasked
 from kilocam.api.problems import Problem
+from kilocam.api.stream_choice import StreamChooser, StreamRequest
 from kilocam.core import CameraKey, check_id
 from kilocam.core.geometry import overlaps
 from kilocam.core.rules import Redactions
@@ -40,6 +41,7 @@ class CameraLookup:
         fleet: all cameras.
         seen: which of a tenant's cameras have events, also removed ones.
         views: the masks that apply to callers.
+        streams: chooses between main and sub stream; without it only main streams are shown.
     """
 
     def __init__(
@@ -49,7 +51,10 @@ class CameraLookup:
         fleet: Fleet,
         seen: Callable[[str, Collection[str]], Awaitable[Collection[str]]] | None = None,
         views: MaskAccess | None = None,
+        *,
+        streams: StreamChooser | None = None,
     ) -> None:
+        self._streams = streams
         self._views = views or MaskAccess(fleet.rules.masks)
         self._recorded = recorded
         self._stored = stored
@@ -86,6 +91,12 @@ class CameraLookup:
         """The camera's key and the caller's view of it; raises the errors of `key`."""
         key = await self.key(caller.tenant, camera)
         return key, await self._views.view_for(caller, key)
+
+    async def stream(self, request: StreamRequest) -> tuple[CameraKey, ViewOptions]:
+        """The name in the log and the view to play; see `StreamChooser.choose`."""
+        if self._streams is None:
+            return request.key, request.view
+        return await self._streams.choose(request)
 
     async def redact_events(self, caller: Caller, events: Sequence[Event]) -> tuple[Event, ...]:
         """The events that the caller may see, without the texts of hidden areas."""

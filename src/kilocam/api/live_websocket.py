@@ -18,6 +18,7 @@ from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Reach
 from kilocam.api.input_checks import parse_input
 from kilocam.api.problems import Problem, ProblemTranslator
+from kilocam.api.stream_choice import StreamRequest
 from kilocam.api.view_params import ViewParams
 from kilocam.api.websocket import (
     SEND_TIMEOUT_S,
@@ -90,7 +91,11 @@ class LiveWebSocket:
         key, view, check_access = await authorise_viewer(
             socket, self._identity, self._cameras, camera
         )
-        pictures = self._playback.live(key, params.shown(view), sound=_sound(socket))
+        sound = _sound(socket)
+        stream, shown = await self._cameras.stream(
+            StreamRequest(key=key, view=params.shown(view), stream=params.stream, with_sound=sound)
+        )
+        pictures = self._playback.live(stream, shown, sound=sound)
         await send_until_disconnect(socket, _send(socket, pictures), check_access)
 
 

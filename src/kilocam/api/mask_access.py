@@ -14,6 +14,7 @@ from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, KilocamError, redact_url_paths
 from kilocam.core.files import write_atomic
 from kilocam.core.rules import REDACT_ALL, Redactions
+from kilocam.core.streams import camera_of
 from kilocam.fleet import FleetNotFound, Role
 from kilocam.playback import UNALTERED_VIEW, UNMASKED_VIEW, ViewOptions, masked_view
 
@@ -133,6 +134,7 @@ class MaskAccess:
 
         `first_s`: how long to wait if nothing is cached.
         """
+        key = camera_of(key)  # links to segments of a sub stream end when the camera gets masks
         cached = self._cache.get(key)
         if cached is None or time.monotonic() >= cached.until_s:
             await self._refresh(key, cached, _REFRESH_TIMEOUT_S if cached else first_s)

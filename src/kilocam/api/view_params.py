@@ -7,6 +7,7 @@ from pydantic import Field
 
 from kilocam.api.catalogue import ApiModel
 from kilocam.api.problems import Problem
+from kilocam.api.stream_choice import StreamParams
 from kilocam.media.fisheye import DewarpedArea
 from kilocam.playback import ViewOptions
 
@@ -40,7 +41,7 @@ class FisheyeParams(ApiModel):
             ) from None
 
 
-class ViewParams(FisheyeParams):
+class ViewParams(StreamParams, FisheyeParams):
     """Options for video."""
 
     quality: Annotated[

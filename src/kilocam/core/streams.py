@@ -1,6 +1,7 @@
 """Names of a camera's sub stream in the log and on the queue (`docs/design/sub-streams.md`)."""
 
 from dataclasses import replace
+from enum import StrEnum
 
 from kilocam.core.footage_types import GopRef
 from kilocam.core.ids import CameraKey
@@ -15,6 +16,17 @@ ANALYSED_CODECS = frozenset({"h264", "h265"})
 MAX_KEY_FRAME_DISTANCE_US = 30_000_000
 """A window that is further from its key frame is not analysed."""
 _CODEC_SUFFIX = "/sub"
+
+
+class StreamFit(StrEnum):
+    """How a sub stream shows the main stream's picture; users see these values."""
+
+    SAME = "same"
+    SQUEEZED = "squeezed"
+    """All of it, with another aspect ratio."""
+    CROPPED = "cropped"
+    LETTERBOXED = "letterboxed"
+    """All of it and more, mostly black bars."""
 
 
 def sub_stream_key(key: CameraKey) -> CameraKey:

@@ -11,6 +11,7 @@ from kilocam.analysis import RedactionDetector, models_directory
 from kilocam.api import CameraLookup
 from kilocam.api.mask_access import MaskAccess
 from kilocam.api.operations.sites import SiteCameraStatuses
+from kilocam.api.stream_choice import StreamChooser
 from kilocam.database import TenantDatabase
 from kilocam.events import (
     ChangeFeed,
@@ -32,6 +33,7 @@ from kilocam.playback import MediaUrlKeys, Playback
 from kilocam.roles.archives import open_archive, open_live_footage, watch_machines
 from kilocam.roles.camera_status_reader import CameraStatusReader
 from kilocam.roles.installation import Installation
+from kilocam.roles.stream_reports import StreamReports
 
 
 class _Secrets(Mapping[str, bytes]):
@@ -67,6 +69,7 @@ class ApiStores:
     playback: Playback
     events: EventQueries
     cameras: CameraLookup
+    streams: StreamReports
     feed: ChangeFeed
     searches: SavedSearchStore
     masks: MaskAccess
@@ -105,6 +108,8 @@ async def open_stores(
     feed = await stack.enter_async_context(ChangeFeed(events, changes))
     audit_log = AuditLog(database)
     stack.push_async_callback(audit_log.close)
+    streams = StreamReports(archive)
+    chooser = StreamChooser(statuses, playback, streams)
     return ApiStores(
         database=database,
         fleet=fleet,
@@ -114,7 +119,10 @@ async def open_stores(
         statuses=statuses,
         playback=playback,
         events=events,
-        cameras=CameraLookup(statuses, archive.keys, fleet, events.known_cameras, masks),
+        cameras=CameraLookup(
+            statuses, archive.keys, fleet, events.known_cameras, masks, streams=chooser
+        ),
+        streams=streams,
         feed=feed,
         searches=SavedSearchStore(database, events),
         masks=masks,

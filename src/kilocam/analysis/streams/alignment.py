@@ -2,13 +2,13 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from enum import StrEnum
 
 import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis.pictures import Picture, PictureSource, StoredPieces
 from kilocam.core.geometry import Box
+from kilocam.core.streams import StreamFit
 
 WHOLE_AREA: Box = (0.0, 0.0, 1.0, 1.0)
 MAX_OFFSET_US = 600_000
@@ -17,17 +17,6 @@ _EDGE_TOLERANCE = 0.02
 _ASPECT_TOLERANCE = 0.03
 _FILL = 114
 """Grey for the parts that a cropped sub stream lacks; detectors are trained with such borders."""
-
-
-class StreamFit(StrEnum):
-    """How a sub stream shows the main stream's picture; users see these values."""
-
-    SAME = "same"
-    SQUEEZED = "squeezed"
-    """All of it, with another aspect ratio."""
-    CROPPED = "cropped"
-    LETTERBOXED = "letterboxed"
-    """All of it and more, mostly black bars."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

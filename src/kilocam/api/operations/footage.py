@@ -16,6 +16,7 @@ from kilocam.api.input_checks import check_time_order
 from kilocam.api.mask_access import redact_urls_for
 from kilocam.api.operations.cameras import CameraId
 from kilocam.api.problems import Problem
+from kilocam.api.stream_choice import StreamParams, StreamRequest
 from kilocam.api.view_params import FisheyeParams, ViewParams
 from kilocam.core import CameraKey, ConfigError, Gap, Span, format_time, now_us, parse_time
 from kilocam.fleet import Role
@@ -80,7 +81,7 @@ class PlaylistIn(ViewParams):
     ] = None
 
 
-class SnapshotIn(FisheyeParams):
+class SnapshotIn(StreamParams, FisheyeParams):
     """A camera and a moment."""
 
     id: CameraId
@@ -223,9 +224,10 @@ class FootageOperations:
                 422, "invalid", f"without 'to' a playlist begins at most {hours} h ago; give 'to'"
             )
         key, view = await self._cameras.view(caller, given.id)
-        async with self._explain_gaps(caller, key, given.start, end):
+        stream, shown = await self._stream(key, view, given, end)
+        async with self._explain_gaps(caller, stream, given.start, end):
             text = await self._playback.playlist(
-                key, given.start, given.end, base=MEDIA_PATH, view=given.shown(view)
+                stream, given.start, given.end, base=MEDIA_PATH, view=shown
             )
             if "#EXTINF" not in text:
                 raise PlaybackError(
@@ -240,9 +242,17 @@ class FootageOperations:
         key, view = await self._cameras.view(caller, given.id)
         at = now_us() if given.at is None else given.at
         part = _part(given.part) if given.part else None
-        async with self._explain_gaps(caller, key, at, at + 1):
+        span = None if given.at is None else Span(start_us=at, end_us=at + 1)
+        # A part is given in fractions of the main stream.
+        wanted = "main" if part and given.stream == "auto" else given.stream
+        stream, shown = await self._cameras.stream(
+            StreamRequest(
+                key=key, view=given.shown(view), stream=wanted, span=span, with_sound=False
+            )
+        )
+        async with self._explain_gaps(caller, stream, at, at + 1):
             picture = await self._playback.snapshot(
-                key, given.at, max_width=given.width, part=part, view=given.shown(view)
+                stream, given.at, max_width=given.width, part=part, view=shown
             )
         await self._cameras.check_view(caller, key, view)  # decoding may have waited in a queue
         headers = {"Kilocam-Taken": format_time(picture.taken_us), **_PRIVATE}
@@ -252,15 +262,16 @@ class FootageOperations:
         """An MP4 file, written while it is sent."""
         _check_range(given.start, given.end, MAX_PLAYLIST_US)
         key, view = await self._cameras.view(caller, given.id)
-        async with self._explain_gaps(caller, key, given.start, given.end):
-            made = await self._playback.clip(key, given.start, given.end, given.shown(view))
+        stream, shown = await self._stream(key, view, given, given.end)
+        async with self._explain_gaps(caller, stream, given.start, given.end):
+            made = await self._playback.clip(stream, given.start, given.end, shown)
         headers = file_headers(given.id, given.start, self._zone)
         if made.left_out:
             headers["Kilocam-Left-Out"] = header_text("; ".join(made.left_out))
         body = self._while_masks_hold(caller, key, view, made.chunks)
 
         async def sized() -> SizedBody | None:
-            file = await self._playback.clip_file(key, given.start, given.end, given.shown(view))
+            file = await self._playback.clip_file(stream, given.start, given.end, shown)
             return self._sized(caller, key, view, file)
 
         return BinaryAnswer(content_type=made.mime, body=body, headers=headers, sized=sized)
@@ -285,6 +296,14 @@ class FootageOperations:
             return self._sized(caller, key, view, file)
 
         return BinaryAnswer(content_type=made.mime, body=body, headers=headers, sized=sized)
+
+    async def _stream(
+        self, key: CameraKey, view: ViewOptions, given: ClipIn | PlaylistIn, end_us: int
+    ) -> tuple[CameraKey, ViewOptions]:
+        span = Span(start_us=given.start, end_us=end_us)
+        return await self._cameras.stream(
+            StreamRequest(key=key, view=given.shown(view), stream=given.stream, span=span)
+        )
 
     def _sized(
         self, caller: Caller, key: CameraKey, view: ViewOptions, file: ClipFile | None
