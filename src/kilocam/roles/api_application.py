@@ -40,6 +40,7 @@ from kilocam.api.operations.saved_searches import SavedSearchOperations
 from kilocam.api.operations.sign_in_links import SignInLinkOperations
 from kilocam.api.operations.similarity import SimilarityOperations
 from kilocam.api.operations.sites import SiteOperations
+from kilocam.api.operations.streams import StreamOperations
 from kilocam.api.operations.tokens import TokenOperations
 from kilocam.api.operations.users import UserOperations
 from kilocam.api.problems import ProblemTranslator
@@ -274,6 +275,7 @@ async def _operations(
     return (
         SignInLinkOperations(stores.sessions),
         FootageOperations(stores.playback, cameras, zone),
+        StreamOperations(fleet, stores.statuses, stores.streams),
         TokenOperations(fleet, stores.sessions),
         models,
         EventOperations(events, stores.feed, cameras, hybrid),
