@@ -61,6 +61,7 @@ from kilocam.client.schemas import (
     SimilarList,
     StorageOut,
     StreamList,
+    StreamsOut,
     TokenList,
     UserList,
     UserOut,
@@ -363,6 +364,7 @@ class ClientOperations:
         *,
         id: str,
         flat: str = ...,
+        stream: Literal["main", "sub", "auto"] = ...,
         quality: Literal["full", "low"] = ...,
         from_: str,
         to: str | None = ...,
@@ -375,6 +377,7 @@ class ClientOperations:
         *,
         id: str,
         flat: str = ...,
+        stream: Literal["main", "sub", "auto"] = ...,
         at: str | None = ...,
         width: int | None = ...,
         part: str = ...,
@@ -389,6 +392,7 @@ class ClientOperations:
         from_: str,
         to: str,
         flat: str = ...,
+        stream: Literal["main", "sub", "auto"] = ...,
         quality: Literal["full", "low"] = ...,
     ) -> bytes:
         """Get a range as an MP4 file."""
@@ -649,6 +653,10 @@ class ClientOperations:
     @operation("GET", "/v1/fetches/{id}")
     def get_fetch(self, *, id: str) -> FetchOut:
         """Get the progress of a fetch of footage from a site."""
+
+    @operation("GET", "/v1/cameras/{id}/streams")
+    def get_streams(self, *, id: str) -> StreamsOut:
+        """List the main and the sub stream of a camera with their size and cost."""
 
     @operation("POST", "/v1/tokens")
     def create_token(

@@ -225,6 +225,7 @@ class CameraStatusOut(TypedDict):
     fps: float
     last_packet_at: str | None
     pipeline: NotRequired[str]
+    sub_stream_problem: NotRequired[str]
 
 
 class CameraOut(TypedDict):
@@ -684,7 +685,7 @@ class PresenceMode(TypedDict):
     mode: Literal["home", "away"]
 
 
-class StreamOut(TypedDict):
+class kilocam__api__operations__outputs__StreamOut(TypedDict):
     name: str
     delivered: int
     dead_letters: int
@@ -692,7 +693,7 @@ class StreamOut(TypedDict):
 
 
 class StreamList(TypedDict):
-    items: list[StreamOut]
+    items: list[kilocam__api__operations__outputs__StreamOut]
     next_cursor: NotRequired[None]
 
 
@@ -904,6 +905,27 @@ class FetchOut(TypedDict):
     come: int
     size: int
     problem: str
+
+
+class kilocam__api__operations__streams__StreamOut(TypedDict):
+    name: Literal["main", "sub"]
+    state: str
+    reason: str
+    recorded: bool
+    analysed: bool
+    codec: str
+    width: int
+    height: int
+    has_audio: bool
+    fps: float
+    bitrate_bps: int
+    bytes_per_day: int
+
+
+class StreamsOut(TypedDict):
+    items: list[kilocam__api__operations__streams__StreamOut]
+    fit: Literal["same", "squeezed", "cropped", "letterboxed"] | None
+    area: list[float] | None
 
 
 class NewTokenOut(TypedDict):

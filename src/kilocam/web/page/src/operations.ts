@@ -29,7 +29,7 @@ export type BrandList = { items: Array<string>; next_cursor?: null; };
 export type TrackOut = { media: string; codec: string; clock_rate: number; channels: number; width: number; height: number; fps: number; bitrate_bps: number; key_frame_s: number; advice: string; };
 export type ProbeOut = { tracks: Array<TrackOut>; picture: string; same_as: Array<string>; };
 export type StorageOut = { keep: string; max_bytes: number; free_bytes: number; };
-export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; pipeline?: string; };
+export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; pipeline?: string; sub_stream_problem?: string; };
 export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; };
 export type CameraList = { items: Array<CameraOut>; next_cursor: string | null; };
 export type CameraStateOut = { id: string; status: CameraStatusOut; };
@@ -79,8 +79,8 @@ export type NotificationRuleOut = { id: string; name: string; trigger?: "event" 
 export type NotificationRuleList = { mode: "home" | "away"; items: Array<NotificationRuleOut>; next_cursor?: null; };
 export type DeliveryOut = { reached: number; problem: string; };
 export type PresenceMode = { mode: "home" | "away"; };
-export type StreamOut = { name: string; delivered: number; dead_letters: number; updated: string; };
-export type StreamList = { items: Array<StreamOut>; next_cursor?: null; };
+export type kilocam__api__operations__outputs__StreamOut = { name: string; delivered: number; dead_letters: number; updated: string; };
+export type StreamList = { items: Array<kilocam__api__operations__outputs__StreamOut>; next_cursor?: null; };
 export type LetterOut = { event_id: string; camera: string; at: string; why: string; body: Record<string, unknown>; };
 export type LetterList = { items: Array<LetterOut>; next_cursor?: null; };
 export type MachineForecastOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machine: string; };
@@ -105,6 +105,8 @@ export type LinkOut = { link: string; expires: string; };
 export type SimilarOut = { id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; likeness: number; };
 export type SimilarList = { items: Array<SimilarOut>; next_cursor?: null; };
 export type FetchOut = { id: string; camera: string; start: string; end: string; state: string; come: number; size: number; problem: string; };
+export type kilocam__api__operations__streams__StreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
+export type StreamsOut = { items: Array<kilocam__api__operations__streams__StreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; };
 export type NewTokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; token: string; };
 export type TokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; };
 export type TokenList = { items: Array<TokenOut>; next_cursor: string | null; };
@@ -164,9 +166,9 @@ export type Operations = {
   get_event: [{ id: string; }, OneEventOut];
   search: [{ query: string; from?: string | null; to?: string | null; cameras?: Array<string>; classes?: Array<string>; limit?: number; facets?: boolean; order?: "" | "best" | "time"; cursor?: string | null; }, ResultList];
   get_footage: [{ id: string; from: string; to: string; }, FootageOut];
-  get_playlist: [{ id: string; flat?: string; quality?: "full" | "low"; from: string; to?: string | null; }, Blob];
-  get_snapshot: [{ id: string; flat?: string; at?: string | null; width?: number | null; part?: string; }, Blob];
-  get_clip: [{ id: string; from: string; to: string; flat?: string; quality?: "full" | "low"; }, Blob];
+  get_playlist: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; from: string; to?: string | null; }, Blob];
+  get_snapshot: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; at?: string | null; width?: number | null; part?: string; }, Blob];
+  get_clip: [{ id: string; from: string; to: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; }, Blob];
   get_timelapse: [{ id: string; from: string; to: string; flat?: string; seconds?: number; }, Blob];
   list_notifications: [{ cursor?: string | null; limit?: number; }, NotificationList];
   acknowledge_notifications: [{ ids: Array<number>; }, null];
@@ -210,6 +212,7 @@ export type Operations = {
   search_by_picture: [{ camera?: string; class?: string; from?: string | null; to?: string | null; box?: string; limit?: number; body: Blob; }, SimilarList];
   fetch_footage: [{ id: string; from: string; to: string; }, FetchOut];
   get_fetch: [{ id: string; }, FetchOut];
+  get_streams: [{ id: string; }, StreamsOut];
   create_token: [{ role: "admin" | "operator" | "viewer" | "service" | "site"; name?: string; expires_in?: string | null; }, NewTokenOut];
   list_tokens: [{ cursor?: string | null; limit?: number; }, TokenList];
   revoke_token: [{ id: string; }, null];
@@ -323,6 +326,7 @@ export const ROUTES = {
   search_by_picture: ["POST", "/v1/search/picture"],
   fetch_footage: ["POST", "/v1/cameras/{id}/fetch"],
   get_fetch: ["GET", "/v1/fetches/{id}"],
+  get_streams: ["GET", "/v1/cameras/{id}/streams"],
   create_token: ["POST", "/v1/tokens"],
   list_tokens: ["GET", "/v1/tokens"],
   revoke_token: ["DELETE", "/v1/tokens/{id}"],
