@@ -56,3 +56,5 @@ class CameraStatus(NamedTuple):
     """The pipeline that converts the stream to RTSP, for `gst-launch-1.0`; empty without one."""
     graph: str
     """The socket with the pipeline's graph, see `PipelineHandle`; empty without one."""
+    clock_offset_s: float | None = None
+    """The camera's clock minus ours, by its last RTCP sender report."""

@@ -162,6 +162,7 @@ class ConnectionManager:
             bytes=camera.bytes + (stream.bytes if stream else 0),
             frames=camera.frames + (stream.frames if stream else 0),
             quirks=stream.session.quirks if stream else (),
+            clock_offset_s=stream.clock_offset_s if stream else None,
             pipeline=camera.pipeline,
             graph=camera.running.graph if camera.running else "",
         )

@@ -96,7 +96,7 @@ class PieceScanner:
         "_activity_meter", "_au_bytes", "_back", "_bye_prefix", "_channels", "_expected",
         "_extended", "_flags", "_frame_starts", "_jump", "_last_ts", "_last_type", "_limit",
         "_packet_filter", "_reference", "_reports", "_slice_search", "_tail", "_types",
-        "_gop_frames", "_gop_ts", "_usual_step", "bye_received", "messages", "skipped",
+        "_gop_frames", "_gop_ts", "_usual_step", "bye_received", "messages", "rtcp", "skipped",
     )  # fmt: skip
 
     def __init__(
@@ -139,6 +139,8 @@ class PieceScanner:
         """RTSP messages between the packets; the caller empties the list."""
         self.bye_received = False
         """The camera ended the reference track (RTCP BYE)."""
+        self.rtcp = b""
+        """The last RTCP packet of the reference track; the caller empties it."""
         self.skipped = 0
         """Number of skipped garbage bytes."""
 
@@ -207,8 +209,9 @@ class PieceScanner:
                 if start_of_frame != reference:
                     if following > size:
                         break
-                    if start_of_frame == reports and has_rtcp_bye(data[pos + 4 : following]):
-                        self.bye_received = True
+                    if start_of_frame == reports:
+                        self.rtcp = data[pos + 4 : following]
+                        self.bye_received = self.bye_received or has_rtcp_bye(self.rtcp)
                     packets += 1
                     pos = following
                     continue

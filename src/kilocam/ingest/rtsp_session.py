@@ -24,6 +24,7 @@ from kilocam.ingest.media_clock import ArrivalClock, MediaClock
 from kilocam.ingest.packet_scanner import PieceScanner, ScannedPiece, activity_meter_for
 from kilocam.ingest.piece_sink import PieceSink
 from kilocam.ingest.playable_share import PlayableShare
+from kilocam.ingest.sender_clock import clock_offset_s
 from kilocam.rtsp import packet_filter_for
 
 log = logging.getLogger(__name__)
@@ -149,7 +150,7 @@ class RtspSession:
         "_poll_interval_us", "_rate", "_receive_buffer_bytes", "_report", "_responses",
         "_rounds_without_media", "_scanner", "_sink", "_socket", "_start_buffer",
         "_start_buffer_bytes", "_start_buffer_until_us", "_unsent", "_wall_us", "_was_clock_set",
-        "bytes", "frames", "last_packet_us", "packets", "session", "stalls",
+        "bytes", "clock_offset_s", "frames", "last_packet_us", "packets", "session", "stalls",
     )  # fmt: skip
 
     def __init__(
@@ -203,6 +204,7 @@ class RtspSession:
         self._frame_ts = 0
         self.packets = self.bytes = self.frames = self.stalls = 0
         self.last_packet_us = 0
+        self.clock_offset_s: float | None = None
 
     @property
     def notice(self) -> str:
@@ -297,6 +299,10 @@ class RtspSession:
         pieces = scanner.feed(data)
         if scanner.messages:
             self._handle_messages(scanner.messages)
+        if scanner.rtcp:
+            offset_s = clock_offset_s(scanner.rtcp, self._arrival_clock.at(now_us))
+            scanner.rtcp = b""
+            self.clock_offset_s = self.clock_offset_s if offset_s is None else offset_s
         if scanner.bye_received:
             scanner.bye_received = False
             self._bye_us = now_us

@@ -51,6 +51,7 @@ class CameraStatusWriter:
                 "bitrate_bps": round(max(0, bits) / seconds) if seconds else 0,
                 "fps": max(0, frames) / seconds if seconds else 0.0,
                 "last_packet_us": status.last_packet_us,
+                "clock_offset_s": status.clock_offset_s,
                 "pipeline": status.pipeline,
                 "graph": status.graph,
             })  # fmt: skip

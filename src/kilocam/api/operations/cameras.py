@@ -64,6 +64,7 @@ class ReportedCameraStatus:
     bitrate_bps: int
     fps: float
     last_packet_us: int
+    clock_offset_s: float | None = None
     pipeline: str = ""
     graph: str = ""
     """The socket that serves the graph of the pipeline."""
