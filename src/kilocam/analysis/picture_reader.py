@@ -59,6 +59,10 @@ class StoredPicture:
         """The whole picture scaled to height x width; each cell is the mean of its pixels."""
         return self.decoded.grey(width, height)
 
+    def luma(self) -> NDArray[np.uint8]:
+        """The brightness of each coded pixel."""
+        return self.decoded.luma()
+
 
 class PictureReader:
     """A `PictureSource` for stored H.264 and H.265."""

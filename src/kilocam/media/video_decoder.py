@@ -77,6 +77,15 @@ class DecodedPicture:
         """Height x width, scaled by averaging, for motion detection."""
         return self._pixels("gray", width, height)
 
+    def luma(self) -> Pixels:
+        """The brightness of each coded pixel; for the usual formats without a copy."""
+        frame = self._frame
+        if not frame.format.is_planar or frame.format.components[0].bits != 8:
+            frame = _scalers.by_format["luma"].reformat(frame, format="gray")
+        plane = frame.planes[0]
+        rows = np.frombuffer(memoryview(plane), np.uint8, plane.line_size * frame.height)
+        return rows.reshape(frame.height, -1)[:, : frame.width]
+
     def jpeg(
         self, *, quality: int = 85, max_width: int | None = None, part: PictureRegion | None = None
     ) -> bytes:
