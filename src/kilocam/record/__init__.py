@@ -11,6 +11,7 @@ from kilocam.record.errors import FootageAway, FootageLocked, FormatError, LogEr
 from kilocam.record.file_names import OldestFootage, list_names, log_files, prepare_paths
 from kilocam.record.gop_tracker import GopSink, LogPosition
 from kilocam.record.index import IndexEntry
+from kilocam.record.late_writer import LateFootageWriter
 from kilocam.record.log_writer import LogWriter
 from kilocam.record.maintain.footage_transfer import (
     MAX_CLOCK_AHEAD_US,
@@ -59,6 +60,7 @@ __all__ = [
     "FormatError",
     "GopSink",
     "IndexEntry",
+    "LateFootageWriter",
     "LogError",
     "LogOptions",
     "LogPosition",

@@ -3,6 +3,8 @@
 Two recorders have the same camera for some seconds when it moves, and for longer when a machine is
 cut off. The higher epoch counts. The change between them is moved to a key frame of the recorder
 that continues, so that no picture is lost.
+
+Late footage (P13) replaces all other pieces from its first key frame to its end.
 """
 
 from bisect import bisect_left, bisect_right
@@ -12,14 +14,18 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from kilocam.core import PieceFlag
+from kilocam.core.late_footage import LATE_EPOCH
 from kilocam.record.format import RecordKind
 from kilocam.record.gop_tracker import MAX_GOP_US
 from kilocam.record.index import JITTER_TOLERANCE_US, IndexEntry
+from kilocam.record.read.piece_parts import PiecePart, entry_part
 from kilocam.record.read.sources import CameraEntries
 
 SEAM_US = MAX_GOP_US + 2 * JITTER_TOLERANCE_US
 """Pieces within this time of a moment decide which recorder counts at that moment."""
 _SAME_KEY_US = 500_000
+_REORDERED_PIECES = 3
+"""Pieces after a key frame that may begin with a picture that is shown before it."""
 _MOMENT = attrgetter("moment")
 _THINNED = int(PieceFlag.STILL | PieceFlag.CUT)
 
@@ -32,18 +38,25 @@ class PieceRef(NamedTuple):
     sequence: int
     holding: CameraEntries
     entry: IndexEntry
+    part: PiecePart | None = None
+    """At a seam of late footage only this part counts; `entry` has its times."""
 
 
 def pieces_by_epoch(
     files: Iterable[CameraEntries], from_us: int, to_us: int
 ) -> list[list[PieceRef]]:
-    """The pieces of [from_us, to_us) in order, a list for each epoch; the earliest list first."""
-    epochs: dict[int, list[tuple[int, CameraEntries, IndexEntry]]] = {}
+    """The pieces of [from_us, to_us) in order, a list for each epoch; the earliest list first.
+
+    Each session of late footage has a list of its own.
+    """
+    epochs: dict[tuple[int, int], list[tuple[int, CameraEntries, IndexEntry]]] = {}
     for file in files:
+        is_late = file.epoch == LATE_EPOCH
         for entry in file.entries:
             if entry.kind == RecordKind.PIECE and entry.overlaps(from_us, to_us):
-                epochs.setdefault(file.epoch, []).append((entry.sequence, file, entry))
-    ordered = [_in_order(epoch, found) for epoch, found in epochs.items()]
+                group = file.epoch, entry.session if is_late else 0
+                epochs.setdefault(group, []).append((entry.sequence, file, entry))
+    ordered = [_in_order(epoch, found) for (epoch, _), found in epochs.items()]
     return sorted(ordered, key=lambda pieces: pieces[0].moment)
 
 
@@ -55,12 +68,43 @@ def may_overlap(epochs: Sequence[list[PieceRef]]) -> bool:
 def merge_epochs(epochs: Sequence[list[PieceRef]]) -> list[PieceRef]:
     """Join the lists of `pieces_by_epoch`; each moment is in the result once."""
     merged: list[PieceRef] = []
-    for group in _overlapping(epochs):
+    for group in _overlapping([pieces for pieces in epochs if pieces[0].epoch != LATE_EPOCH]):
         upper, *others = sorted(group, key=lambda pieces: -pieces[0].epoch)
         for lower in others:
             upper = _fill(upper, lower)
         merged += upper
+    late = [pieces for pieces in epochs if pieces[0].epoch == LATE_EPOCH]
+    for pieces in sorted(late, key=lambda pieces: pieces[0].entry.session):
+        _insert_late(merged, pieces)
     return merged
+
+
+def _insert_late(merged: list[PieceRef], late: list[PieceRef]) -> None:
+    """Put a session of late footage in the place of the pieces in its time.
+
+    Where both have the same key frame, the seam has its time, to the microsecond.
+    """
+    start_us, end_us = late[0].moment, _end(late[-1])
+    first = last = bisect_left(merged, start_us, key=_MOMENT)
+    head: list[PieceRef] = []
+    for number in range(max(0, first - _REORDERED_PIECES), min(first + 1, len(merged))):
+        if merged[number].entry.key_us == start_us:
+            first, last, head = number, number + 1, _part(merged[number], PiecePart.BEFORE_KEY)
+            break
+    while last < len(merged) and merged[last].moment < end_us > merged[last].entry.key_us:
+        last += 1
+    tail = merged[last : max(last + 1, bisect_left(merged, end_us, lo=last, key=_MOMENT))]
+    if tail and tail[0].entry.key_us == end_us:
+        tail[:1] = _part(tail[0], PiecePart.FROM_KEY)
+    merged[first : last + len(tail)] = _ascending([*head, *late, *tail])
+
+
+def _part(piece: PieceRef, part: PiecePart) -> list[PieceRef]:
+    """A part of a piece; nothing if it lies between two seams at the same key frame."""
+    if piece.part not in (None, part):
+        return []
+    entry = entry_part(piece.entry, part)
+    return [piece._replace(moment=max(piece.moment, entry.wall_us), entry=entry, part=part)]
 
 
 def _in_order(epoch: int, found: list[tuple[int, CameraEntries, IndexEntry]]) -> list[PieceRef]:
