@@ -17,6 +17,7 @@ from kilocam.record.read.entry_finder import CopyFinder, EntryFinder
 from kilocam.record.read.file_cache import FileCache
 from kilocam.record.read.file_listing import LogFile
 from kilocam.record.read.merge import SEAM_US, PieceRef, may_overlap, merge_epochs, pieces_by_epoch
+from kilocam.record.read.piece_parts import piece_part, record_part
 from kilocam.record.read.record_reader import RecordReader
 from kilocam.record.read.sources import RecordSource
 from kilocam.record.read.stills import mark_stills
@@ -142,7 +143,7 @@ class Archive:
                 if read is None:
                     copies.check_not_away(mark)
                 else:
-                    yield read
+                    yield read[0], piece_part(*read, mark.part)
 
     def records(
         self, key: CameraKey, from_us: int, to_us: int, *, exact: bool = False
@@ -162,7 +163,7 @@ class Archive:
                 if (mark.epoch, mark.entry.session) != sent_session:
                     sent_session = mark.epoch, mark.entry.session
                     yield read[0]
-                yield read[1]
+                yield record_part(*read, mark.part)
 
     def _piece_refs_from(
         self, key: CameraKey, from_us: int, to_us: int, *, exact: bool
