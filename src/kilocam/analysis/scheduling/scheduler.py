@@ -36,6 +36,7 @@ from kilocam.analysis.scheduling.window_counters import WindowCounters
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
 from kilocam.core.analysis_results import SkippedWindow, SkipReason
+from kilocam.core.late_footage import available_since_us
 from kilocam.core.streams import ANALYSED_CODECS, window_stream
 
 WINDOW_US = 2_000_000
@@ -216,11 +217,11 @@ class Scheduler:
         pending = PendingWindow(
             ref.start_us, ref.gop_us, position, busy, stands_out, end_us, (ref.complexity,)
         )
-        pending.of_sub_stream = of_sub_stream
+        pending.of_sub_stream, pending.stored_us = of_sub_stream, available_since_us(ref)
         self._counters.record_offered(camera, pending)
         if codec not in self._options.codecs:
             self._counters.record_skipped(camera, pending, SkipReason.CODEC)
-        elif now_us - pending.start_us > self._options.max_age_us:
+        elif now_us - pending.stored_us > self._options.max_age_us:
             self._counters.record_skipped(camera, pending, SkipReason.TOO_OLD)
         elif late:
             self._add_late(camera, pending)
@@ -479,7 +480,7 @@ class Scheduler:
         return None
 
     def _drop_old(self, camera: CameraQueueState, now_us: int) -> None:
-        while camera.backlog and now_us - camera.backlog[0].start_us > self._options.max_age_us:
+        while camera.backlog and now_us - camera.backlog[0].stored_us > self._options.max_age_us:
             self._counters.record_skipped(camera, camera.backlog.pop(0), SkipReason.TOO_OLD)
 
     @property

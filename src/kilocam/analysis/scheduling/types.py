@@ -38,6 +38,8 @@ class PendingWindow:
     audit: bool = False
     """It was skipped as quiet, and is analysed to measure the miss rate."""
     of_sub_stream: bool = False
+    stored_us: int = 0
+    """When its footage arrived, which for late footage is long after `start_us`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
