@@ -67,6 +67,8 @@ async def serve_devices(
                 host=host,
                 port=first_port and first_port + number,
             )
+            card = card_of(device, simulator.cameras[number], login)
+            add_cards(device, [await stack.enter_async_context(card)])
             devices.append(await stack.enter_async_context(device))
         yield devices
 
