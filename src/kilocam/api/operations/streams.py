@@ -20,7 +20,7 @@ from kilocam.fleet import Fleet, Role
 _DAY_S = 86_400
 
 
-class StreamOut(ApiModel):
+class CameraStreamOut(ApiModel):
     """One stream of a camera. Figures are 0 while no footage of it is stored."""
 
     name: Literal["main", "sub"]
@@ -39,10 +39,10 @@ class StreamOut(ApiModel):
     ]
 
 
-class StreamsOut(ApiModel):
+class CameraStreamsOut(ApiModel):
     """The streams of a camera."""
 
-    items: list[StreamOut]
+    items: list[CameraStreamOut]
     fit: Annotated[
         StreamFit | None,
         Field(
@@ -72,10 +72,10 @@ class StreamOperations:
             name="get_streams",
             summary="List the main and the sub stream of a camera with their size and cost.",
             method="GET", path="/v1/cameras/{id}/streams", needs=Role.VIEWER,
-            takes=OneCamera, gives=StreamsOut, call=self.streams, reach=Reach.CAMERA,
+            takes=OneCamera, gives=CameraStreamsOut, call=self.streams, reach=Reach.CAMERA,
         ))  # fmt: skip
 
-    async def streams(self, caller: Caller, given: OneCamera) -> StreamsOut:
+    async def streams(self, caller: Caller, given: OneCamera) -> CameraStreamsOut:
         """The streams, with the figures of their newest footage."""
         camera = await self._fleet.camera(caller.tenant, given.id)
         status = (await self._statuses.figures()).get(camera.key)
@@ -98,8 +98,8 @@ class StreamOperations:
                 own.out(caller, "main", recorded=True, analysed=own.plays and not works),
                 sub.out(caller, "sub", recorded=is_recorded, analysed=own.plays and works),
             ]
-            return StreamsOut(items=items, fit=report.fit, area=report.area)
-        return StreamsOut(items=items, fit=None, area=None)
+            return CameraStreamsOut(items=items, fit=report.fit, area=report.area)
+        return CameraStreamsOut(items=items, fit=None, area=None)
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,9 +114,9 @@ class _Stream:
 
     def out(
         self, caller: Caller, name: Literal["main", "sub"], *, recorded: bool, analysed: bool
-    ) -> StreamOut:
+    ) -> CameraStreamOut:
         figures = self.figures
-        return StreamOut(
+        return CameraStreamOut(
             name=name, state=self.state, reason=redact_urls_for(caller, self.reason),
             recorded=recorded, analysed=analysed, codec=figures.codec, width=figures.width,
             height=figures.height, has_audio=figures.has_audio, fps=round(figures.fps, 1),
