@@ -4,6 +4,8 @@ import secrets
 from collections import deque
 from collections.abc import Sequence
 
+from kilocam.rtsp import Credentials
+from kilocam.simulate.camera import SimulatorCamera
 from kilocam.simulate.onvif.card import SimulatedCard
 from kilocam.simulate.onvif.device import SimulatedDevice
 from kilocam.simulate.onvif.messages import SoapFault, SoapRequest, write_fields, write_time
@@ -11,6 +13,15 @@ from kilocam.simulate.onvif.messages import SoapFault, SoapRequest, write_fields
 _SOURCE = write_fields(
     "tt", SourceId="urn:camera", Name="camera", Location="", Description="", Address="urn:camera"
 )
+
+
+def card_of(
+    device: SimulatedDevice, camera: SimulatorCamera, credentials: Credentials | None
+) -> SimulatedCard:
+    """A card with the clock and the host of a device."""
+    return SimulatedCard(
+        camera, lambda: device.clock_offset_s, credentials=credentials, host=device.host
+    )
 
 
 def add_cards(device: SimulatedDevice, cards: Sequence[SimulatedCard]) -> None:
