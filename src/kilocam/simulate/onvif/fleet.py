@@ -15,6 +15,7 @@ from kilocam.simulate.errors import SimulateError
 from kilocam.simulate.fleet import CameraGroup, SimulatedFleet
 from kilocam.simulate.onvif.device import SimulatedDevice
 from kilocam.simulate.onvif.media_service import DeviceProfile
+from kilocam.simulate.onvif.recording_services import add_cards, card_of
 from kilocam.simulate.server import Simulator
 
 _SUB_WIDTH, _SUB_HEIGHT, _SUB_KBPS = 320, 180, 96
