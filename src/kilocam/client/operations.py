@@ -13,6 +13,7 @@ from kilocam.client.schemas import (
     BrandList,
     CameraList,
     CameraOut,
+    CameraStreamsOut,
     CaseList,
     CaseOut,
     Changes,
@@ -61,7 +62,6 @@ from kilocam.client.schemas import (
     SimilarList,
     StorageOut,
     StreamList,
-    StreamsOut,
     TokenList,
     UserList,
     UserOut,
@@ -655,7 +655,7 @@ class ClientOperations:
         """Get the progress of a fetch of footage from a site."""
 
     @operation("GET", "/v1/cameras/{id}/streams")
-    def get_streams(self, *, id: str) -> StreamsOut:
+    def get_streams(self, *, id: str) -> CameraStreamsOut:
         """List the main and the sub stream of a camera with their size and cost."""
 
     @operation("POST", "/v1/tokens")

@@ -685,7 +685,7 @@ class PresenceMode(TypedDict):
     mode: Literal["home", "away"]
 
 
-class kilocam__api__operations__outputs__StreamOut(TypedDict):
+class StreamOut(TypedDict):
     name: str
     delivered: int
     dead_letters: int
@@ -693,7 +693,7 @@ class kilocam__api__operations__outputs__StreamOut(TypedDict):
 
 
 class StreamList(TypedDict):
-    items: list[kilocam__api__operations__outputs__StreamOut]
+    items: list[StreamOut]
     next_cursor: NotRequired[None]
 
 
@@ -907,7 +907,7 @@ class FetchOut(TypedDict):
     problem: str
 
 
-class kilocam__api__operations__streams__StreamOut(TypedDict):
+class CameraStreamOut(TypedDict):
     name: Literal["main", "sub"]
     state: str
     reason: str
@@ -922,8 +922,8 @@ class kilocam__api__operations__streams__StreamOut(TypedDict):
     bytes_per_day: int
 
 
-class StreamsOut(TypedDict):
-    items: list[kilocam__api__operations__streams__StreamOut]
+class CameraStreamsOut(TypedDict):
+    items: list[CameraStreamOut]
     fit: Literal["same", "squeezed", "cropped", "letterboxed"] | None
     area: list[float] | None
 
