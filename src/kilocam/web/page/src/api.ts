@@ -1,5 +1,6 @@
 // Requests to the server. `api` calls any operation with the types of operations.ts.
 import { isDataSaverOn } from "./ui/DataSaver";
+import { isSubStreamChosen } from "./ui/SubStream";
 import { CameraOut, CameraStateOut, FetchOut, Operations, ROUTES } from "./operations";
 import { t } from "./i18n";
 
@@ -114,10 +115,13 @@ export const fetchFootage = (id: string, from: number, to: number): Promise<Fetc
 export const fetched = (id: string): Promise<FetchOut> => call(`/v1/fetches/${id}`);
 
 /** The URL of something that plays, as good as the link may have it. */
-export const withQuality = (url: string): string => (isDataSaverOn() ? `${url}&quality=low` : url);
+export function withQuality(url: string, id?: string): string {
+  if (isSubStreamChosen(id)) return `${url}&stream=sub`;
+  return isDataSaverOn() ? `${url}&stream=auto&quality=low` : url;
+}
 
 export const playlistUrl = (id: string, from: number, to: number): string =>
-  withQuality(`/v1/cameras/${id}/hls/index.m3u8?${range(from, to)}`);
+  withQuality(`/v1/cameras/${id}/hls/index.m3u8?${range(from, to)}`, id);
 
 /** A clip to keep: in full quality, whatever the link is spared. */
 export const clipUrl = (id: string, from: number, to: number): string =>
@@ -133,7 +137,7 @@ export const snapshotUrl = (id: string, at: number | null, width?: number): stri
 
 export function liveUrl(id: string, sound: boolean): string {
   const scheme = location.protocol === "https:" ? "wss" : "ws";
-  return withQuality(`${scheme}://${location.host}/v1/cameras/${id}/live?sound=${sound ? "yes" : "no"}`);
+  return withQuality(`${scheme}://${location.host}/v1/cameras/${id}/live?sound=${sound ? "yes" : "no"}`, id);
 }
 
 export const whepUrl = (id: string): string => `/v1/cameras/${id}/whep`;
