@@ -1,6 +1,6 @@
 // A camera on the wall: live pictures while it is in sight, otherwise only a frame.
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Camera } from "../api";
+import { Camera, api } from "../api";
 import {
   SnapshotView,
   LiveVideo,
@@ -10,10 +10,13 @@ import {
   reasonOf,
   isRecording,
 } from "./LiveView";
+import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
+import "./squeezed.css";
 
 const AT_ONCE = 24; // more live pictures would choke browser and network
 const LINGER_MS = 1500; // a tile that only passes by while scrolling connects to nothing
+const MAX_SMALL_PX = 960; // in a wider tile the sub stream would look blurred
 const showing = new Set<string>(); // ids of tiles with live pictures
 
 type TileProps = { camera: Camera; saves: boolean; silentSince: number | null };
@@ -21,19 +24,24 @@ type TileProps = { camera: Camera; saves: boolean; silentSince: number | null };
 export function CameraTile({ camera, saves, silentSince }: TileProps) {
   const tile = useRef<HTMLAnchorElement>(null);
   const sight = useSight(tile, camera.id, isRecording(camera));
+  const hasSubStream = !!camera.detect_url && camera.record !== "sub" && !camera.status.sub_stream_problem;
+  const small = hasSubStream && (saves || (tile.current?.clientWidth ?? 0) <= MAX_SMALL_PX);
+  const aspect = useMainAspect(camera.id, small && sight === "live");
   return (
     <a
       ref={tile}
       class={isRecording(camera) ? "tile" : "tile ill"}
+      data-squeezed={aspect ? "" : undefined}
+      style={aspect ? { "--aspect": String(aspect) } : undefined}
       href={`#/camera/${camera.id}`}
       data-testid={`tile-${camera.id}`}
     >
       {!isRecording(camera) ? (
         <PicturePlaceholder text={reasonOf(camera)} />
       ) : sight === "live" && (saves || isAtSite(camera)) ? (
-        <SnapshotView id={camera.id} />
+        <SnapshotView id={camera.id} small={small} />
       ) : sight === "live" ? (
-        <LiveVideo id={camera.id} />
+        <LiveVideo key={String(small)} id={camera.id} small={small} />
       ) : (
         <PicturePlaceholder
           text={sight === "full" ? t("{0} pictures play already; open it to see it", AT_ONCE) : ""}
@@ -45,6 +53,13 @@ export function CameraTile({ camera, saves, silentSince }: TileProps) {
       </footer>
     </a>
   );
+}
+
+/** Width by height of the main stream if the sub stream is squeezed, to stretch it again; else 0. */
+function useMainAspect(id: string, wanted: boolean): number {
+  const { data } = useLoad(async () => (wanted ? api("get_streams", { id }) : undefined), [id, wanted]);
+  const main = data?.items[0];
+  return data?.fit === "squeezed" && main?.height ? main.width / main.height : 0;
 }
 
 type Sight = "far" | "live" | "full"; // full: seen, but as many as may be live are

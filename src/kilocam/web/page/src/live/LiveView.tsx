@@ -12,10 +12,11 @@ type Live = {
   id: string;
   near?: boolean; // by WebRTC, where that plays
   sound?: boolean;
+  small?: boolean; // the sub stream will do
   onPlaying?: (playing: boolean) => void;
 };
 
-export function LiveVideo({ id, near = false, sound = false, onPlaying }: Live) {
+export function LiveVideo({ id, near = false, sound = false, small = false, onPlaying }: Live) {
   const video = useRef<HTMLVideoElement>(null);
   const [trouble, setTrouble] = useState(t("Connecting…"));
   const [nearer, setNearer] = useState(near && !WebrtcPlayer.blocked);
@@ -24,7 +25,7 @@ export function LiveVideo({ id, near = false, sound = false, onPlaying }: Live) 
     if (!possible) return;
     const player = nearer
       ? new WebrtcPlayer(video.current!, whepUrl(id), setTrouble, () => setNearer(false))
-      : new MsePlayer(video.current!, liveUrl(id, sound), setTrouble);
+      : new MsePlayer(video.current!, liveUrl(id, sound) + (small ? "&stream=auto" : ""), setTrouble);
     return () => player.close();
   }, [id, nearer]);
   useEffect(() => {
@@ -41,7 +42,7 @@ export function LiveVideo({ id, near = false, sound = false, onPlaying }: Live) 
 }
 
 /** A picture now and then, where live ones take too much data, or stay at the camera's site. */
-export function SnapshotView({ id, why = "" }: { id: string; why?: string }) {
+export function SnapshotView({ id, why = "", small }: { id: string; why?: string; small?: boolean }) {
   const [at, setAt] = useState(0);
   const [old, setOld] = useState("");
   const come = useRef(0); // when the picture shown came
@@ -64,7 +65,7 @@ export function SnapshotView({ id, why = "" }: { id: string; why?: string }) {
     check();
   };
   // Browsers load one address once.
-  const url = `${snapshotUrl(id, null, 960)}&again=${at}`;
+  const url = `${snapshotUrl(id, null, 960)}&again=${at}${small ? "&stream=auto" : ""}`;
   return (
     <div class="picture">
       <img src={url} alt="" onLoad={loaded} data-testid={`glimpse-${id}`} />
@@ -112,10 +113,15 @@ export function CameraStateLabel({ camera, silentSince }: StateProps) {
   // One that plays has a reason where its footage is not stored, for instance.
   const text = isRecording(camera) ? status.reason || rates : offline(camera) || humanise(status.state);
   const mood = status.reason ? "bad" : isRecording(camera) ? "good" : "";
+  const subProblem =
+    isRecording(camera) &&
+    status.sub_stream_problem &&
+    t("The sub stream fails, so the main stream is analysed: {0}", status.sub_stream_problem);
   return (
-    <span class={`state ${mood}`} title={isRecording(camera) ? text : reasonOf(camera)}>
+    <span class={`state ${mood}`} title={subProblem || (isRecording(camera) ? text : reasonOf(camera))}>
       <i />
       {text}
+      {subProblem && ` · ${t("no sub stream")}`}
     </span>
   );
 }

@@ -23,6 +23,7 @@ import { SyncedVideos } from "./SyncedVideos";
 import { useKeys } from "../ui/useKeys";
 import { RulesOverlay, RulesEditor, useRules } from "./RulesEditor";
 import { DataSaverButton, isDataSaverOn } from "../ui/DataSaver";
+import { SubStreamButton, isSubStreamChosen } from "../ui/SubStream";
 import { GapList, FootageTimeline, useFootage } from "./FootageTimeline";
 import { formatClock, formatDay, fromInput, toInput, zoneName } from "../format";
 import { t } from "../i18n";
@@ -82,6 +83,8 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
   const [playing, setPlaying] = useState(false); // a live picture
   const [come, setCome] = useState(0); // how often footage came from the camera's site
   const [saves, setSaves] = useState(isDataSaverOn);
+  const [, setStreamChanges] = useState(0);
+  const sub = isSubStreamChosen(id);
   const { from, to } = window_;
   const [footage, trouble] = useFootage(ids, from, to);
   const found = footage[0] ?? null;
@@ -123,6 +126,10 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
   const save = (on: boolean) => {
     setSaves(on);
     if (moment !== null) setMoment(now); // the player begins anew where it was
+  };
+  const changeStream = () => {
+    setStreamChanges((was) => was + 1);
+    save(saves);
   };
   const zoom = (factor: number, around: number) =>
     setWindow((was) => {
@@ -185,11 +192,11 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
       >
         {moment === null ? (
           ids.map((each) => (
-            <div key={`${each} ${saves} ${sound}`} data-name={nameOf(each)}>
+            <div key={`${each} ${saves} ${sub} ${sound}`} data-name={nameOf(each)}>
               {withoutLiveVideo(cameraOf(each), listed) || (
                 <LiveVideo
                   id={each}
-                  near={!saves && !sound && !several}
+                  near={!saves && !sub && !sound && !several}
                   sound={sound && each === id}
                   onPlaying={each === id ? setPlaying : undefined}
                 />
@@ -197,9 +204,9 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
             </div>
           ))
         ) : several ? (
-          <SyncedVideos key={`${come} ${saves}`} at={moment} {...{ ids, footage, ...playback }} />
+          <SyncedVideos key={`${come} ${saves} ${sub}`} at={moment} {...{ ids, footage, ...playback }} />
         ) : (
-          <RecordedVideo key={`${come} ${saves}`} at={moment} id={id} {...playback} />
+          <RecordedVideo key={`${come} ${saves} ${sub}`} at={moment} id={id} {...playback} />
         )}
         {scrubbed !== null && (
           <div class="scrub">
@@ -208,7 +215,8 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
             ))}
           </div>
         )}
-        {!several && <RulesOverlay {...rules} />}
+        {/* Rules are drawn on the main stream, and the sub stream may show another part. */}
+        {!several && !sub && <RulesOverlay {...rules} />}
       </div>
       <FootageTimeline
         {...{ from, to, at: current, found: footage }}
@@ -267,6 +275,7 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
         </button>
         <FullScreenButton of=".stage" />
         <DataSaverButton saves={saves} onChoose={save} />
+        {camera?.record === "both" && <SubStreamButton id={id} onChoose={changeStream} />}
         <span class="spread" />
         {!several && <Downloads id={id} now={now} isLive={moment === null} />}
       </div>
@@ -275,7 +284,7 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
       )}
       {trouble ? <p class="trouble">{trouble.message}</p> : <GapList found={found} onSeek={seek} />}
       <AwayFootage found={found} onSeek={seek} />
-      {!several && <RulesEditor camera={id} {...rules} />}
+      {!several && !sub && <RulesEditor camera={id} {...rules} />}
       <p class="keys">
         {t(
           "Keys: ← → 10 s, with shift 1 min · , . one frame · space pause · 1 2 3 speed · + − zoom · l live · esc all cameras",
