@@ -52,6 +52,7 @@ def test_camera_plays(camera: Path, piece: int) -> None:
         asked.append(handshake.data_to_send())
     assert isinstance(event, Playing), event
     assert first_lines(b"".join(asked)) == expected["requests"]
+    assert len(set(re.findall(rb"Session: (\S+)", b"".join(asked)))) <= 1  # quirk 7
     assert [[m.rtp_channel, m.rtcp_channel] for m in event.media] == expected["channels"]
     assert [m.codec for m in event.media] == expected["codecs"]
     assert handshake.quirks == set(expected["quirks"])

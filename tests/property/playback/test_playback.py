@@ -78,6 +78,12 @@ def test_decoding_times_are_the_timestamps_in_order(sent: list[list[int]]) -> No
     assert samples[-1].dts + samples[-1].duration == end
 
 
+def test_quirk_23_last_picture_lasts_as_long_as_the_one_before() -> None:
+    made = VideoSampleBuilder(PLAIN, 90_000)
+    samples = [s for n in range(3) for s in made.push(picture(n * 6000, key=n == 0))]
+    assert [s.duration for s in samples + made.finish()] == [6000] * 3
+
+
 @settings(max_examples=60, deadline=None)
 @given(st.lists(st.tuples(st.integers(0, 1 << 33), st.booleans()), max_size=40))
 def test_any_timestamps_give_samples_that_follow_each_other(sent: list[tuple[int, bool]]) -> None:

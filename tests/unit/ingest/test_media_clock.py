@@ -35,6 +35,16 @@ def test_offset_changes_by_at_most_500_ppm() -> None:
     assert abs(walls[-1] - (10 * SECOND + round(3599 * SECOND * 1.0001))) < 20_000
 
 
+def test_quirk_22_small_step_of_the_camera_clock_is_followed_slowly() -> None:
+    clock, walls = MediaClock(), []
+    for n in range(1200):
+        media = n * SECOND + (300_000 if n >= 100 else 0)
+        assert not clock.observe(media, 10 * SECOND + n * SECOND)
+        walls.append(clock.wall_us(media) - media)
+    assert max(abs(b - a) for a, b in pairwise(walls)) <= 501
+    assert walls[-1] == 10 * SECOND - 300_000
+
+
 def test_wrong_clock_rate_causes_reported_steps() -> None:
     clock = MediaClock()
     stepped = sum(clock.observe(n * SECOND * 21 // 25, n * SECOND) for n in range(120))
