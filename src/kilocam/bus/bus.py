@@ -9,6 +9,7 @@ from typing import TypeVar
 
 import nats.errors
 
+from kilocam.bus.broadcast import Broadcast
 from kilocam.bus.connection import BusConnection, BusSession, BusTarget, map_nats_errors
 from kilocam.bus.dead_letters import DeadLetterQueue
 from kilocam.bus.errors import BusBusy, BusError, BusUnavailable
@@ -307,6 +308,10 @@ class Bus:
     def peers(self, group: str, clock: Clock | None = None) -> PeerGroup:
         """This process in a group of processes that tell each other things; the caller runs it."""
         return PeerGroup(self._connection, group, clock or SystemClock())
+
+    def broadcast(self, topic: str) -> Broadcast:
+        """Messages of a topic that all listening processes get, and that may be lost."""
+        return Broadcast(self._connection, topic)
 
     def leases(
         self,

@@ -28,6 +28,7 @@ from kilocam.record import DiskIdentities, prepare_paths
 from kilocam.roles.installation import RECORDER_NAME, Installation
 from kilocam.roles.local_assignments import LocalAssignments
 from kilocam.roles.machine_identity import log_names, prepare_to_join
+from kilocam.roles.onvif_demand import OnvifDemand
 from kilocam.roles.recorder_assignment import declared_camera
 from kilocam.supervisor.child_spec import ChildSpec, ChildTimeouts, RoleChild
 from kilocam.supervisor.logging_setup import set_up_logging
@@ -210,6 +211,7 @@ class Startup:
             [_role("control-0", "control", config)]
             if "control" in self._roles and not installation.is_shared
             else [],
+            [_onvif(installation, config)] if "recorder" in self._roles else [],
             [_analyst("analyst-0", config)] if "analyst" in self._roles else [],
             [_role("api-0", "api", {**config, "host": host, "port": port})]
             if "api" in self._roles
@@ -328,6 +330,12 @@ def _analyst(name: str, config: dict[str, object]) -> RoleChild:
     """The analyst has a lower priority than recording, and its workers an even lower one."""
     workers = min(_MAX_ANALYSIS_WORKERS, len(os.sched_getaffinity(0)))
     return replace(_role(name, "analyst", {**config, "workers": workers}), nice=_ANALYST_NICE)
+
+
+def _onvif(installation: Installation, config: dict[str, object]) -> RoleChild:
+    """Starts with the first camera of this machine that has `onvif_url`."""
+    is_needed = OnvifDemand(installation.data.assignments).has_appeared
+    return replace(_role("onvif-0", "onvif", config), limits=ChildTimeouts(), is_needed=is_needed)
 
 
 def _streams(name: str, role: str, config: dict[str, object]) -> RoleChild:

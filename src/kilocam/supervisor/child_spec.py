@@ -45,6 +45,8 @@ class RoleChild:
         config: JSON values, passed in memory, so it may contain secrets.
         env: Additional environment variables; never secrets.
         nice: Added to the niceness, so that recording has priority over analysis.
+        is_needed: If set, the process starts only when this returns True. It is asked every
+            second, in a thread. No other process waits for such a child.
     """
 
     name: str
@@ -54,6 +56,7 @@ class RoleChild:
     env: Mapping[str, str] = field(default_factory=dict)
     nice: int = 0
     limits: ChildTimeouts = ChildTimeouts()
+    is_needed: Callable[[], bool] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -7,17 +7,18 @@ are the first stage, so they wait for no other process. See docs/design/supervis
 import asyncio
 import logging
 import signal
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import nullcontext, suppress
 from pathlib import Path
 
 from kilocam.core import RetryDelay
 from kilocam.supervisor.child import SupervisedChild
-from kilocam.supervisor.child_spec import Backoff, ChildSpec, ChildStatus
+from kilocam.supervisor.child_spec import Backoff, ChildSpec, ChildStatus, RoleChild
 from kilocam.supervisor.status import DataLock, write_status
 
 _STATUS_EVERY_S = 1.0
 _POLL_S = 0.05
+_DEMAND_EVERY_S = 1.0
 
 _log = logging.getLogger(__name__)
 
@@ -45,14 +46,25 @@ class Supervisor:
         self._lock = lock
         self._kill_now = asyncio.Event()
         self._stopping = asyncio.Event()
+        self._demands: list[asyncio.Task[None]] = []
         self._stages = [
             [SupervisedChild(spec, run_dir, backoff or Backoff(), self._kill_now) for spec in stage]
             for stage in stages
         ]
-        self._children = [child for stage in self._stages for child in stage]
-        names = [child.spec.name for child in self._children]
+        self._unlisted = {
+            child: child.spec.is_needed
+            for stage in self._stages
+            for child in stage
+            if isinstance(child.spec, RoleChild) and child.spec.is_needed
+        }
+        """Children on demand until they are ready or fail, so that the machine stays ready."""
+        names = [child.spec.name for stage in self._stages for child in stage]
         if len(set(names)) != len(names):
             raise ValueError(f"child names must be unique: {names}")
+
+    @property
+    def _children(self) -> list[SupervisedChild]:
+        return [child for stage in self._stages for child in stage if child not in self._unlisted]
 
     def status(self) -> list[ChildStatus]:
         """The status of all children, in the order of their start."""
@@ -106,6 +118,8 @@ class Supervisor:
             booting = tasks.create_task(self._boot(tasks))
             await self._stopping.wait()
             await booting
+            for demand in self._demands:
+                demand.cancel()
             for stage in reversed(self._stages):
                 await asyncio.gather(*(child.stop() for child in stage))
             reporting.cancel()
@@ -117,8 +131,21 @@ class Supervisor:
             if self._stopping.is_set():
                 break
             for child in stage:
-                child.begin(tasks)
+                if is_needed := self._unlisted.get(child):
+                    self._demands.append(tasks.create_task(self._begin_if(is_needed, child, tasks)))
+                else:
+                    child.begin(tasks)
             await self._wait_for_stage(stage)
+
+    async def _begin_if(
+        self, is_needed: Callable[[], bool], child: SupervisedChild, tasks: asyncio.TaskGroup
+    ) -> None:
+        while not await asyncio.to_thread(is_needed):  # noqa: ASYNC110 - it looks at files
+            await asyncio.sleep(_DEMAND_EVERY_S)
+        child.begin(tasks)
+        while not (child.ready or child.status().reason):  # noqa: ASYNC110 - it has no event
+            await asyncio.sleep(_POLL_S)
+        del self._unlisted[child]
 
     async def _wait_for_stage(self, stage: Sequence[SupervisedChild]) -> None:
         """Wait until each child of the stage is ready or its `boot_wait_s` is over."""

@@ -9,6 +9,7 @@ import sys
 import time
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -504,3 +505,19 @@ def test_sigterm_stops_cleanly_and_a_second_signal_kills(
     process.send_signal(signal.SIGINT)
     assert process.wait(30) == 0
     wait_gone(pids)
+
+
+@pytest.mark.asyncio
+async def test_child_on_demand_starts_and_is_listed_only_when_needed(
+    run_dir: Path, journal: Path
+) -> None:
+    demand: list[str] = []
+    late = replace(role("late", "steady", journal), is_needed=lambda: bool(demand))
+    never = replace(role("never", "steady", journal), is_needed=lambda: False)
+    async with running(run_dir, [late, never], [role("api", "steady", journal)]) as supervisor:
+        assert await supervisor.wait_ready()
+        assert [each.name for each in supervisor.status()] == ["api"]
+        demand.append("a camera")
+        await until(lambda: len(supervisor.status()) == 2)
+        assert supervisor.ready
+    assert events(journal, "stop") == ["api", "late"]
