@@ -8,7 +8,6 @@ from functools import cache
 from importlib.resources import files
 from typing import Any
 
-from kilocam.fleet.camera_logins import with_login as with_login  # noqa: PLC0414
 from kilocam.fleet.errors import InvalidField
 
 RTSP_PORT = 554
@@ -136,6 +135,3 @@ def brand_url(host: str, brand: str, *, sub_stream: bool = False) -> str:
     # People copy the address of the camera's web page, whose port is not that of RTSP.
     port = (not found[2] and found[4]) or (f":{known.port}" if known.port != RTSP_PORT else "")
     return f"rtsp://{found[3]}{port}{known.sub if sub_stream else known.main}"
-
-
-BRANDS = known_brands()
