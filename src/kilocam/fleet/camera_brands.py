@@ -54,8 +54,8 @@ class CameraBrand:
 
     def streams(self, host: str, port: int | None = None) -> StreamPair:
         """The usual RTSP addresses at `host`, without a login."""
-        port = port or (0 if self.port == RTSP_PORT else self.port)
-        base = f"rtsp://{host}:{port}" if port else f"rtsp://{host}"
+        port = port or self.port
+        base = f"rtsp://{host}" if port == RTSP_PORT else f"rtsp://{host}:{port}"
         return StreamPair(base + self.main, self.sub and base + self.sub)
 
     def fallback_streams(self, host: str) -> list[StreamPair]:

@@ -8,7 +8,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from kilocam.core.settings_file import decode_text
 from kilocam.fleet.errors import InvalidField
 
-COLUMNS = ("id", "name", "url", "user", "password", "groups", "labels", "keep", "weight", "enabled")
+COLUMNS = (
+    "id", "name", "url", "user", "password", "groups", "labels", "keep", "weight", "enabled",
+    "detect_url", "record", "transport", "onvif_url", "camera_events", "fill_gaps", "health",
+)  # fmt: skip
 MAX_ROWS = 2000
 _SYNONYMS = {
     "address": "url", "adresse": "url", "camera": "name", "kamera": "name", "username": "user",

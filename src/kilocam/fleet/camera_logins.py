@@ -28,6 +28,13 @@ def with_login(url: str, user: str, password: str) -> str:
     return _insert(url, user, password)
 
 
+def address_with_login(address: str, user: str, password: str) -> str:
+    """Like `with_login`, also for a host without a scheme, which stays without one."""
+    if "://" in address:
+        return with_login(address, user, password)
+    return with_login(f"rtsp://{address}", user, password).removeprefix("rtsp://")
+
+
 def split_login(url: str) -> tuple[str, str, str]:
     """The address without its login, the user and the password."""
     login = url_login(url)

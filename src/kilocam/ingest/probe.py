@@ -45,6 +45,17 @@ class ProbeReport:
     quirks: tuple[str, ...]
     packets: int
     seconds: float
+    transport: str = "tcp"
+    """How the packets travelled."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CameraSample:
+    """Some seconds of a camera's stream, and their description."""
+
+    session: CameraSession
+    pieces: Sequence[Piece]
+    report: ProbeReport
 
 
 class _MemorySink:
@@ -86,7 +97,14 @@ async def probe(
     Raises:
         ConnectFailed: the camera does not play; the text has the reason.
     """
-    return describe_sample(*await sample_camera(url, seconds, runner), seconds)
+    return (await play_camera(url, seconds, runner)).report
+
+
+async def play_camera(url: str, seconds: float, runner: PipelineRunner | None) -> CameraSample:
+    """Like `probe`, with the received data."""
+    session, pieces = await sample_camera(url, seconds, runner)
+    report = await asyncio.to_thread(describe_sample, session, pieces, seconds)
+    return CameraSample(session=session, pieces=pieces, report=report)
 
 
 async def sample_camera(

@@ -21,6 +21,7 @@ from kilocam.api.input_checks import parse_duration_field, parse_input
 from kilocam.api.operations.cameras import AddCamera, CameraOperations, ChangeCamera
 from kilocam.api.problems import Problem
 from kilocam.core import ConfigError, check_id, format_duration, redact_camera_url
+from kilocam.core.camera_options import CameraOptions
 from kilocam.fleet import (
     Camera,
     CameraDetails,
@@ -165,8 +166,18 @@ def _cells(camera: Camera, details: CameraDetails) -> _Cells:
         "labels": ", ".join(details.labels),
         "keep": format_duration(camera.keep_us) if camera.keep_us else "",
         "weight": f"{camera.weight:g}",
-        "enabled": "yes" if camera.enabled else "no",
+        "enabled": _yes_or_no(camera.enabled),
+        "detect_url": camera.detect_url,
+        "transport": camera.transport,
+        **{
+            name: _yes_or_no(value) if isinstance(value, bool) else value
+            for name, value in camera.options
+        },
     }
+
+
+def _yes_or_no(value: bool) -> str:
+    return "yes" if value else "no"
 
 
 def _request(id_: str, cells: _Cells, before: _Cells | None) -> AddCamera | ChangeCamera:
@@ -186,9 +197,22 @@ def _request(id_: str, cells: _Cells, before: _Cells | None) -> AddCamera | Chan
         request = parse_input(ChangeCamera, values)
     if "url" in values:
         check_camera_url(id_, request.full_url())
+    if request.detect_url:
+        check_camera_url(id_, request.detect_url)
+    _check_options(request, before or {})
     if request.keep:
         parse_duration_field("keep", request.keep)
     return request
+
+
+def _check_options(request: AddCamera | ChangeCamera, before: _Cells) -> None:
+    """Refuse in a dry run what storing would refuse."""
+    cells = {**before, **request.model_dump(exclude_unset=True)}
+    if "=***" in request.detect_url:
+        raise InvalidFleetRequest("*** in detect_url stands for a secret: type it again")
+    options = CameraOptions(**{n: v for n, v in cells.items() if n in CameraOptions.model_fields})
+    if problem := options.problem_with(cells["url"], cells.get("detect_url", "")):
+        raise InvalidFleetRequest(problem[1])
 
 
 def _value(column: str, cell: str) -> object:
@@ -199,6 +223,8 @@ def _value(column: str, cell: str) -> object:
             return re.sub(r"^(\d+) *(d|days?|tage?)?$", r"\1d", cell.lower()) or None
         case "weight":
             return cell.replace(",", ".") or 1
-        case "enabled":
+        case "enabled" | "fill_gaps" | "health":
             return _GERMAN.get(cell.lower(), cell) or True
+        case "record" | "transport" | "camera_events":
+            return cell.lower() or AddCamera.model_fields[column].default
     return cell

@@ -1,11 +1,11 @@
-"""Operations that help to set cameras up: brands, a test of an address, and disk space."""
+"""Operations that help to set cameras up: brands, tests of an address, and disk space."""
 
 import asyncio
 import shutil
-from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Protocol
 
 from pydantic import Field
 
@@ -16,6 +16,7 @@ from kilocam.core import format_duration, redact_camera_url
 from kilocam.core.settings import StorageSettings
 from kilocam.fleet import Fleet, Role, check_camera_url
 from kilocam.fleet.camera_brands import known_brands
+from kilocam.fleet.camera_logins import address_with_login
 
 _MAX_PROBES = 4
 
@@ -50,6 +51,52 @@ class ProbeOut(ApiModel):
     same_as: Annotated[list[str], Field(description="Cameras that have this address already.")]
 
 
+class FindStreams(ApiModel):
+    """A camera, by whatever is known of it."""
+
+    url: Annotated[
+        str,
+        Field(
+            repr=False,
+            max_length=2000,
+            description="Its host, such as 192.168.1.10, its ONVIF address or that of a stream.",
+        ),
+    ]
+    onvif: Annotated[bool, Field(description="`url` is an ONVIF address with any path.")] = False
+    brand: Annotated[str, Field(description="One of `list_brands`; limits the search.")] = ""
+    user: Annotated[str, Field(max_length=500, description="Login, if it is not in `url`.")] = ""
+    password: Annotated[str, Field(max_length=500, repr=False)] = ""
+
+
+class FoundStreamsOut(ProbeOut):
+    """A camera that plays. Give its addresses to `add_camera` together with the login."""
+
+    searched: Annotated[bool, Field(description="False if the given address is the stream.")]
+    url: Annotated[str, Field(description="Main stream, without the login.")]
+    detect_url: Annotated[str, Field(description="Sub stream; empty if none was found.")]
+    onvif_url: str
+    sub_tracks: list[TrackOut]
+    transport: Annotated[str, Field(description="How the packets travelled.")]
+    brand: str
+    model: str
+    firmware: str
+    clock_offset_s: Annotated[float | None, Field(description="Its clock minus the server's.")]
+    features: Annotated[list[str], Field(description="Of `events`, `ptz`, `talk` and `card`.")]
+    advice: list[str]
+
+
+class CameraProber(Protocol):
+    """Connects to cameras; raises `InvalidField` with the field to correct."""
+
+    async def probe(self, url: str) -> ProbeOut:
+        """Play one address."""
+        ...
+
+    async def find(self, address: str, brand: str, *, is_onvif: bool) -> FoundStreamsOut:
+        """Search the streams at an address with its login, and play them."""
+        ...
+
+
 class StorageOut(ApiModel):
     """The space for the footage of all tenants."""
 
@@ -59,17 +106,17 @@ class StorageOut(ApiModel):
 
 
 class CameraSetupOperations:
-    """The operations; `probe` plays an address, and `folders` have the footage."""
+    """The operations; `prober` plays addresses, and `folders` have the footage."""
 
     def __init__(
         self,
         fleet: Fleet,
-        probe: Callable[[str], Awaitable[ProbeOut]],
+        prober: CameraProber,
         storage: StorageSettings,
         folders: Sequence[Path],
     ) -> None:
         self._fleet = fleet
-        self._probe = probe
+        self._prober = prober
         self._storage = storage
         self._folders = folders
         self._probing = asyncio.Semaphore(_MAX_PROBES)
@@ -87,6 +134,12 @@ class CameraSetupOperations:
             takes=CameraAddress, gives=ProbeOut, call=self.probe,
         ))  # fmt: skip
         catalogue.add(Operation(
+            name="find_streams",
+            summary="Find and test the streams of a camera, by its host or its ONVIF address.",
+            method="POST", path="/v1/cameras/probe", needs=Role.OPERATOR,
+            takes=FindStreams, gives=FoundStreamsOut, call=self.find_streams,
+        ))  # fmt: skip
+        catalogue.add(Operation(
             name="get_storage", summary="Get the default retention and the space for footage.",
             method="GET", path="/v1/storage", needs=Role.OPERATOR,
             takes=Nothing, gives=StorageOut, call=self.storage,
@@ -101,13 +154,28 @@ class CameraSetupOperations:
     async def probe(self, caller: Caller, given: CameraAddress) -> ProbeOut:
         """Play an address that could be added as a camera."""
         url = check_camera_url("new", given.full_url())
+        async with self._turn():
+            found = await self._prober.probe(url)
+        return found.model_copy(update={"same_as": await self._cameras_with(caller, url)})
+
+    async def find_streams(self, caller: Caller, given: FindStreams) -> FoundStreamsOut:
+        """Search only at the named host, with the checks for the address of a camera."""
+        address = address_with_login(given.url.strip(), given.user, given.password)
+        check_camera_url("new", address if "://" in address else f"rtsp://{address}")
+        async with self._turn():
+            found = await self._prober.find(address, given.brand, is_onvif=given.onvif)
+        return found.model_copy(update={"same_as": await self._cameras_with(caller, found.url)})
+
+    @asynccontextmanager
+    async def _turn(self) -> AsyncIterator[None]:
         if self._probing.locked():
             raise Problem(503, "busy", "other cameras are being tested; try again in a moment")
         async with self._probing:
-            found = await self._probe(url)
+            yield
+
+    async def _cameras_with(self, caller: Caller, url: str) -> list[str]:
         shown = redact_camera_url(url)
-        same = [e.id for e in await self._fleet.all_cameras(caller.tenant) if e.url == shown]
-        return found.model_copy(update={"same_as": same})
+        return [e.id for e in await self._fleet.all_cameras(caller.tenant) if e.url == shown]
 
     async def storage(self, _caller: Caller, _given: Nothing) -> StorageOut:
         """Settings and free space."""

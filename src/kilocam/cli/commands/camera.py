@@ -2,12 +2,19 @@
 
 import json
 from typing import Any
+from urllib.parse import unquote
 
 import click
 
-from kilocam.cli.api_client import ApiClient, one_line
+from kilocam.cli.api_client import ApiClient, ServerError, one_line
+from kilocam.cli.discover_command import discover
+from kilocam.cli.login_prompt import brand_option, prompt_password, user_option
 from kilocam.cli.options import client_options
 from kilocam.cli.url_prompt import prompt_url
+from kilocam.core.camera_address import is_onvif_address, parse_camera_host
+from kilocam.core.camera_url import url_login
+
+_SEARCH_S = 90.0
 
 
 @click.group()
@@ -15,19 +22,38 @@ def camera() -> None:
     """Manage the cameras of a running server."""
 
 
-@camera.command(
-    epilog="\b\nExample:\n  kilocam camera add yard rtsp://user:password@192.168.1.11/stream1"
-)
+camera.add_command(discover)
+
+
+@camera.command(epilog="\b\nExample:\n  kilocam camera add yard 192.168.1.11 --user admin")
 @click.argument("id")
 @click.argument("url")
-@click.option("--detect-url", default="", help="Accepted, but without effect.")
+@user_option
+@brand_option
+@click.option("--name", default="", help="Name for people; default: the id.")
+@click.option(
+    "--detect-url", default="", help="Address of the sub stream, which is analysed in place of URL."
+)
+@click.option(
+    "--record",
+    type=click.Choice(["main", "sub", "both"]),
+    help="Streams that are recorded; default: main.",
+)
 @click.option(
     "--transport",
-    type=click.Choice(["tcp"]),
-    default="tcp",
+    type=click.Choice(["auto", "tcp", "udp", "http", "websocket"]),
+    default="auto",
     show_default=True,
-    help="Transport of RTSP; for UDP write URL as gst+rtsp://.",
+    help="Transport of RTSP.",
 )
+@click.option("--onvif-url", help="Address of the camera's ONVIF service, without a login.")
+@click.option(
+    "--camera-events",
+    type=click.Choice(["off", "add", "trigger", "replace"]),
+    help="Use of the camera's own detections beside Kilocam's analysis; default: add.",
+)
+@click.option("--no-fill-gaps", is_flag=True, help="Fetch no missing footage from the SD card.")
+@click.option("--no-health", is_flag=True, help="Report no trouble such as a frozen picture.")
 @click.option("--keep", help="How long footage is stored, such as 30d; default: storage.keep.")
 @click.option(
     "--weight",
@@ -39,27 +65,53 @@ def camera() -> None:
 @click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
 @client_options
 def add(
-    id: str,  # noqa: A002
     url: str,
     *,
+    user: str,
+    brand: str,
     detect_url: str,
-    transport: str,
-    keep: str | None,
-    weight: float,
+    no_fill_gaps: bool,
+    no_health: bool,
     tenant: str | None,
     client: ApiClient,
+    **fields: object,
 ) -> None:
     """Add the camera ID with the address URL and record it.
 
-    Other users of this machine can read the arguments of a command. To hide the password, write '-'
-    as URL: the command asks for the address, or reads it from standard input.
+    URL is the address of a stream, an ONVIF address or only a host. With the last two, the server
+    finds and tests main stream, sub stream and ONVIF address; options replace what it finds.
+
+    Other users of this machine can read the arguments of a command. To hide the password, use
+    --user, or write '-' as URL: the command asks for the address, or reads it from standard input.
     """
     url = prompt_url(url, "URL")
-    detect_url = prompt_url(detect_url, "detect URL")
-    body = {"id": id, "url": url, "detect_url": detect_url, "transport": transport, "keep": keep,
-            "weight": weight}  # fmt: skip
+    fields["detect_url"] = prompt_url(detect_url, "detect URL") or None
+    body: dict[str, object] = {"url": url, "user": user, "password": prompt_password(user)}
+    if brand or is_onvif_address(url) or ("://" not in url and parse_camera_host(url)):
+        body |= _find_streams(client, {**body, "brand": brand}, tenant)
+    body |= {name: value for name, value in fields.items() if value is not None}
+    body |= {"fill_gaps": not no_fill_gaps, "health": not no_health}
     added = client.call("POST", "/v1/cameras", query={"tenant": tenant}, body=body)
     click.echo(f"camera {added['id']} is added: {added['url']}")
+
+
+def _find_streams(client: ApiClient, body: dict[str, object], tenant: str | None) -> dict[str, str]:
+    """The fields of a new camera, from the server's search."""
+    query = {"tenant": tenant}
+    found = client.call("POST", "/v1/cameras/probe", query=query, body=body, wait_s=_SEARCH_S)
+    if found["same_as"]:
+        raise ServerError(f"this camera is added already, as {one_line(found['same_as'][0])}")
+    for advice in (*(each["advice"] for each in found["tracks"]), *found["advice"]):
+        if advice:
+            click.echo(f"advice: {one_line(advice)}", err=True)
+    if not found["searched"]:
+        return {}
+    fields = {name: found[name] for name in ("url", "detect_url", "onvif_url")}
+    given = str(body["url"])
+    if login := url_login(given if "://" in given else f"rtsp://{given}"):
+        user, _, password = login.partition(":")
+        fields |= {"user": unquote(user), "password": unquote(password)}
+    return fields
 
 
 @camera.command(name="list", epilog="\b\nExample:\n  kilocam camera list")

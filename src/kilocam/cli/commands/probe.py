@@ -1,21 +1,24 @@
-"""`kilocam probe URL`: shows what a camera sends."""
+"""`kilocam probe URL`: finds the streams of a camera, and shows what it sends."""
 
 import asyncio
 import dataclasses
 import json
-from pathlib import Path
-from tempfile import TemporaryDirectory
+from collections.abc import Iterator
 
 import click
 
+from kilocam.cli.login_prompt import brand_option, prompt_password, user_option
 from kilocam.cli.url_prompt import prompt_url
-from kilocam.ingest import ProbeReport, TrackReport, advise_on_track
-from kilocam.ingest import probe as probe_camera
-from kilocam.media import GStreamerPipelines
+from kilocam.core import redact_camera_url
+from kilocam.fleet.camera_logins import address_with_login
+from kilocam.ingest import TrackReport, advise_on_track
+from kilocam.roles.stream_finder import FoundCamera, StreamFinder, open_player
 
 
-@click.command(epilog="\b\nExample:\n  kilocam probe rtsp://user:password@192.168.1.10/stream1")
+@click.command(epilog="\b\nExample:\n  kilocam probe 192.168.1.10 --user admin")
 @click.argument("url")
+@user_option
+@brand_option
 @click.option(
     "--seconds",
     type=click.FloatRange(1),
@@ -24,35 +27,55 @@ from kilocam.media import GStreamerPipelines
     help="How long to receive.",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
-def probe(url: str, *, seconds: float, as_json: bool) -> None:
+def probe(url: str, *, user: str, brand: str, seconds: float, as_json: bool) -> None:
     """Connect to the camera at URL and show codec, size, frame rate and bit rate.
 
-    Other users of this machine can read the arguments of a command. To hide the password, write '-'
-    as URL: the command asks for the address, or reads it from standard input.
+    URL is the address of a stream, an ONVIF address or only a host. With the last two, the command
+    finds main and sub stream.
+
+    Other users of this machine can read the arguments of a command. To hide the password, use
+    --user, or write '-' as URL: the command asks for the address, or reads it from standard input.
     """
-    report = asyncio.run(_probe(prompt_url(url, "URL"), seconds))
-    if as_json:
-        click.echo(json.dumps(dataclasses.asdict(report)))
+    address = address_with_login(prompt_url(url, "URL"), user, prompt_password(user))
+    found = asyncio.run(_find(address, brand, seconds))
+    if not as_json:
+        click.echo("\n".join(_lines(found)))
         return
-    click.echo(f"{report.url}: {report.packets} packets in {report.seconds:g} s")
+    sub = {
+        "detect_url": redact_camera_url(found.streams.sub),
+        "sub_tracks": [dataclasses.asdict(each) for each in found.sub_tracks],
+    }
+    click.echo(json.dumps(dataclasses.asdict(found.main.report) | sub | found.summary()))
+
+
+async def _find(address: str, brand: str, seconds: float) -> FoundCamera:
+    async with open_player() as play:
+        return await StreamFinder(play, seconds, brand).find(address)
+
+
+def _lines(found: FoundCamera) -> Iterator[str]:
+    report, device = found.main.report, found.description
+    yield f"{report.url}: {report.packets} packets in {report.seconds:g} s"
     for track in report.tracks:
-        click.echo("  " + _line(track))
-        if advice := advise_on_track(track, seconds):
-            click.echo(f"    {advice}")
-    click.echo(f"  quirks met: {', '.join(report.quirks) or 'none'}")
+        yield f"  {_line(track)}"
+        if advice := advise_on_track(track, report.seconds):
+            yield f"    {advice}"
+    yield f"  transport: {report.transport}"
+    yield f"  quirks met: {', '.join(report.quirks) or 'none'}"
+    if found.sub:
+        yield f"sub stream: {redact_camera_url(found.streams.sub)}"
+        yield from (f"  {_line(track, has_key_frames=False)}" for track in found.sub_tracks)
+    if name := f"{found.brand} {device.model}".strip():
+        yield f"camera: {name}" + (f", firmware {device.firmware}" if device.firmware else "")
+    if device.onvif_url:
+        yield f"ONVIF: {device.onvif_url}"
+        yield f"  features: {', '.join(device.features) or 'none'}"
+        if device.clock_offset_s is not None:
+            yield f"  clock offset: {round(device.clock_offset_s):+d} s"
+    yield from (f"advice: {each}" for each in found.advice)
 
 
-async def _probe(url: str, seconds: float) -> ProbeReport:
-    # A temporary folder, so that films of a folder do not count as recorded.
-    with TemporaryDirectory() as notes:
-        pipelines = GStreamerPipelines(Path(notes))
-        try:
-            return await probe_camera(url, seconds=seconds, runner=pipelines)
-        finally:
-            await pipelines.close()
-
-
-def _line(track: TrackReport) -> str:
+def _line(track: TrackReport, *, has_key_frames: bool = True) -> str:
     facts = [f"{track.media} {track.codec or 'unknown codec'}"]
     if track.width:
         facts.append(f"{track.width}x{track.height}")
@@ -61,7 +84,7 @@ def _line(track: TrackReport) -> str:
     if track.channels and track.media == "audio":
         facts.append(f"{track.clock_rate} Hz, {track.channels} channels")
     facts.append(f"{track.bitrate_bps / 1000:.0f} kbit/s")
-    if track.media == "video":
+    if track.media == "video" and has_key_frames:
         every = f"every {track.key_frame_s:g} s" if track.key_frame_s else "fewer than two seen"
         facts.append(f"key frames {every}")
     return ", ".join(facts)
