@@ -70,6 +70,3 @@ async def _picture(sample: CameraSample) -> str:
         return picture.jpeg(max_width=640) if picture else b""
 
     return base64.b64encode(await asyncio.to_thread(encode)).decode()
-
-
-probe_camera = PlayingProber()
