@@ -21,11 +21,13 @@ from kilocam.client.schemas import (
     CountList,
     DeliveryOut,
     DigestOut,
+    DiscoveryOut,
     EvaluatedOut,
     EventList,
     FetchOut,
     FleetStatusOut,
     FootageOut,
+    FoundStreamsOut,
     Grant,
     HitList,
     ImportOut,
@@ -165,6 +167,10 @@ class ClientOperations:
     def import_cameras(self, *, dry_run: bool = ..., body: bytes) -> ImportOut:
         """Add and change cameras from a CSV file."""
 
+    @operation("POST", "/v1/cameras/discover")
+    def discover_cameras(self, *, network: str = ...) -> DiscoveryOut:
+        """Find the ONVIF cameras of a network; not for further tenants."""
+
     @operation("GET", "/v1/brands")
     def list_brands(self) -> BrandList:
         """List the brands of cameras with known addresses."""
@@ -180,6 +186,12 @@ class ClientOperations:
         password: str = ...,
     ) -> ProbeOut:
         """Test an address: get a picture, codecs and advice."""
+
+    @operation("POST", "/v1/cameras/probe")
+    def find_streams(
+        self, *, url: str, onvif: bool = ..., brand: str = ..., user: str = ..., password: str = ...
+    ) -> FoundStreamsOut:
+        """Find and test the streams of a camera, by its host or its ONVIF address."""
 
     @operation("GET", "/v1/storage")
     def get_storage(self) -> StorageOut:

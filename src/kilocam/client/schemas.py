@@ -187,6 +187,21 @@ class ImportOut(TypedDict):
     ignored_columns: list[str]
 
 
+class DiscoveredCameraOut(TypedDict):
+    host: str
+    onvif_url: str
+    name: str
+    brand: str
+    model: str
+    added_as: list[str]
+
+
+class DiscoveryOut(TypedDict):
+    items: list[DiscoveredCameraOut]
+    next_cursor: NotRequired[None]
+    networks: list[str]
+
+
 class BrandList(TypedDict):
     items: list[str]
     next_cursor: NotRequired[None]
@@ -209,6 +224,24 @@ class ProbeOut(TypedDict):
     tracks: list[TrackOut]
     picture: str
     same_as: list[str]
+
+
+class FoundStreamsOut(TypedDict):
+    tracks: list[TrackOut]
+    picture: str
+    same_as: list[str]
+    searched: bool
+    url: str
+    detect_url: str
+    onvif_url: str
+    sub_tracks: list[TrackOut]
+    transport: str
+    brand: str
+    model: str
+    firmware: str
+    clock_offset_s: float | None
+    features: list[str]
+    advice: list[str]
 
 
 class StorageOut(TypedDict):

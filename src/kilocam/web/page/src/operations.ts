@@ -25,9 +25,12 @@ export type OperationOut = { id: string; kind: "look_again"; state: string; prog
 export type OperationList = { items: Array<OperationOut>; next_cursor?: null; };
 export type ImportedRow = { line: number; id: string; result: "added" | "changed" | "unchanged" | "refused"; problem: string; };
 export type ImportOut = { rows: Array<ImportedRow>; ignored_columns: Array<string>; };
+export type DiscoveredCameraOut = { host: string; onvif_url: string; name: string; brand: string; model: string; added_as: Array<string>; };
+export type DiscoveryOut = { items: Array<DiscoveredCameraOut>; next_cursor?: null; networks: Array<string>; };
 export type BrandList = { items: Array<string>; next_cursor?: null; };
 export type TrackOut = { media: string; codec: string; clock_rate: number; channels: number; width: number; height: number; fps: number; bitrate_bps: number; key_frame_s: number; advice: string; };
 export type ProbeOut = { tracks: Array<TrackOut>; picture: string; same_as: Array<string>; };
+export type FoundStreamsOut = { tracks: Array<TrackOut>; picture: string; same_as: Array<string>; searched: boolean; url: string; detect_url: string; onvif_url: string; sub_tracks: Array<TrackOut>; transport: string; brand: string; model: string; firmware: string; clock_offset_s: number | null; features: Array<string>; advice: Array<string>; };
 export type StorageOut = { keep: string; max_bytes: number; free_bytes: number; };
 export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; pipeline?: string; sub_stream_problem?: string; };
 export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; };
@@ -141,8 +144,10 @@ export type Operations = {
   follow_operation: [{ id: string; }, OperationOut];
   export_cameras: [{ }, Blob];
   import_cameras: [{ dry_run?: boolean; body: Blob; }, ImportOut];
+  discover_cameras: [{ network?: string; }, DiscoveryOut];
   list_brands: [{ }, BrandList];
   probe_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; }, ProbeOut];
+  find_streams: [{ url: string; onvif?: boolean; brand?: string; user?: string; password?: string; }, FoundStreamsOut];
   get_storage: [{ }, StorageOut];
   list_cameras: [{ cursor?: string | null; limit?: number; }, CameraList];
   add_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; id?: string; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; }, CameraOut];
@@ -255,8 +260,10 @@ export const ROUTES = {
   follow_operation: ["GET", "/v1/operations/{id}/stream"],
   export_cameras: ["GET", "/v1/cameras.csv"],
   import_cameras: ["POST", "/v1/cameras.csv"],
+  discover_cameras: ["POST", "/v1/cameras/discover"],
   list_brands: ["GET", "/v1/brands"],
   probe_camera: ["POST", "/v1/probe"],
+  find_streams: ["POST", "/v1/cameras/probe"],
   get_storage: ["GET", "/v1/storage"],
   list_cameras: ["GET", "/v1/cameras"],
   add_camera: ["POST", "/v1/cameras"],
