@@ -22,6 +22,7 @@ from kilocam.api.operations.ask import AskOperations
 from kilocam.api.operations.backfill import BackfillOperations
 from kilocam.api.operations.caller_data import AnswerSources
 from kilocam.api.operations.camera_csv import CameraCsvOperations
+from kilocam.api.operations.camera_discovery import CameraDiscoveryOperations
 from kilocam.api.operations.camera_setup import CameraSetupOperations
 from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.cases import CaseOperations
@@ -78,7 +79,8 @@ from kilocam.notifications import (
 from kilocam.outputs import OutputStatusReader
 from kilocam.roles.api_server import ApiServer, open_clip_files, site_footage_receiver
 from kilocam.roles.api_stores import ApiStores
-from kilocam.roles.camera_probe import probe_camera
+from kilocam.roles.camera_discovery import discover_cameras, own_networks
+from kilocam.roles.camera_probe import PlayingProber
 from kilocam.roles.image_embedding import image_encoder
 from kilocam.roles.installation import Installation
 from kilocam.roles.machine_admin import MachineAdmin
@@ -225,7 +227,8 @@ def _camera_operations(installation: Installation, stores: ApiStores) -> Sequenc
     cameras = CameraOperations(fleet, stores.statuses, stores.users)
     return (
         cameras,
-        CameraSetupOperations(fleet, probe_camera, storage, installation.footage),
+        CameraSetupOperations(fleet, PlayingProber(), storage, installation.footage),
+        CameraDiscoveryOperations(fleet, discover_cameras, own_networks),
         CameraCsvOperations(fleet, cameras, stores.users),
         RetentionOperations(
             fleet, storage, _storage_reports(installation, stores), _copies(installation, stores)

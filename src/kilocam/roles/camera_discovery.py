@@ -7,7 +7,9 @@ from kilocam.fleet import InvalidField
 from kilocam.fleet.camera_brands import identify_brand
 from kilocam.onvif import OnvifUnreachableError
 from kilocam.onvif.discovery import discover_devices
-from kilocam.onvif.networks import own_interfaces, plan_discovery
+from kilocam.onvif.networks import own_interfaces, own_networks, plan_discovery
+
+__all__ = ["discover_cameras", "own_networks"]
 
 
 async def discover_cameras(network: str) -> list[dict[str, str]]:
