@@ -5,15 +5,17 @@ Of N cameras, camera K has the main stream `/cam/K` and the sub stream `/cam/N+K
 
 import base64
 import contextlib
+import logging
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from kilocam.bitstream import parse_h264_sps
 from kilocam.media import PatternSpec, StillSpec, VideoEncoding
-from kilocam.simulate.errors import SimulateError
+from kilocam.simulate.errors import ListenError, SimulateError
 from kilocam.simulate.fleet import CameraGroup, SimulatedFleet
 from kilocam.simulate.onvif.device import SimulatedDevice
+from kilocam.simulate.onvif.discovery import answer_discovery
 from kilocam.simulate.onvif.media_service import DeviceProfile
 from kilocam.simulate.onvif.recording_services import add_cards, card_of
 from kilocam.simulate.server import Simulator
@@ -71,6 +73,10 @@ async def serve_devices(
             card = card_of(device, simulator.cameras[number], login)
             add_cards(device, [await stack.enter_async_context(card)])
             devices.append(await stack.enter_async_context(device))
+        try:
+            await stack.enter_async_context(answer_discovery(devices, host))
+        except ListenError as error:  # the devices still answer at their addresses
+            logging.getLogger(__name__).warning("%s", error)
         yield devices
 
 
