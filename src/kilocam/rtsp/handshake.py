@@ -1,16 +1,20 @@
-"""The RTSP handshake: from a URL to a playing session over interleaved TCP (RFC 2326 appendix D).
+"""The RTSP handshake: from a URL to a playing session (RFC 2326 appendix D).
 
 The requests are OPTIONS, DESCRIBE, SETUP for each wanted medium, and PLAY. A challenged request is
 sent once more. The caller follows redirects. `quirks` lists the camera's deviations from the
 protocol. After PLAY this class keeps the session alive and answers the camera's requests.
 """
 
+from dataclasses import replace
+
 from kilocam.rtsp.auth import Authenticator
 from kilocam.rtsp.client import CameraRequest, MatchedResponse, RtspClient
 from kilocam.rtsp.describe_response import empty_offer, read_offer
 from kilocam.rtsp.errors import LocalProtocolError, RtspError, quote_peer_text
-from kilocam.rtsp.handshake_result import Failed, FailureReason, MediaSetup, Playing, Redirected
+from kilocam.rtsp.handshake_result import Failed, FailureReason, Playing, Redirected
 from kilocam.rtsp.keepalive import KeepAlive
+from kilocam.rtsp.late_teardown import LateTeardown
+from kilocam.rtsp.media_setups import MediaSetups, TransportRequest
 from kilocam.rtsp.messages import (
     DEFAULT_LIMITS,
     NEED_DATA,
@@ -25,16 +29,27 @@ from kilocam.rtsp.messages import (
 )
 from kilocam.rtsp.quirks import Quirk
 from kilocam.rtsp.sdp import SdpMedia
+from kilocam.rtsp.sdp_keys import MediumProtection, remove_keys
 from kilocam.rtsp.session_request import LIVE_MEDIA, SessionRequest
 from kilocam.rtsp.states import CLIENT_TRANSITIONS, ClientInput, ClientState
-from kilocam.rtsp.transport import build_transport, parse_session, read_transport
-from kilocam.rtsp.url import Credentials, join_control, parse_url, resolve_location, same_peer
+from kilocam.rtsp.transport import parse_session
+from kilocam.rtsp.url import (
+    CameraUrl,
+    Credentials,
+    join_control,
+    parse_url,
+    resolve_location,
+    same_peer,
+)
 
 MAX_REDIRECTS = 5
 _RTP_FRAME = 16
 """Size of a framed RTP packet up to the end of its SSRC."""
 _MAX_DEAD_SOURCES = 8
-_GSTREAMER_HINT = ", or begin its address with gst+rtsp://, which takes UDP and more"
+_GSTREAMER_HINT = ", or begin its address with gst+rtsp://, which takes multicast and more"
+_NOT_OF_TRANSPORT = frozenset({403, 404, 453, 503})
+"""Refusals of SETUP that no other transport changes. Cameras answer many others in place of 461."""
+_KEY_REFUSED = 463
 
 
 class Handshake:
@@ -47,6 +62,7 @@ class Handshake:
         user_agent: sent with each request.
         media: the kinds of media to set up.
         request: further headers, and another choice of media.
+        transport: UDP, tunnel and SRTP; by default plain RTP over the RTSP connection.
         limits: limits for buffered data.
 
     Raises:
@@ -62,6 +78,7 @@ class Handshake:
         user_agent: str = "Kilocam",
         media: frozenset[str] = frozenset({"video", "audio"}),
         request: SessionRequest = LIVE_MEDIA,
+        transport: TransportRequest | None = None,
         limits: MessageLimits = DEFAULT_LIMITS,
     ) -> None:
         self._url = self._first_url = parse_url(url)
@@ -70,6 +87,8 @@ class Handshake:
         self._user_agent = user_agent
         self._media_kinds = media
         self._session_request = request
+        self._transport = transport or TransportRequest()
+        self._is_udp = self._transport.open_ports is not None
         self._limits = limits
         self._state = ClientState.IDLE
         self._quirks: set[Quirk] = set()
@@ -81,7 +100,7 @@ class Handshake:
         """Reset the state of the connection."""
         self._client = RtspClient(
             user_agent=self._user_agent,
-            authenticator=self._make_authenticator(),
+            authenticator=self.make_authenticator(),
             limits=self._limits,
         )
         self._out = bytearray()
@@ -90,19 +109,19 @@ class Handshake:
         self._sdp = b""
         self._offer = empty_offer(self._url)
         self._media_to_set_up: list[SdpMedia] = []
-        self._media: list[MediaSetup] = []
-        self._others: list[MediaSetup] = []
+        self._protections: dict[str, MediumProtection] = {}
+        self._setups = MediaSetups(self._transport)
         self._is_teardown_sent = False
         self._dead_sources: set[int] = set()
         self._given_up = False
         """Whether `teardown` was called before the camera had answered."""
-        self._refused = ""
+        self._refusal: Response | None = None
         self._timeout_s = 60
         self._early = bytearray()
         self._rest: bytes | None = None
         self._keep_alive: KeepAlive | None = None
 
-    def _make_authenticator(self) -> Authenticator | None:
+    def make_authenticator(self) -> Authenticator | None:
         """Create the signer. Another host never gets the password itself (quirk 5)."""
         if self._credentials is None:
             return None
@@ -113,6 +132,16 @@ class Handshake:
     def address(self) -> tuple[str, int]:
         """Host and port to connect to."""
         return self._url.host, self._url.port
+
+    @property
+    def target(self) -> CameraUrl:
+        """The current URL, with its secrets."""
+        return self._url
+
+    @property
+    def server_ports(self) -> dict[int, int]:
+        """The camera's UDP port for each channel, as far as it has named them."""
+        return self._setups.server_ports
 
     @property
     def tls(self) -> bool:
@@ -127,7 +156,7 @@ class Handshake:
     @property
     def quirks(self) -> frozenset[Quirk]:
         """Quirks found so far."""
-        return frozenset(self._quirks | self._client.quirks)
+        return frozenset(self._quirks | self._client.quirks | self._setups.quirks)
 
     @property
     def dead_sources(self) -> frozenset[int]:
@@ -216,7 +245,7 @@ class Handshake:
                 )
             return
         self._quirks.add(Quirk.DATA_BEFORE_PLAY)
-        ours = any(early.channel in (m.rtp_channel, m.rtcp_channel) for m in self._media)
+        ours = not self._is_udp and early.channel in self._setups.channels
         if ours and len(self._early) + len(early.data) <= self._limits.max_unread:
             self._early += early.data
 
@@ -295,10 +324,15 @@ class Handshake:
         self._out += self._request("DESCRIBE", self._url.wire, accept)
 
     def _handle_description(self, response: Response) -> None:
+        # UDP leaves the encrypted connection, so only SRTP keeps the footage secret.
+        needs_srtp = self._is_udp and self.tls
+        sdp, self._protections = remove_keys(response.body, prefer_srtp=needs_srtp)
+        if self._transport.secret:
+            response = replace(response, body=sdp)
         offer = read_offer(
             response, self._url, self._media_kinds, self._session_request.choose_media
         )
-        self._sdp, self._offer, self._media_to_set_up = response.body, offer, list(offer.media)
+        self._sdp, self._offer, self._media_to_set_up = sdp, offer, list(offer.media)
         self._quirks |= offer.quirks
         if not self._media_to_set_up:
             self._fail(
@@ -308,42 +342,40 @@ class Handshake:
                 f"check the path of its URL{_GSTREAMER_HINT if self._sdp else ''}",
             )
             return
-        self._advance(ClientInput.ANSWERED)
-        self._set_up_next()
+        protections = [self._protections.get(medium.control) for medium in offer.media]
+        if problem := next((p.problem for p in protections if p and p.problem), ""):
+            self._fail(FailureReason.UNSUPPORTED, f"demands SRTP, but {problem}; switch SRTP off")
+        elif needs_srtp and not all(p and p.is_required for p in protections):
+            text = 'would send over UDP without encryption; set transport = "tcp"'
+            self._fail(FailureReason.UNSUPPORTED, text, is_transport=True)
+        else:
+            self._advance(ClientInput.ANSWERED)
+            self._set_up_next()
 
     def _set_up_next(self) -> None:
         medium = self._media_to_set_up[0]
-        channel = self._free_channel()
-        transport = Headers.of(transport=build_transport(channel))
-        self._out += self._request(
-            "SETUP", join_control(self._offer.base, medium.control), transport
-        )
-
-    def _free_channel(self) -> int:
-        """The next pair of channels, or the first free one. 32 media cannot use all 128 pairs."""
-        taken = {c for m in self._media for c in (m.rtp_channel, m.rtcp_channel)}
-        pairs: list[int] = [2 * len(self._media), *range(0, 256, 2)]
-        return next(channel for channel in pairs if not taken & {channel, channel + 1})
+        url = join_control(self._offer.base, medium.control)
+        headers = self._setups.headers(url, self._protections.get(medium.control))
+        self._out += self._request("SETUP", url, headers)
 
     def _handle_setup(self, response: Response) -> None:
         medium = self._media_to_set_up.pop(0)
-        if response.status >= 300:
+        if response.status == _KEY_REFUSED and not self._setups.uses_mki:
+            self._setups.uses_mki = True  # Axis cameras take a key only with an MKI (quirk 19)
+            self._media_to_set_up.insert(0, medium)
+        elif response.status >= 300:
             self._quirks.add(Quirk.SETUP_REFUSED)
-            self._refused = self._refused or _status(response)
+            self._refusal = self._refusal or response
         else:
             self._take_session(response)
-            self._take_medium(medium, response)
-        if self._state is not ClientState.SETUP:
-            return
+            if not self._setups.accept(medium, self._protections.get(medium.control), response):
+                self._refuse_transport("answered SETUP with another transport", None)
+                return
         if self._media_to_set_up:
             self._advance(ClientInput.MORE_MEDIA)
             self._set_up_next()
-        elif not self._media:
-            self._fail(
-                FailureReason.UNSUPPORTED if "461" in self._refused else FailureReason.REFUSED,
-                f"answered {self._refused} to SETUP over TCP; check that it allows RTP over TCP"
-                f"{_GSTREAMER_HINT}",
-            )
+        elif self._refusal is not None and not self._setups.media:
+            self._refuse_transport(f"answered {_status(self._refusal)} to SETUP", self._refusal)
         else:
             self._advance(ClientInput.MEDIA_SET_UP)
             # Parrot cameras only play with a Range header (quirk 11).
@@ -360,38 +392,15 @@ class Handshake:
             self._quirks.add(Quirk.CHANGED_SESSION)  # the first ID stays in use (quirk 7)
         self._timeout_s = timeout_s or self._timeout_s
 
-    def _take_medium(self, medium: SdpMedia, response: Response) -> None:
-        requested = self._free_channel()
-        answered = read_transport(response.headers.get("Transport"), requested)
-        if answered is None:
-            self._fail(
-                FailureReason.UNSUPPORTED,
-                "answered SETUP with UDP though TCP was asked for; allow RTP over TCP on it"
-                f"{_GSTREAMER_HINT}",
-            )
-            return
-        rtp, rtcp = answered.rtp_channel, answered.rtcp_channel
-        taken = {c for m in self._media for c in (m.rtp_channel, m.rtcp_channel)}
-        if rtp in taken or rtcp in taken:
-            rtp, rtcp = requested, requested + 1
-        self._quirks |= answered.quirks
-        index = len(self._media)
-        first, *others = (
-            MediaSetup(
-                index=index,
-                media=medium_format.media,
-                codec=medium_format.codec,
-                payload_type=medium_format.payload_type,
-                clock_rate=medium_format.clock_rate,
-                channels=medium_format.channels,
-                rtp_channel=rtp,
-                rtcp_channel=rtcp,
-                fmtp=medium_format.fmtp,
-            )
-            for medium_format in (medium, *medium.others)
+    def _refuse_transport(self, what: str, refusal: Response | None) -> None:
+        status = refusal.status if refusal else 0
+        self._fail(
+            FailureReason.UNSUPPORTED if status in (0, 461) else FailureReason.REFUSED,
+            f"{what} when {'UDP' if self._is_udp else 'TCP'} was asked for; check which transports "
+            f'it allows and set transport = "auto"{_GSTREAMER_HINT}',
+            status,
+            is_transport=status not in _NOT_OF_TRANSPORT,
         )
-        self._media.append(first)
-        self._others += others
 
     def _handle_play(self, response: Response) -> None:
         self._take_session(response)
@@ -402,9 +411,10 @@ class Handshake:
         )
         self._result = Playing(
             sdp=self._sdp,
-            media=tuple(self._media),
+            media=tuple(self._setups.media),
             session_timeout_s=self._timeout_s,
-            others=tuple(self._others),
+            others=tuple(self._setups.others),
+            srtp=tuple(self._setups.srtp),
             headers=response.headers,
         )
 
@@ -437,10 +447,24 @@ class Handshake:
         self._is_teardown_sent = True
         return self._request("TEARDOWN", self._offer.aggregate)
 
+    def late_teardown(self) -> LateTeardown | None:
+        """A TEARDOWN for a new connection; None without a session."""
+        session = self._client.session
+        if session is None:
+            return None
+        return LateTeardown(
+            self._offer.aggregate,
+            session,
+            user_agent=self._user_agent,
+            authenticator=self.make_authenticator(),
+        )
+
     # -- helpers
 
     def _request(self, method: str, url: str, headers: Headers = NO_HEADERS) -> bytes:
         headers = self._session_request.headers_for(method, headers)
+        if self._transport.is_tunnel and url.startswith("rtsps://"):
+            url = url.replace("rtsps", "rtsp", 1)
         return self._client.send(Request(method=method, url=url, headers=headers))
 
     def _advance(self, step: ClientInput) -> None:
@@ -465,19 +489,24 @@ class Handshake:
             reason, advice = FailureReason.NOT_FOUND, "check the path of its URL"
         else:
             reason, advice = FailureReason.REFUSED, "see the camera's log"
-        self._fail(reason, f"answered {answer} to {request.method}; {advice}", response.status)
+        text = f"answered {answer} to {request.method}; {advice}"
+        self._fail(reason, text, response.status, is_transport=response.status == 461)
 
-    def _fail(self, reason: FailureReason, what: str, status: int = 0) -> None:
+    def _fail(
+        self, reason: FailureReason, what: str, status: int = 0, *, is_transport: bool = False
+    ) -> None:
         self._move(ClientInput.FAILED)
-        self._result = Failed(reason=reason, text=f"camera {self.url} {what}", status=status)
+        text = f"camera {self.url} {what}"
+        self._result = Failed(reason=reason, text=text, status=status, is_transport=is_transport)
 
     def check_invariants(self) -> None:
         """For tests: check what must hold after every call."""
         self._client.check_invariants()
-        channels = [c for m in self._media for c in (m.rtp_channel, m.rtcp_channel)]
+        media = self._setups.media
+        channels = [c for m in media for c in (m.rtp_channel, m.rtcp_channel)]
         assert len(channels) == len(set(channels))
         assert all(0 <= c < 256 for c in channels)
-        assert [m.index for m in self._media] == list(range(len(self._media)))
+        assert [m.index for m in media] == list(range(len(media)))
         assert len(self._early) <= self._limits.max_unread
         assert (self._keep_alive is not None) <= (
             self._state in (ClientState.PLAYING, ClientState.ENDED)

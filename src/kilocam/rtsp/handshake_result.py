@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from kilocam.rtsp.messages import NO_HEADERS, Headers
+from kilocam.rtsp.mikey import SrtpKey
 from kilocam.rtsp.packet_filter import RTCP
 
 _MAX_PACKETS = 200
@@ -37,16 +38,30 @@ class MediaSetup:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class SrtpChannels:
+    """The keys of an encrypted medium."""
+
+    channels: tuple[int, int]
+    camera_keys: tuple[SrtpKey, ...]
+    """Keys with which the camera may encrypt; its packets show which one it uses."""
+    own_key: SrtpKey
+    is_required: bool
+    """False if the camera names a key, but may send plain RTP."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Playing:
     """The session is playing."""
 
     sdp: bytes
+    """The description of the decrypted media, without keys."""
     media: tuple[MediaSetup, ...]
     session_timeout_s: int
     others: tuple[MediaSetup, ...] = ()
     """Other possible formats of the media, with the same `index`; see `detect_formats`."""
     headers: Headers = field(default=NO_HEADERS, compare=False)
     """Headers of the response to PLAY."""
+    srtp: tuple[SrtpChannels, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -66,6 +81,8 @@ class Failed:
     text: str
     status: int = field(default=0, compare=False)
     """Status of the camera's refusal; 0 for other failures."""
+    is_transport: bool = field(default=False, compare=False)
+    """Whether another transport may work."""
 
 
 def detect_formats(playing: Playing, data: bytes) -> tuple[MediaSetup, ...] | None:

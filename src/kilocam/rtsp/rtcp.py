@@ -1,4 +1,4 @@
-"""Reads RTCP sender reports, for wall time, and BYE packets (RFC 3550 sections 6.4.1 and 6.6).
+"""Reads RTCP sender reports and BYE packets, and builds receiver reports (RFC 3550 section 6).
 
 Cameras send malformed packets (quirk 18), so parsing never fails: it stops at the first invalid
 data.
@@ -8,7 +8,9 @@ import struct
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-_SENDER, _BYE = 200, 203
+RECEIVER_SSRC = 0x4B430001
+"""The source of Kilocam's own RTCP packets."""
+_SENDER, _RECEIVER, _DESCRIPTION, _BYE = 200, 201, 202, 203
 _UNIX_EPOCH = 2_208_988_800
 """Seconds from 1900 to 1970."""
 _ERA = 1 << 32
@@ -30,6 +32,31 @@ class SenderReport:
         if seconds < 1 << 31:
             seconds += _ERA
         return (seconds - _UNIX_EPOCH) * 1_000_000 + (fraction * 1_000_000 + (1 << 31) >> 32)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReceptionReport:
+    """How the packets of one source have arrived."""
+
+    ssrc: int
+    highest_seq: int
+    lost_share: float
+    """Since the last report."""
+    lost: int
+
+
+def receiver_report(reception: ReceptionReport | None = None) -> bytes:
+    """A receiver report with the required source description.
+
+    Jitter and delay are 0, because packets that are read at intervals have no arrival times.
+    """
+    block = b""
+    if reception is not None:
+        loss = min(255, int(reception.lost_share * 256)) << 24 | min(reception.lost, 0x7FFFFF)
+        block = struct.pack(">III12x", reception.ssrc, loss, reception.highest_seq)
+    head = struct.pack(">BBHI", 0x80 | bool(block), _RECEIVER, 1 + len(block) // 4, RECEIVER_SSRC)
+    name = struct.pack(">BBHIBB7s3x", 0x81, _DESCRIPTION, 4, RECEIVER_SSRC, 1, 7, b"Kilocam")
+    return head + block + name
 
 
 def parse_sender_reports(data: bytes) -> list[SenderReport]:

@@ -1,7 +1,9 @@
 """RTSP server for one client connection.
 
-It only supports RTP over interleaved TCP. Other transports get a 461, after which ffmpeg, GStreamer
-and VLC ask for TCP. Tests can switch on the deviations of faulty cameras (`ServerQuirk`).
+By default it only supports RTP over interleaved TCP. Other transports get a 461, after which
+ffmpeg, GStreamer and VLC ask for TCP.
+
+Tests can switch on the deviations of faulty cameras (`ServerQuirk`).
 """
 
 from collections.abc import Callable, Sequence
@@ -31,7 +33,7 @@ from kilocam.rtsp.server_quirks import (
     transport_with_quirks,
 )
 from kilocam.rtsp.states import SERVER_TRANSITIONS, ServerState
-from kilocam.rtsp.transport import parse_channels, parse_session
+from kilocam.rtsp.transport import parse_channels, parse_ports, parse_session
 from kilocam.rtsp.url import Credentials, join_control
 
 _PUBLIC = "OPTIONS, DESCRIBE, SETUP, PLAY, TEARDOWN, GET_PARAMETER, SET_PARAMETER"
@@ -55,6 +57,21 @@ class ServedTrack:
     index: int
     rtp_channel: int
     rtcp_channel: int
+    client_ports: tuple[int, int] | None = None
+    """The client's ports if it asked for UDP; the channels only name them then."""
+    key_header: str = field(default="", repr=False)
+    """The KeyMgmt header of the SETUP."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ServerTransports:
+    """How a server can send its packets."""
+
+    interleaved: bool = True
+    udp_ports: tuple[int, int] | None = None
+    """The server's ports for RTP and RTCP; None without UDP."""
+    accepts_key: Callable[[str], bool] | None = None
+    """Checks the KeyMgmt header of each SETUP, which is empty if missing."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -94,6 +111,7 @@ class RtspServer:
         digest: use Digest authentication, otherwise Basic.
         session_timeout_s: timeout in the Session header.
         quirks: deviations to simulate.
+        transports: UDP and keys; by default interleaved RTP only.
         features: option tags that a Require header may name; see `required`.
         on_frame: gets channel and packet of each interleaved frame from the client.
         limits: limits for buffered data.
@@ -110,6 +128,7 @@ class RtspServer:
         digest: bool = True,
         session_timeout_s: int = 60,
         quirks: frozenset[ServerQuirk] = frozenset(),
+        transports: ServerTransports | None = None,
         features: frozenset[str] = frozenset(),
         on_frame: Callable[[int, bytes], None] | None = None,
         limits: MessageLimits = DEFAULT_LIMITS,
@@ -117,6 +136,7 @@ class RtspServer:
         self.required: frozenset[str] = frozenset()
         """Option tags of the current request; `resolve` may depend on them."""
         self._features = features
+        self._transports = transports or ServerTransports()
         self._on_frame = on_frame
         self._resolve = resolve
         self._session_id = session_id
@@ -282,16 +302,33 @@ class RtspServer:
         if self._tracks and path != self._path:
             self._answer(request, 459)
             return
-        channels = self._channels(request.headers.get("Transport") or "", index)
-        if channels is None:
+        offer = self._choose_offer(request.headers.get("Transport") or "")
+        channels = None if offer is None else self._channels(offer, index)
+        if offer is None or channels is None:
             self._answer(request, 461)
+            return
+        key_header, accepts_key = request.headers.get("KeyMgmt") or "", self._transports.accepts_key
+        if accepts_key is not None and not accepts_key(key_header):
+            self._answer(request, 463)
             return
         self._state = SERVER_TRANSITIONS[self._state, "SETUP"]
         self._path = path
         self._setups += 1
-        track = ServedTrack(index=index, rtp_channel=channels[0], rtcp_channel=channels[1])
-        self._tracks[index] = track
+        ports = None if _is_interleaved(offer) else parse_ports(offer, "client_port")
+        self._tracks[index] = ServedTrack(
+            index=index,
+            rtp_channel=channels[0],
+            rtcp_channel=channels[1],
+            client_ports=ports,
+            key_header=key_header,
+        )
         transport = transport_with_quirks(*channels, self._quirks)
+        if ports is not None and self._transports.udp_ports is not None:
+            transport = "RTP/AVP;unicast;client_port={}-{};server_port={}-{}".format(
+                *ports, *self._transports.udp_ports
+            )
+        if "/SAVP" in offer.upper():
+            transport = transport.replace("/AVP", "/SAVP")
         self._answer(request, 200, ("Transport", transport), ("Session", self._session()))
 
     def _serve_play(self, request: Request) -> None:
@@ -322,18 +359,25 @@ class RtspServer:
             return None
         return parent, description.controls.index(control)
 
-    def _channels(self, transport: str, index: int) -> tuple[int, int] | None:
-        """Channels for a SETUP; None if the client does not offer TCP."""
-        offers = [t for t in transport.split(",") if "tcp" in t.lower() or "interleaved" in t]
-        if not offers:
-            return None
+    def _choose_offer(self, transport: str) -> str | None:
+        """The first of the client's transports that this server has."""
+        for offer in transport.split(","):
+            if _is_interleaved(offer):
+                if self._transports.interleaved:
+                    return offer
+            elif self._transports.udp_ports and parse_ports(offer, "client_port"):
+                return offer
+        return None
+
+    def _channels(self, offer: str, index: int) -> tuple[int, int] | None:
+        """Channels for a SETUP; None if none are free."""
         taken = {
             channel
             for track in self._tracks.values()
             if track.index != index
             for channel in (track.rtp_channel, track.rtcp_channel)
         }
-        requested = parse_channels(offers[0]) or (0, None)
+        requested = parse_channels(offer) or (0, None)
         first = requested[0] + (4 if ServerQuirk.OTHER_CHANNELS in self._quirks else 0)
         free = (c for c in (first, *range(0, 256, 2)) if c <= _LAST_CHANNEL)
         rtp = next((c for c in free if not taken & {c, c + 1}), None)
@@ -413,6 +457,10 @@ class RtspServer:
         assert all(0 <= c < 256 for c in channels)
         assert bool(self._tracks) == (self._state is not ServerState.INIT)
         assert self._pending is None or self._state is ServerState.READY
+
+
+def _is_interleaved(offer: str) -> bool:
+    return "tcp" in offer.lower() or "interleaved" in offer
 
 
 def _path(url: str, *, control: bool = False) -> str:

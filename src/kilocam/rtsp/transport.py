@@ -24,9 +24,23 @@ class TransportAnswer:
     quirks: frozenset[Quirk] = frozenset()
 
 
-def build_transport(channel: int) -> str:
+def build_transport(channel: int, profile: str = "RTP/AVP") -> str:
     """The Transport header of a SETUP, without `mode`, which breaks some servers (quirk 11)."""
-    return f"RTP/AVP/TCP;unicast;interleaved={channel}-{channel + 1}"
+    return f"{profile}/TCP;unicast;interleaved={channel}-{channel + 1}"
+
+
+def build_udp_transport(port: int, profile: str = "RTP/AVP") -> str:
+    """The Transport header of a SETUP for RTP on `port`, and RTCP on the next one."""
+    return f"{profile};unicast;client_port={port}-{port + 1}"
+
+
+def parse_ports(text: str, name: str) -> tuple[int, int] | None:
+    """The ports for RTP and RTCP in a parameter; None if missing or invalid (quirk 16)."""
+    match = re.search(rf"(?i){name}\s*=\s*(\d{{1,5}})(?:\s*-\s*(\d{{1,5}}))?(?!\d)", text)
+    if match is None:
+        return None
+    ports = int(match[1]), int(match[2] or int(match[1]) + 1)
+    return ports if all(0 < port < 65536 for port in ports) else None
 
 
 def read_transport(text: str | None, requested: int) -> TransportAnswer | None:
@@ -43,7 +57,7 @@ def read_transport(text: str | None, requested: int) -> TransportAnswer | None:
     found = {
         Quirk.OTHER_CHANNELS: rtp != requested or rtcp not in (None, requested + 1),
         Quirk.SINGLE_CHANNEL: rtcp is None,
-        Quirk.PLAIN_PROFILE: "RTP/AVP/TCP" not in text.upper(),
+        Quirk.PLAIN_PROFILE: "/TCP" not in text.upper(),
     }
     if rtcp is None or rtcp == rtp:
         rtcp = rtp + 1 if rtp < 255 else rtp - 1

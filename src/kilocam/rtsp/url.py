@@ -5,7 +5,7 @@ characters stay. The last `@` before the host ends the password.
 """
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from urllib.parse import unquote
 
 from kilocam.rtsp.errors import LocalProtocolError
@@ -14,6 +14,8 @@ DEFAULT_PORTS = {"rtsp": 554, "rtsps": 322}
 _SCHEME = re.compile(r"(?i)(rtsps?)://(.*)", re.DOTALL)
 _ABSOLUTE = re.compile(r"(?i)(?:rtsps?://)+")
 _HOST = re.compile(r"(\[[0-9A-Fa-f:.%\w]+\]|[^\s/:@?#\[\]]+)(?::(\d{1,5}))?")
+_OPTION = re.compile(r"#(sha256|tunnel)=([^#]*)")
+"""Options for Kilocam at the end of a URL. Any other `#` belongs to the camera's path."""
 _INVALID = re.compile(r"[\x00-\x20\x7f]")
 # Some cameras expect the password in the path: `?user=a&password=b`,
 # `/user=a_password=b_channel=1`.
@@ -41,6 +43,12 @@ class CameraUrl:
     path: str = field(repr=False)
     """Path and query, with the leading slash; empty for none."""
     credentials: Credentials | None = field(default=None, repr=False)
+    has_port: bool = field(default=True, compare=False)
+    """False if `port` is the default of the scheme, because the URL names none."""
+    fingerprint: str = ""
+    """From `#sha256=`: the only certificate to accept, in lower case and without colons."""
+    tunnel_path: str = field(default="", repr=False)
+    """From `#tunnel=`: the path of a tunnel at the camera's web server."""
 
     @property
     def tls(self) -> bool:
@@ -71,9 +79,12 @@ def parse_url(text: str) -> CameraUrl:
             "the camera URL does not begin with rtsp://; write it as rtsp://user:password@host/path"
         )
     scheme, rest = match[1].lower(), match[2]
-    userinfo, authority, path = _split(rest)
+    login, at, place = rest.rpartition("@")  # a password may look like an option
+    options = dict(_OPTION.findall(place))
+    userinfo, authority, path = _split(login + at + _OPTION.sub("", place))
+    tunnel = options.get("tunnel", "")
     host = _HOST.fullmatch(authority)
-    if host is None or not 0 < int(host[2] or 1) < 65536 or _INVALID.search(path):
+    if host is None or not 0 < int(host[2] or 1) < 65536 or _INVALID.search(path + tunnel):
         raise LocalProtocolError(
             "the camera URL has no valid host, port or path; "
             "write it as rtsp://user:password@host:554/path"
@@ -84,6 +95,9 @@ def parse_url(text: str) -> CameraUrl:
         port=int(host[2] or DEFAULT_PORTS[scheme]),
         path=path if not path or path[0] == "/" else f"/{path}",
         credentials=_credentials(userinfo) if userinfo is not None else None,
+        has_port=host[2] is not None,
+        fingerprint=options.get("sha256", "").replace(":", "").lower(),
+        tunnel_path=tunnel and "/" + tunnel.removeprefix("/"),
     )
 
 
@@ -162,7 +176,14 @@ def resolve_location(location: str, requested: CameraUrl) -> CameraUrl:
     """
     if location.startswith("/"):
         location = f"{requested.scheme}://{_authority(requested)}{location}"
-    return parse_url(location)
+    target = parse_url(location)
+    # The options are the operator's: a camera can neither set nor remove them.
+    is_same = target.host.lower() == requested.host.lower()
+    return replace(
+        target,
+        fingerprint=requested.fingerprint if is_same else "",
+        tunnel_path=requested.tunnel_path,
+    )
 
 
 def _authority(url: CameraUrl) -> str:
