@@ -15,6 +15,7 @@ from kilocam.rtsp.access_unit_reader import (
     depacketizer_for,
     packet_filter_for,
 )
+from kilocam.rtsp.auth import Authenticator
 from kilocam.rtsp.av_sync import SYNC_PERIOD_US, SYNC_WINDOW_US, AvSync, measure_av_sync
 from kilocam.rtsp.depacketize import AccessUnit, Depacketizer, RawDepacketizer, UnitKind
 from kilocam.rtsp.depacketize_aac import aac_config
@@ -33,6 +34,7 @@ from kilocam.rtsp.handshake_result import (
     MediaSetup,
     Playing,
     Redirected,
+    SrtpChannels,
     detect_formats,
 )
 from kilocam.rtsp.interleaved import (
@@ -44,11 +46,22 @@ from kilocam.rtsp.interleaved import (
     frame,
     resync,
 )
+from kilocam.rtsp.late_teardown import outlives_connection
+from kilocam.rtsp.media_setups import TransportRequest
 from kilocam.rtsp.messages import NEED_DATA, MessageLimits
+from kilocam.rtsp.mikey import SrtpKey, SrtpSuite, build_mikey, parse_key_header
 from kilocam.rtsp.packet_filter import RTCP, TrackPacketFilter
 from kilocam.rtsp.packetize import packetize_aac, packetize_h264, packetize_h265
 from kilocam.rtsp.quirks import Quirk
-from kilocam.rtsp.rtcp import SenderReport, has_rtcp_bye, parse_sender_reports
+from kilocam.rtsp.reorder import ReorderBuffer
+from kilocam.rtsp.rtcp import (
+    RECEIVER_SSRC,
+    ReceptionReport,
+    SenderReport,
+    has_rtcp_bye,
+    parse_sender_reports,
+    receiver_report,
+)
 from kilocam.rtsp.rtp import (
     RtpPacket,
     SequenceTracker,
@@ -64,21 +77,25 @@ from kilocam.rtsp.server import (
     RtpInfo,
     RtspServer,
     ServedTrack,
+    ServerTransports,
     TornDown,
 )
 from kilocam.rtsp.server_quirks import ServerQuirk
 from kilocam.rtsp.session_request import LIVE_MEDIA, SessionRequest
+from kilocam.rtsp.srtp import SrtpCipher
 from kilocam.rtsp.url import CameraUrl, Credentials, parse_url
 
 __all__ = [
     "H265_SPROPS",
     "LIVE_MEDIA",
     "NEED_DATA",
+    "RECEIVER_SSRC",
     "RTCP",
     "SYNC_PERIOD_US",
     "SYNC_WINDOW_US",
     "AccessUnit",
     "AccessUnitReader",
+    "Authenticator",
     "AvSync",
     "CameraUrl",
     "Credentials",
@@ -97,8 +114,10 @@ __all__ = [
     "Playing",
     "Quirk",
     "RawDepacketizer",
+    "ReceptionReport",
     "Redirected",
     "RemoteProtocolError",
+    "ReorderBuffer",
     "Resync",
     "RtpInfo",
     "RtpPacket",
@@ -111,15 +130,22 @@ __all__ = [
     "SequenceTracker",
     "ServedTrack",
     "ServerQuirk",
+    "ServerTransports",
     "SessionRequest",
     "SkippedBytes",
+    "SrtpChannels",
+    "SrtpCipher",
+    "SrtpKey",
+    "SrtpSuite",
     "TimestampUnwrapper",
     "TornDown",
     "TrackLike",
     "TrackPacketFilter",
+    "TransportRequest",
     "UnitKind",
     "aac_config",
     "aac_config_of_track",
+    "build_mikey",
     "build_rtp",
     "build_sdp",
     "depacketizer_for",
@@ -130,14 +156,17 @@ __all__ = [
     "has_rtcp_bye",
     "is_key_start",
     "measure_av_sync",
+    "outlives_connection",
     "packet_filter_for",
     "packetize_aac",
     "packetize_h264",
     "packetize_h265",
+    "parse_key_header",
     "parse_rtp",
     "parse_sdp",
     "parse_sender_reports",
     "parse_url",
+    "receiver_report",
     "resync",
     "signed_step",
     "split_aggregate",
