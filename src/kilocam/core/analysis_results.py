@@ -31,6 +31,8 @@ class SkipReason(StrEnum):
 
     QUIET = "quiet"
     """The camera was analysed recently, and its packets or the next picture show no activity."""
+    CAMERA = "camera"
+    """The camera's own detector answers for it (`camera_events`)."""
     OVERLOAD = "overload"
     """The backlog is longer than its share of the time allows."""
     TOO_OLD = "too_old"

@@ -28,6 +28,7 @@ from kilocam.roles.api_application import build_application
 from kilocam.roles.api_server import ApiServer, copy_remaining_clips
 from kilocam.roles.api_shared_state import SharedApiState
 from kilocam.roles.api_stores import open_stores
+from kilocam.roles.device_report_exchange import receive_device_reports
 from kilocam.roles.installation import Installation
 from kilocam.roles.message_schemas import create_bus
 from kilocam.supervisor.role_process import RoleProcess
@@ -72,6 +73,7 @@ async def main(child: RoleProcess) -> None:
         work = [
             stores.masks.run(lambda: _load_masks(stores.fleet)),
             stores.users.run(),
+            receive_device_reports(bus, server.devices),
             stores.audit_log.run(),
             application.notifications.run(),
             _choose_decoder(stores.decoders),

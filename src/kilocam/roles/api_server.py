@@ -7,7 +7,8 @@ from dataclasses import dataclass, field
 from kilocam.api.draining import Drain
 from kilocam.api.operations.sites import FootageReceiver
 from kilocam.api.peers import ApiPeers
-from kilocam.core import RetryDelay
+from kilocam.core import RetryDelay, SystemClock
+from kilocam.core.device_reports import DeviceReports
 from kilocam.database import TenantDatabase
 from kilocam.evidence import BucketClips, ClipCopies, ClipFiles, ClipStore, DatabaseClips
 from kilocam.record import FootageImporter
@@ -27,6 +28,8 @@ class ApiServer:
     drain: Drain = field(default_factory=Drain)
     models: Callable[[], str | None] = lambda: None
     """The model status of an analyst on any machine."""
+    devices: DeviceReports = field(default_factory=lambda: DeviceReports(SystemClock()))
+    """The ONVIF devices of all machines."""
 
 
 def open_clip_files(installation: Installation, database: TenantDatabase) -> ClipFiles:

@@ -16,6 +16,7 @@ const STAGES: Record<string, string> = {
 
 const WHY_NOT: Record<string, string> = {
   quiet: t("as nothing seemed to move"),
+  camera: t("as the camera's own detector was in charge"),
   overload: t("for lack of time"),
   too_old: t("as they came too late"),
   codec: t("as their video format cannot be read"),
@@ -126,7 +127,7 @@ const StageRow = ({ stage }: { stage: Stage }) => (
 
 /** When most of what should have been looked at was not. What is quiet need not be. */
 function problemOf({ offered, looked, skipped }: Analysis): string {
-  if (2 * looked >= offered - (skipped.quiet ?? 0)) return "";
+  if (2 * looked >= offered - (skipped.quiet ?? 0) - (skipped.camera ?? 0)) return "";
   return looked
     ? t("Most footage of the last 24 hours that should have been analysed was not, so events are missing.")
     : t("No footage of the last 24 hours was analysed, so events are missing.");
