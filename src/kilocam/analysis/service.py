@@ -182,6 +182,11 @@ class AnalysisService:
             last_error=self._writer.last_error,
         )
 
+    def recheck_duty(self, key: CameraKey) -> None:
+        """A camera's own detections have changed, which may make its newest window urgent."""
+        self._scheduler.recheck_duty(key)
+        self._wake.set()
+
     def backlog(self) -> tuple[int, int]:
         """Windows in the backlog of all cameras, and the age of the oldest in microseconds."""
         return self._scheduler.backlog(self._clock.wall_us())
@@ -476,6 +481,7 @@ class AnalysisService:
             previous=to_window(job.key, previous) if previous is not None else None,
             is_complete=is_backlog,
             audit=pending.audit,
+            detects_objects=not pending.left_to_camera,
             sample_interval_us=COARSE_SAMPLE_INTERVAL_US
             if self._clock.wall_us() - pending.end_us > COARSE_SAMPLING_AFTER_US
             else SAMPLE_INTERVAL_US,

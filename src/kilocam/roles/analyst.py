@@ -35,6 +35,7 @@ from kilocam.analysis.types import has_supported_audio
 from kilocam.bus import Bus, BusError
 from kilocam.core import CameraKey, SystemClock, Window, wilson_interval
 from kilocam.core.analysis_results import Contribution, UnwrittenResults, WindowResult
+from kilocam.core.device_reports import DeviceReport, DeviceReports
 from kilocam.core.metrics import counts_by_label
 from kilocam.core.streams import sub_stream_key
 from kilocam.database import DatabaseError, TenantDatabase
@@ -46,6 +47,7 @@ from kilocam.roles.archives import is_plain, open_archive
 from kilocam.roles.backfill import backfill_service, show_metrics
 from kilocam.roles.camera_analysis import CameraAnalysisSettings
 from kilocam.roles.detector_selection import DetectorSelection
+from kilocam.roles.device_report_exchange import receive_device_reports
 from kilocam.roles.enrichments import enrichment_services
 from kilocam.roles.installation import RECORDER_NAME, Installation
 from kilocam.roles.learned_thresholds import load_thresholds, save_thresholds
@@ -167,12 +169,15 @@ async def _work(child: RoleProcess) -> None:
         by_camera = CameraAnalysisSettings(database, settings.analysis.tenant_weight, labels)
         disabled_classes = DisabledClassLog(database, by_camera.disabled_of)
         storage = LiveResultStorage(database, disabled_classes, enrichments.add_objects)
+        devices = DeviceReports(clock)
         analyst = AnalysisService(
             source=BusWindowSource(bus, leases),
             sink=storage,
             workers=pool,
             options=AnalysisOptions(
-                scheduler=SchedulerOptions(workers=workers, weight=by_camera.weight_of),
+                scheduler=SchedulerOptions(
+                    workers=workers, weight=by_camera.weight_of, duty=devices.duty_at
+                ),
                 labels=by_camera.labels_of,
             ),
             clock=clock,
@@ -203,10 +208,17 @@ async def _work(child: RoleProcess) -> None:
             group.create_task(enrichments.run())
             group.create_task(models.run(lambda: enrichments.likeness_problem))
             group.create_task(by_camera.run())
+            group.create_task(receive_device_reports(bus, devices, partial(_trigger, analyst)))
             if installation.is_shared:
                 group.create_task(share_models(bus, installation.data.model_status(child.name)))
             group.create_task(_report(child, bus, analyst, problems))
             group.create_task(_save_thresholds_regularly(analyst, threshold_file))
+
+
+def _trigger(analyst: AnalysisService, reports: Sequence[DeviceReport]) -> None:
+    for report in reports:
+        if report.camera_events == "trigger":
+            analyst.recheck_duty(report.key)
 
 
 def _worker_command(installation: Installation) -> Callable[..., tuple[str, ...]]:

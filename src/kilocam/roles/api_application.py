@@ -22,6 +22,7 @@ from kilocam.api.operations.ask import AskOperations
 from kilocam.api.operations.backfill import BackfillOperations
 from kilocam.api.operations.caller_data import AnswerSources
 from kilocam.api.operations.camera_csv import CameraCsvOperations
+from kilocam.api.operations.camera_device import CameraDeviceOperations
 from kilocam.api.operations.camera_discovery import CameraDiscoveryOperations
 from kilocam.api.operations.camera_setup import CameraSetupOperations
 from kilocam.api.operations.cameras import CameraOperations
@@ -133,6 +134,7 @@ async def build_application(
         UserOperations(stores.users, sign_in.credentials, stores.audit_log, notifications.inbox),
         AccountOperations(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
         LayoutOperations(documents),
+        CameraDeviceOperations(stores.fleet, server.devices),
         MachineOperations(MachineAdmin(installation)),
         CaseOperations(
             documents=documents, files=clips, playback=stores.playback, cameras=stores.cameras,

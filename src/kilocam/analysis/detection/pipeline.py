@@ -91,6 +91,8 @@ class AnalysisTask:
     """Run object detection on all of the window, without regard to motion detection."""
     sample_interval_us: int = SAMPLE_INTERVAL_US
     """Interval between the pictures in the rest of a window."""
+    detects_objects: bool = True
+    """False if the camera's own detector replaces ours."""
     detect_unchanged: bool = True
     """Run object detection at intervals in unchanged pictures, too."""
     use_tiles: bool = True
@@ -251,7 +253,8 @@ class _Analysis:
 
     def analyse_rest(self, picture: Picture) -> None:
         """Analyse a picture after the key frame; it goes straight to object detection."""
-        self._detect(picture, "whole", None)
+        if self._task.detects_objects:
+            self._detect(picture, "whole", None)
 
     def analyse_key_frame(self, picture: Picture) -> None:
         """Analyse the key frame; motion detection comes first."""
@@ -262,7 +265,8 @@ class _Analysis:
         self.tracker.begin_window(self._task.window.start_us)
         change = self._compare(picture)
         due = self._task.detect_unchanged and picture.at_us - self._detected_us >= DETECT_EVERY_US
-        if change.changed or due or self._task.audit or self._task.is_backfill:
+        is_wanted = change.changed or due or self._task.audit or self._task.is_backfill
+        if is_wanted and self._task.detects_objects:
             found = self._detect(picture, "detector", change)
             self._detected_us = max(self._detected_us, picture.at_us)
             if change.changed_cells is not None and change.changed:

@@ -5,7 +5,7 @@ While both have work, the backlog gets a fixed share of the time. An empty queue
 
     offered ──▶ newest ──take──▶ in flight ──complete──▶ analysed
                   │ replaced by a newer one   └─give_up──▶ skipped (unreadable, failed)
-                  ├──▶ skipped (quiet)
+                  ├──▶ skipped (quiet, camera)
                   └──▶ backlog ──take──▶ in flight
                           └──▶ skipped (overload: beyond the backlog's share; too old)
 
@@ -36,6 +36,7 @@ from kilocam.analysis.scheduling.window_counters import WindowCounters
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
 from kilocam.core.analysis_results import SkippedWindow, SkipReason
+from kilocam.core.device_reports import DetectionDuty
 from kilocam.core.late_footage import available_since_us
 from kilocam.core.streams import ANALYSED_CODECS, window_stream
 
@@ -103,6 +104,8 @@ class SchedulerOptions:
     """Codecs that can be decoded."""
     weight: Callable[[CameraKey], float] = lambda _key: 1.0
     """Current weight of a camera."""
+    duty: Callable[[CameraKey, int], DetectionDuty] = lambda _key, _start_us: DetectionDuty.USUAL
+    """Who looks for objects in the window of a camera that starts at a time."""
 
 
 class Scheduler:
@@ -218,11 +221,14 @@ class Scheduler:
             ref.start_us, ref.gop_us, position, busy, stands_out, end_us, (ref.complexity,)
         )
         pending.of_sub_stream, pending.stored_us = of_sub_stream, available_since_us(ref)
+        self._assign_duty(key, pending)
         self._counters.record_offered(camera, pending)
         if codec not in self._options.codecs:
             self._counters.record_skipped(camera, pending, SkipReason.CODEC)
         elif now_us - pending.stored_us > self._options.max_age_us:
             self._counters.record_skipped(camera, pending, SkipReason.TOO_OLD)
+        elif late and pending.left_to_camera:
+            self._counters.record_skipped(camera, pending, SkipReason.CAMERA)
         elif late:
             self._add_late(camera, pending)
             self._enqueue(camera)
@@ -231,6 +237,13 @@ class Scheduler:
             self._enqueue(camera)
             self._check_onset(camera, ref)
         return True
+
+    def recheck_duty(self, key: CameraKey) -> None:
+        """Call this when a camera's own detections change; its newest window may become urgent."""
+        camera = self._cameras.get(key)
+        if camera is not None and camera.newest is not None and camera.newest.left_to_camera:
+            self._assign_duty(key, camera.newest)
+            self._enqueue(camera)
 
     def take(self, now_us: int) -> ScheduledWindow | None:
         """Return the next window to analyse, or None while none is due.
@@ -350,6 +363,12 @@ class Scheduler:
         if camera.last_offered is None:
             camera.active = known.active
 
+    def _assign_duty(self, key: CameraKey, pending: PendingWindow) -> None:
+        duty = self._options.duty(key, pending.start_us)
+        pending.left_to_camera = duty is DetectionDuty.CAMERA
+        if duty is DetectionDuty.TRIGGERED:
+            pending.busy = pending.stands_out = True
+
     def _note_time(self, now_us: int) -> None:
         """After the clock was set back, make all cameras wait from the new time on."""
         if now_us < self._latest_us - CLOCK_STEP_US:
@@ -370,9 +389,12 @@ class Scheduler:
             last = None  # The clock was set back, so new windows start earlier.
         if last is not None:
             last.end_us = min(last.end_us, pending.start_us)
-        camera.previous_busy = last is not None and last.busy
+        camera.previous_busy = last is not None and last.busy and not last.left_to_camera
         camera.newest = camera.last_offered = pending
         if newest is None:
+            return
+        if newest.left_to_camera:
+            self._counters.record_skipped(camera, newest, SkipReason.CAMERA)
             return
         was_live = now_us - newest.start_us <= LIVE_AGE_US
         if was_live and (newest.busy or camera.active):
@@ -503,10 +525,10 @@ class Scheduler:
         include_previous = (
             is_next
             and late_us <= self._options.max_whole_window_lag_us
-            and not self.key_frames_only
+            and not (self.key_frames_only or pending.left_to_camera)
         )
         camera.object_window = None
-        if pending.busy or camera.active:
+        if (pending.busy or camera.active) and not pending.left_to_camera:
             self._load_control.record_busy(missed=False)
         self._live_queue.note_wait(camera, now_us)
         # The analysis of a late window says nothing about now: the camera stays due, behind others.

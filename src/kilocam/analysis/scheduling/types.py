@@ -38,6 +38,8 @@ class PendingWindow:
     audit: bool = False
     """It was skipped as quiet, and is analysed to measure the miss rate."""
     of_sub_stream: bool = False
+    left_to_camera: bool = False
+    """The camera's own detector answers for it. If it is analysed, no objects are detected."""
     stored_us: int = 0
     """When its footage arrived, which for late footage is long after `start_us`."""
 

@@ -464,7 +464,11 @@ def _describe_camera(each: CameraCoverage) -> str:
     if not offered:
         return f"{each.camera}: {recorded}; none of it was offered to analysis."
     unanalysed = join_words(
-        [f"{reason} {many}" for reason, many in sorted(_unanalysed(each).items()) if many]
+        [
+            f"{many} left to the camera's detector" if reason == "camera" else f"{reason} {many}"
+            for reason, many in sorted(_unanalysed(each).items())
+            if many
+        ]
     )
     pieces = format_count(offered, "short piece")
     return (

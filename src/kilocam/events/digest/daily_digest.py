@@ -65,8 +65,9 @@ class CameraDay:
 
     @property
     def missed_windows(self) -> int:
-        """Skipped windows, except quiet ones, which need no analysis."""
-        return sum(many for reason, many in self.skipped.items() if reason != SkipReason.QUIET)
+        """Skipped windows, except those that need no analysis."""
+        needless = SkipReason.QUIET, SkipReason.CAMERA
+        return sum(many for reason, many in self.skipped.items() if reason not in needless)
 
     @property
     def gap_us(self) -> int:

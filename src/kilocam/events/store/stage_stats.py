@@ -52,4 +52,5 @@ def total_stages(counts: Iterable[CameraWindowCounts]) -> dict[str, StageCount]:
         passed_over += (
             each.skipped.get(SkipReason.QUIET, 0) + each.stages.get(AUDIT, StageCount()).seen
         )
+        passed_over += each.skipped.get(SkipReason.CAMERA, 0)
     return {GATE: StageCount(seen=seen, passed=seen - passed_over), **total}
