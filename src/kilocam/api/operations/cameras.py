@@ -14,7 +14,7 @@ from kilocam.api.mask_access import redact_urls_for, sees_unmasked
 from kilocam.core import CameraKey, format_duration, format_time
 from kilocam.core.camera_options import CameraOptions, Transport
 from kilocam.core.settings import MAX_WEIGHT, MIN_WEIGHT
-from kilocam.events import explain_unknown_class
+from kilocam.events import CameraFault, explain_unknown_class
 from kilocam.fleet import (
     UNSET,
     Camera,
@@ -65,6 +65,7 @@ class ReportedCameraStatus:
     fps: float
     last_packet_us: int
     clock_offset_s: float | None = None
+    faults: tuple[CameraFault, ...] = ()
     pipeline: str = ""
     graph: str = ""
     """The socket that serves the graph of the pipeline."""
@@ -85,6 +86,15 @@ class CameraStatusSource(Protocol):
         ...
 
 
+class CameraFaultOut(ApiModel):
+    """A fault that lasts, such as a frozen picture."""
+
+    label: Annotated[str, Field(alias="class", description="Class of its event.")]
+    text: str
+    start: str
+    event_id: str
+
+
 class CameraStatusOut(ApiModel):
     """The state of a camera."""
 
@@ -94,6 +104,7 @@ class CameraStatusOut(ApiModel):
     bitrate_bps: int
     fps: float
     last_packet_at: str | None
+    faults: tuple[CameraFaultOut, ...] = ()
     pipeline: Annotated[str, Field(description="GStreamer pipeline, if the camera needs one.")] = ""
     sub_stream_problem: Annotated[
         str, Field(description="Why the main stream is analysed in place of the sub stream.")
@@ -446,6 +457,15 @@ def _status_out(caller: Caller, figures: ReportedCameraStatus) -> CameraStatusOu
         reason=redact_urls_for(caller, figures.reason),
         bitrate_bps=figures.bitrate_bps,
         fps=round(figures.fps, 2),
+        faults=tuple(
+            CameraFaultOut(
+                label=each.label,
+                text=each.text,
+                start=format_time(each.start_us),
+                event_id=each.event,
+            )
+            for each in figures.faults
+        ),
         last_packet_at=format_time(figures.last_packet_us) if figures.last_packet_us else None,
         pipeline=figures.pipeline if sees_unmasked(caller) else "",
         sub_stream_problem=redact_urls_for(caller, figures.sub_problem),
