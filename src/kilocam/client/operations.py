@@ -20,6 +20,7 @@ from kilocam.client.schemas import (
     CodeKeyOut,
     CountList,
     DeliveryOut,
+    DeviceOut,
     DigestOut,
     DiscoveryOut,
     EvaluatedOut,
@@ -166,6 +167,10 @@ class ClientOperations:
     @operation("POST", "/v1/cameras.csv")
     def import_cameras(self, *, dry_run: bool = ..., body: bytes) -> ImportOut:
         """Add and change cameras from a CSV file."""
+
+    @operation("GET", "/v1/cameras/{id}/device")
+    def get_device(self, *, id: str) -> DeviceOut:
+        """Get a camera's ONVIF device: model, clock and detections."""
 
     @operation("POST", "/v1/cameras/discover")
     def discover_cameras(self, *, network: str = ...) -> DiscoveryOut:

@@ -187,6 +187,19 @@ class ImportOut(TypedDict):
     ignored_columns: list[str]
 
 
+class DeviceOut(TypedDict):
+    state: Literal["off", "connecting", "connected", "failed"]
+    problem: NotRequired[str]
+    manufacturer: NotRequired[str]
+    model: NotRequired[str]
+    firmware: NotRequired[str]
+    serial_number: NotRequired[str]
+    features: NotRequired[list[str]]
+    clock_offset_s: NotRequired[float | None]
+    subscribed: NotRequired[bool]
+    analysis: NotRequired[Literal["usual", "fallback", "triggered", "replaced"]]
+
+
 class DiscoveredCameraOut(TypedDict):
     host: str
     onvif_url: str

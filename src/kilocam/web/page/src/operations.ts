@@ -25,6 +25,7 @@ export type OperationOut = { id: string; kind: "look_again"; state: string; prog
 export type OperationList = { items: Array<OperationOut>; next_cursor?: null; };
 export type ImportedRow = { line: number; id: string; result: "added" | "changed" | "unchanged" | "refused"; problem: string; };
 export type ImportOut = { rows: Array<ImportedRow>; ignored_columns: Array<string>; };
+export type DeviceOut = { state: "off" | "connecting" | "connected" | "failed"; problem?: string; manufacturer?: string; model?: string; firmware?: string; serial_number?: string; features?: Array<string>; clock_offset_s?: number | null; subscribed?: boolean; analysis?: "usual" | "fallback" | "triggered" | "replaced"; };
 export type DiscoveredCameraOut = { host: string; onvif_url: string; name: string; brand: string; model: string; added_as: Array<string>; };
 export type DiscoveryOut = { items: Array<DiscoveredCameraOut>; next_cursor?: null; networks: Array<string>; };
 export type BrandList = { items: Array<string>; next_cursor?: null; };
@@ -144,6 +145,7 @@ export type Operations = {
   follow_operation: [{ id: string; }, OperationOut];
   export_cameras: [{ }, Blob];
   import_cameras: [{ dry_run?: boolean; body: Blob; }, ImportOut];
+  get_device: [{ id: string; }, DeviceOut];
   discover_cameras: [{ network?: string; }, DiscoveryOut];
   list_brands: [{ }, BrandList];
   probe_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; }, ProbeOut];
@@ -260,6 +262,7 @@ export const ROUTES = {
   follow_operation: ["GET", "/v1/operations/{id}/stream"],
   export_cameras: ["GET", "/v1/cameras.csv"],
   import_cameras: ["POST", "/v1/cameras.csv"],
+  get_device: ["GET", "/v1/cameras/{id}/device"],
   discover_cameras: ["POST", "/v1/cameras/discover"],
   list_brands: ["GET", "/v1/brands"],
   probe_camera: ["POST", "/v1/probe"],
