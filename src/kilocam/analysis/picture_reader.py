@@ -15,7 +15,6 @@ from numpy.typing import NDArray
 
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.pictures import StoredPieces
-from kilocam.bitstream import join_avcc
 from kilocam.media import (
     DecodedPicture,
     DecodeError,
@@ -24,14 +23,12 @@ from kilocam.media import (
     PictureFormat,
     Sample,
     decode_all,
-    h264_format,
-    h265_format,
 )
+from kilocam.media.codec_config import rtp_picture_format
 from kilocam.rtsp import AccessUnitReader, UnitKind
 
 _EncodedPicture: TypeAlias = tuple[Sample, PictureFormat]
 """The times of the sample are microseconds of wall time."""
-_FORMATS = {UnitKind.H264: h264_format, UnitKind.H265: h265_format}
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +62,7 @@ class StoredPicture:
 
 
 class PictureReader:
-    """A `PictureSource` for stored H.264 and H.265."""
+    """A `PictureSource` for stored H.264, H.265, MPEG-4 part 2 and Motion JPEG."""
 
     def __init__(self, *, deblocking: bool = True) -> None:
         """Without `deblocking`, single key frames decode faster but show block edges."""
@@ -124,12 +121,12 @@ def _session_pictures(footage: StoredPieces) -> Iterator[_EncodedPicture]:
     picture_format: PictureFormat | None = None
     for _, piece in footage:
         for unit in reader.read(piece):
-            format_of = _FORMATS.get(unit.kind)
-            if format_of is None:
+            if unit.kind is UnitKind.RAW:
                 return
             if unit.key and unit.parameter_sets:
-                picture_format = format_of(unit.parameter_sets) or picture_format
+                found = rtp_picture_format(video.codec, unit.parameter_sets)
+                picture_format = found or picture_format
             if picture_format is not None:
-                at_us, data = reader.wall_us(unit.ts), join_avcc(unit.units)
+                at_us, data = reader.wall_us(unit.ts), unit.data
                 sample = Sample(track=1, pts=at_us, dts=at_us, duration=0, key=unit.key, data=data)
                 yield sample, picture_format

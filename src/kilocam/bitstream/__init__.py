@@ -1,4 +1,4 @@
-"""Parses H.264, H.265, AAC and Opus data without decoding it.
+"""Parses H.264, H.265, MPEG-4 part 2, JPEG, AAC and Opus data without decoding it.
 
 Owns: NAL units, parameter sets, slice headers, key frames, the quantiser, AAC and Opus headers, and
 the decoder configuration records of MP4.
@@ -51,11 +51,14 @@ from kilocam.bitstream.h265_slice import H265SliceHeader, H265SliceKind, parse_h
 from kilocam.bitstream.h265_sps import (
     H265SliceContext,
     H265Sps,
+    h265_reorder_frames,
     parse_h265_slice_context,
     parse_h265_sps,
 )
 from kilocam.bitstream.hvc_config import build_h265_config, parse_h265_config
-from kilocam.bitstream.latm import StreamMuxConfig, parse_stream_mux, read_latm
+from kilocam.bitstream.jpeg import jpeg_size, split_jpeg
+from kilocam.bitstream.latm import StreamMuxConfig, build_stream_mux, parse_stream_mux, read_latm
+from kilocam.bitstream.mpeg4_video import mpeg4_config, parse_mpeg4_layer
 from kilocam.bitstream.opus import opus_samples
 from kilocam.bitstream.slice_qp import H264QpReader, H265QpReader
 
@@ -83,10 +86,12 @@ __all__ = [
     "StreamMuxConfig",
     "build_avc_config",
     "build_h265_config",
+    "build_stream_mux",
     "escape",
     "h264_nal_kind",
     "h264_slice_kind",
     "h265_nal_kind",
+    "h265_reorder_frames",
     "is_first_slice",
     "is_h265_base",
     "is_h265_first_slice",
@@ -99,6 +104,8 @@ __all__ = [
     "is_leading",
     "is_picture",
     "join_avcc",
+    "jpeg_size",
+    "mpeg4_config",
     "opus_samples",
     "parse_adts",
     "parse_audio_config",
@@ -111,11 +118,13 @@ __all__ = [
     "parse_h265_slice",
     "parse_h265_slice_context",
     "parse_h265_sps",
+    "parse_mpeg4_layer",
     "parse_stream_mux",
     "player_sps",
     "read_latm",
     "split_adts",
     "split_annex_b",
     "split_avcc",
+    "split_jpeg",
     "unescape",
 ]

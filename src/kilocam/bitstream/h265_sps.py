@@ -76,6 +76,18 @@ def parse_h265_sps(nal: bytes) -> H265Sps:
     return _parse_first_fields(nal, _FIRST_FIELDS_BYTES)[0]
 
 
+def h265_reorder_frames(nal: bytes) -> int:
+    """sps_max_num_reorder_pics of the highest sub-layer.
+
+    Raises:
+        BitstreamError: it is not an SPS, is truncated, or has a value out of range.
+    """
+    sps, bits = _parse_first_fields(nal, _MAX_BYTES)
+    bits.ue()  # log2_max_pic_order_cnt_lsb_minus4
+    _skip_codes(bits, 3 * (sps.sub_layers - 1 if bits.flag() else 0) + 1)
+    return bits.ue()
+
+
 def parse_h265_slice_context(nal: bytes) -> H265SliceContext:
     """Parse an SPS up to sps_temporal_mvp_enabled_flag.
 

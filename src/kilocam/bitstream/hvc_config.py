@@ -13,8 +13,10 @@ _HEAD = 23
 """Size of the record before its arrays."""
 
 
-def build_h265_config(parameter_sets: Sequence[bytes]) -> bytes:
+def build_h265_config(parameter_sets: Sequence[bytes], *, complete: bool = False) -> bytes:
     """Build the payload of an `hvcC` box (ISO/IEC 14496-15 section 8.3.3.1).
+
+    With `complete` it says that the samples need no other parameter sets, as `hvc1` demands.
 
     Raises:
         BitstreamError: a type of parameter set is missing, unreadable or too long.
@@ -40,7 +42,7 @@ def build_h265_config(parameter_sets: Sequence[bytes]) -> bytes:
     )
     arrays = []
     for kind, nals in zip(_SETS, groups, strict=True):
-        arrays.append(struct.pack(">BH", kind, len(nals)))  # the samples may contain more of them
+        arrays.append(struct.pack(">BH", complete << 7 | kind, len(nals)))
         arrays += [len(nal).to_bytes(2, "big") + nal for nal in nals]
     return head + b"".join(arrays)
 

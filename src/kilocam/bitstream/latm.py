@@ -7,7 +7,7 @@ Only one program with one layer is supported, because RTP carries nothing else (
 from dataclasses import dataclass
 
 from kilocam.bitstream.aac import AudioSpecificConfig, read_audio_config
-from kilocam.bitstream.bit_reader import BitReader
+from kilocam.bitstream.bit_reader import BitReader, BitWriter
 from kilocam.bitstream.errors import BitstreamError
 
 
@@ -27,6 +27,15 @@ def parse_stream_mux(data: bytes) -> StreamMuxConfig:
         BitstreamError: it is truncated, or has a form that no known camera sends.
     """
     return _stream_mux(BitReader(data[:64]))
+
+
+def build_stream_mux(audio: AudioSpecificConfig) -> bytes:
+    """Build a StreamMuxConfig for elements with one frame of plain AAC."""
+    config, bits = audio.to_bytes(), BitWriter()
+    bits.u(15, 1 << 13)  # version 0, allStreamsSameTimeFraming, one frame, programme and layer
+    bits.u(8 * len(config), int.from_bytes(config, "big"))
+    bits.u(13, 0xFF << 2)  # frames of any length, latmBufferFullness, no other data, no checksum
+    return bits.to_bytes()
 
 
 def _stream_mux(bits: BitReader) -> StreamMuxConfig:

@@ -45,6 +45,9 @@ class SkippablePackets(NamedTuple):
     """First bytes of packets that never show anything about their access unit."""
 
 
+NO_SKIPPABLE_PACKETS = SkippablePackets(frozenset(), frozenset(), 1, frozenset(), frozenset())
+
+
 class ActivityMeter(Protocol):
     """The interface between the scanner and the activity meter of a codec."""
 

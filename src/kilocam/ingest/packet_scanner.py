@@ -2,10 +2,10 @@
 
 1000 cameras send 30,000 packets a second, so the loop over valid data is inlined. It reads the
 framing (RFC 2326 section 10.12), RTP headers (RFC 3550 section 5.1), and starts of access units. It
-recognises key frames of H.264 (RFC 6184 section 5.4) and H.265 (RFC 7798 section 4.4), and samples
-the quantiser of some other frames. `rtsp.resync` handles everything else: RTSP messages, garbage,
-unknown channels. Packets on the video's channel that do not belong to it (`rtsp.TrackPacketFilter`)
-are stored but not counted.
+recognises key frames with the codec's activity meter, which also samples the quantiser of some
+other frames. `rtsp.resync` handles everything else: RTSP messages, garbage, unknown channels.
+Packets on the video's channel that do not belong to it (`rtsp.TrackPacketFilter`) are stored but
+not counted.
 """
 
 import struct
@@ -15,13 +15,15 @@ from kilocam.core import PieceFlag, Track
 from kilocam.ingest.frame_complexity import (
     BEGIN,
     NO_COMPLEXITY,
+    NO_SKIPPABLE_PACKETS,
     OTHER,
     UNDECIDED,
     ActivityMeter,
-    SkippablePackets,
 )
 from kilocam.ingest.h264_activity import H264ActivityMeter
 from kilocam.ingest.h265_activity import H265ActivityMeter
+from kilocam.ingest.jpeg_key_frames import KEY_SPACING_S, JpegKeyFrames
+from kilocam.ingest.mpeg4_activity import Mpeg4ActivityMeter
 from kilocam.rtsp import (
     RTCP,
     TrackPacketFilter,
@@ -32,6 +34,7 @@ from kilocam.rtsp import (
     signed_step,
     sprop_parameter_sets,
 )
+from kilocam.rtsp.depacketize_mpeg4 import mpeg4_parameter_sets
 
 _HEAD = struct.Struct(">HHBBHI").unpack_from
 """`$` with channel, length, and RTP up to the timestamp. Fewer values are faster to unpack."""
@@ -52,7 +55,6 @@ _HALF = 0x80000000
 _NONE, _KEY = PieceFlag.NONE, PieceFlag.KEY
 """Enum members are slow to access, and flags are slow to combine."""
 _NEED_MORE, _FULL, _OTHER = range(3)
-_NO_METER = SkippablePackets(frozenset(), frozenset(), 1, frozenset(), frozenset())
 # The access unit's first slice was seen; is expected; is expected and belongs to a key frame.
 _SLICE_SEEN, _SLICE_EXPECTED, _KEY_EXPECTED = range(3)
 
@@ -94,9 +96,10 @@ class PieceScanner:
 
     __slots__ = (
         "_activity_meter", "_au_bytes", "_back", "_bye_prefix", "_channels", "_expected",
-        "_extended", "_flags", "_frame_starts", "_jump", "_last_ts", "_last_type", "_limit",
-        "_packet_filter", "_reference", "_reports", "_slice_search", "_tail", "_types",
-        "_gop_frames", "_gop_ts", "_usual_step", "bye_received", "messages", "rtcp", "skipped",
+        "_extended", "_flags", "_frame_starts", "_gop_frames", "_gop_ts", "_jump", "_key_spacing",
+        "_last_key", "_last_ts", "_last_type", "_limit", "_packet_filter", "_reference", "_reports",
+        "_slice_search", "_tail", "_types", "_usual_step", "bye_received", "messages", "rtcp",
+        "skipped",
     )  # fmt: skip
 
     def __init__(
@@ -126,6 +129,10 @@ class PieceScanner:
         """Frames since the last piece with a key frame, and the timestamp at its end."""
         self._usual_step = min(self._limit, self._jump)
         """A step of media time that is certainly no discontinuity and fills no piece."""
+        is_jpeg = isinstance(activity_meter, JpegKeyFrames)
+        self._key_spacing = int(clock_rate * KEY_SPACING_S) if is_jpeg else 0
+        """Least media time between marked key frames, where each picture is one."""
+        self._last_key: int | None = None
         self._tail = b""
         self._expected = -1
         self._last_ts = -1
@@ -190,7 +197,7 @@ class PieceScanner:
         expected, last_ts, last_type = self._expected, self._last_ts, self._last_type
         slice_search, limit, au_bytes = self._slice_search, self._limit, self._au_bytes
         slices, fragments, header, parts, silent = (
-            meter.skippable if meter is not None else _NO_METER
+            meter.skippable if meter is not None else NO_SKIPPABLE_PACKETS
         )
         plain_type, marked_type = self._types
         packets = frames = 0
@@ -327,6 +334,8 @@ class PieceScanner:
             if key_offset >= 0:
                 key = first + signed_step(first_ts, key_ts)
                 self._limit_reversal(newest, is_first=before < 0)
+                if self._key_spacing and not self._is_key_due(key, newest):
+                    key_offset, key, flags = -1, 0, flags & ~_KEY
             self._extended = newest
         pieces.append(
             ScannedPiece(
@@ -350,6 +359,13 @@ class PieceScanner:
             reordered = _MAX_REORDERED * (newest - self._gop_ts) // self._gop_frames
             self._back = _MASK - min(self._jump, max(self._limit, reordered))
         self._gop_frames, self._gop_ts = 0, newest
+
+    def _is_key_due(self, key: int, newest: int) -> bool:
+        """Whether to mark the key frame of a piece that ends at `newest`."""
+        if self._last_key is not None and 0 <= newest - self._last_key < self._key_spacing:
+            return False
+        self._last_key = key
+        return True
 
     def _newest(self, data: bytes, pos: int, end: int, newest: int) -> int:
         """The timestamp of the track's last packet before `end`."""
@@ -413,17 +429,19 @@ def _header_end(data: bytes, pos: int, b0: int) -> int:
 
 
 def activity_meter_for(track: Track) -> ActivityMeter | None:
-    """Create the activity meter of a track; None for other codecs than H.264 and H.265.
+    """Create the activity meter of a track; None for codecs whose key frames are unknown.
 
     It already knows the parameter sets of the SDP, as some cameras send them nowhere else.
     """
-    meter: H264ActivityMeter | H265ActivityMeter
+    meter: ActivityMeter
     if track.codec == "h264":
         meter, sets = H264ActivityMeter(), sprop_parameter_sets(track.fmtp)
     elif track.codec == "h265" and not has_decoding_order_numbers(track.fmtp):
         meter, sets = H265ActivityMeter(), h265_parameter_sets(track.fmtp)
+    elif track.codec == "mp4v-es":
+        meter, sets = Mpeg4ActivityMeter(), mpeg4_parameter_sets(track.fmtp)
     else:
-        return None
+        return JpegKeyFrames() if track.codec == "jpeg" else None
     for nal in sets:
         meter.classify(nal, 0, len(nal))
     return meter

@@ -68,7 +68,8 @@ class AudioTranscoder:
         if isinstance(target, AacFormat):
             self._rate, self._channels = target.sample_rate, target.channels
         else:
-            self._rate = clock_rate if clock_rate in _OPUS_RATES else 48_000
+            rate = entry.sample_rate if isinstance(entry, PcmFormat) else clock_rate
+            self._rate = rate if rate in _OPUS_RATES else 48_000
             self._channels = 1 if isinstance(entry, PcmFormat) and entry.channels == 1 else 2
         self._size = AAC_FRAME if self._aac else self._rate // _OPUS_PACKETS
         self._layout = "mono" if self._channels == 1 else "stereo"

@@ -1,4 +1,4 @@
-"""Transcode pictures to H.264, for browsers without H.265 and for altered views.
+"""Transcode pictures to H.264, for browsers that cannot play them and for altered views.
 
 Times and key frames stay as in the original. There are no B-frames, so each picture is encoded as
 soon as it is decoded.
@@ -21,7 +21,7 @@ from kilocam.bitstream import H264NalKind, h264_nal_kind, split_annex_b
 from kilocam.media.codec_config import h264_format, h264_parameter_sets
 from kilocam.media.deinterlace import deinterlace
 from kilocam.media.fisheye import dewarp, dewarped_size
-from kilocam.media.samples import H264Format, PictureFormat
+from kilocam.media.samples import H264Format, H265Format, PictureFormat
 from kilocam.media.video_decoder import DecoderFactory, open_video_decoder
 from kilocam.media.video_redaction import ObjectFinder, VideoRedactor
 from kilocam.media.view_options import UNALTERED_VIEW, ViewOptions
@@ -91,7 +91,7 @@ class H264Transcoder:
         self._last = -(1 << 62)
 
     def push(self, data: bytes, pts: int, *, key: bool) -> Iterator[EncodedPicture]:
-        """Take the next picture as NAL units with length prefixes; undecodable ones are skipped."""
+        """Take the next picture in the form of an MP4 sample; undecodable ones are skipped."""
         if key:
             self._keys.add(pts)
         packet: Packet[av.stream.Stream] = Packet(data)
@@ -165,7 +165,7 @@ def _encoded_format(size: tuple[int, int], clock_rate: int, *, low: bool) -> H26
 @lru_cache(maxsize=256)
 def picture_size(entry: PictureFormat) -> tuple[int, int]:
     """Width and height for square pixels."""
-    if isinstance(entry, H264Format):
+    if not isinstance(entry, H265Format):
         return entry.display_size
     decoder = open_video_decoder(entry)
     decoder.open()  # reads the parameter sets

@@ -110,7 +110,7 @@ class DecoderSelector:
     def open(self, entry: PictureFormat) -> VideoCodecContext:
         """Open a decoder; in software if the device is full or does not support the format."""
         codec = _codec(entry)
-        chosen = self._chosen.get(codec)
+        chosen = self._chosen.get(codec) if isinstance(entry, H264Format | H265Format) else None
         # Only 8-bit 4:2:0 was tested.
         if chosen is not None and entry.config[1] in _PROFILES[codec]:
             with suppress(*_UNABLE):

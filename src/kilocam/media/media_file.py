@@ -1,19 +1,20 @@
 """Read video files as samples, and transcode those with codecs that cameras do not send.
 
-A file with H.264 or H.265 (and AAC, G.711 or Opus) is only demultiplexed. Other files, and those
-for which an encoding is requested, are transcoded once to MP4. With a cache folder, the result is
-reused as long as file and encoding are the same.
+A file with H.264 or H.265 (and AAC, G.711 or Opus) is only demultiplexed; on request also one with
+the other codecs of cameras. Other files, and those for which an encoding is requested, are
+transcoded once to MP4. With a cache folder, the result is reused as long as file and encoding are
+the same.
 """
 
 import io
 import tempfile
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import dataclass
 from fractions import Fraction
 from itertools import pairwise
 from pathlib import Path
 from statistics import median
-from typing import BinaryIO, Literal, TypeAlias
+from typing import BinaryIO, TypeAlias
 
 import av
 import numpy as np
@@ -30,6 +31,7 @@ from kilocam.bitstream import (
     BitstreamError,
     H265NalKind,
     h265_nal_kind,
+    mpeg4_config,
     opus_samples,
     parse_avc_config,
     parse_h265_config,
@@ -42,16 +44,20 @@ from kilocam.media.file_transcoder import VideoEncoding, VideoWriter, add_aac, t
 
 VIDEO_CLOCK = 90_000
 _CACHE_VERSION = 1
-_CODECS: dict[str, Literal["h264", "h265"]] = {"h264": "h264", "hevc": "h265"}
-_SOUNDS: dict[str, Literal["aac", "pcmu", "pcma", "opus"]] = {
-    "aac": "aac",
-    "pcm_mulaw": "pcmu",
-    "pcm_alaw": "pcma",
+_USUAL_CODECS = {
+    "h264": "h264", "hevc": "h265", "aac": "aac", "pcm_mulaw": "pcmu", "pcm_alaw": "pcma",
     "opus": "opus",
-}
+}  # fmt: skip
 """Our codec names by FFmpeg's names."""
-_G711_FRAMES_S = 50
-"""G.711 is sent in frames of 20 ms (RFC 3551 section 4.2), whatever the file's packet size."""
+_CODECS = _USUAL_CODECS | {
+    "mjpeg": "jpeg", "mpeg4": "mp4v-es", "adpcm_g722": "g722", "g723_1": "g723", "pcm_s16be": "l16",
+}  # fmt: skip
+_SAMPLE_BYTES = {"pcmu": 1, "pcma": 1, "g722": 1, "l16": 2}
+"""Bytes for each tick and channel of codecs that can be cut anywhere."""
+_G722_CLOCK = 8000
+_PCM_FRAMES_S = 50
+"""They are sent in frames of 20 ms (RFC 3551 section 4.2), whatever the file's packet size."""
+_MAX_PCM_BYTES = 1400
 _ROUNDING_S = 0.005
 """Times in a file may be rounded, to milliseconds in Matroska."""
 _H265_PARAMETER_SETS = frozenset({H265NalKind.VPS, H265NalKind.SPS, H265NalKind.PPS})
@@ -68,7 +74,7 @@ _Timed: TypeAlias = Iterable[tuple[int, bytes]]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FileSample:
-    """The NAL units of a picture, or an audio frame; times in ticks of the track's clock."""
+    """The NAL units of a picture, or a whole frame; times in ticks of the track's clock."""
 
     pts: int
     dts: int
@@ -80,13 +86,15 @@ class FileSample:
 class FileTrack:
     """One track of a file; samples in decoding order, with times from the file's start."""
 
-    codec: Literal["h264", "h265", "aac", "pcmu", "pcma", "opus"]
+    codec: str
+    """RTP encoding name in lower case, or `aac`."""
     clock_rate: int
     duration: int
     """Ticks from time 0 to the end of the last sample shown."""
     samples: tuple[FileSample, ...]
     parameter_sets: tuple[bytes, ...] = ()
-    """SPS and PPS (and VPS) from the file's header, else from the first sample."""
+    """SPS and PPS (and VPS) from the file's header, else from the first sample; or the
+    configuration of MPEG-4 part 2."""
     width: int = 0
     height: int = 0
     config: bytes = b""
@@ -108,7 +116,11 @@ class _Unsendable(Exception):
 
 
 def open_media(
-    path: Path, *, cache: Path | None = None, encoding: VideoEncoding | None = None
+    path: Path,
+    *,
+    cache: Path | None = None,
+    encoding: VideoEncoding | None = None,
+    unchanged: bool = False,
 ) -> MediaFile:
     """Read a file's video and sound, transcoded if cameras do not send its codecs.
 
@@ -116,13 +128,14 @@ def open_media(
         path: any file that FFmpeg can read.
         cache: folder for transcoded files; without it, they are kept in memory only.
         encoding: transcode the video to this encoding in any case.
+        unchanged: also keep Motion JPEG, MPEG-4 part 2, G.722, G.723.1 and L16.
 
     Raises:
         ConfigError: the file cannot be read, or holds neither video nor audio.
     """
     if encoding is None:
         try:
-            return _demultiplex(path, path.name)
+            return _demultiplex(path, path.name, _CODECS if unchanged else _USUAL_CODECS)
         except _Unsendable:
             encoding = VideoEncoding()
     chosen = encoding
@@ -223,7 +236,9 @@ def _unreadable(name: str, reason: str) -> ConfigError:
 # -- reading -----------------------------------------------------------------------------------
 
 
-def _demultiplex(source: Path | BinaryIO, name: str) -> MediaFile:
+def _demultiplex(
+    source: Path | BinaryIO, name: str, codecs: Container[str] = _USUAL_CODECS
+) -> MediaFile:
     with _open(source, name) as container:
         video = container.streams.video[0] if container.streams.video else None
         audio = container.streams.audio[0] if container.streams.audio else None
@@ -231,7 +246,8 @@ def _demultiplex(source: Path | BinaryIO, name: str) -> MediaFile:
             raise ConfigError(
                 f"video file {name}: has neither video nor audio; choose another file"
             )
-        _check_sendable(video, audio)
+        if not all(_is_sendable(each, codecs) for each in (video, audio) if each is not None):
+            raise _Unsendable
         packets = _packets(container, name)
         origin = min(
             (
@@ -251,18 +267,10 @@ def _demultiplex(source: Path | BinaryIO, name: str) -> MediaFile:
             raise _unreadable(name, str(error)) from None
 
 
-def _check_sendable(video: VideoStream | None, audio: AudioStream | None) -> None:
-    if video is not None and video.codec_context.name not in _CODECS:
-        raise _Unsendable
-    if audio is not None:
-        codec = _sound_codec(audio)
-        if codec is None or (codec == "aac" and not audio.codec_context.extradata):
-            raise _Unsendable
-
-
-def _sound_codec(audio: AudioStream) -> Literal["aac", "pcmu", "pcma", "opus"] | None:
+def _is_sendable(stream: Stream, codecs: Container[str]) -> bool:
     # Use the codec's canonical name, because decoders may have other names.
-    return _SOUNDS.get(audio.codec_context.codec.canonical_name)
+    name = stream.codec_context.codec.canonical_name
+    return name in codecs and (name != "aac" or bool(stream.codec_context.extradata))
 
 
 def _packets(container: InputContainer, name: str) -> list[_Packet]:
@@ -295,23 +303,22 @@ def _ticks(value: int | None, base: Fraction, origin: Fraction, rate: int) -> in
 
 
 def _video_track(stream: VideoStream, packets: list[_Packet], origin: Fraction) -> FileTrack:
-    codec = _CODECS[stream.codec_context.name]
-    h264 = codec == "h264"
-    sets = h264_parameter_sets if h264 else _h265_parameter_sets
-    parse = parse_avc_config if h264 else parse_h265_config
+    codec = _CODECS[stream.codec_context.codec.canonical_name]
+    has_nal_units = codec in ("h264", "h265")
+    sets = {"h264": h264_parameter_sets, "h265": _h265_parameter_sets}.get(codec, _mpeg4_sets)
+    split = split_annex_b if has_nal_units else lambda data: [data]
+    parse = parse_avc_config if codec == "h264" else parse_h265_config
     extra = bytes(stream.codec_context.extradata or b"")
-    if extra[:1] == b"\x01":  # avcC or hvcC; transport streams and AVI have start codes instead
+    if has_nal_units and extra[:1] == b"\x01":  # transport streams and AVI have start codes instead
         length_size, outside = parse(extra)
     else:
-        length_size, outside = 0, sets(split_annex_b(extra))
+        length_size, outside = 0, sets(split(extra))
     samples = tuple(
         FileSample(
             pts=_ticks(p.pts, p.time_base, origin, VIDEO_CLOCK),
             dts=_ticks(p.dts, p.time_base, origin, VIDEO_CLOCK),
             key=p.is_keyframe,
-            units=tuple(
-                split_avcc(bytes(p), length_size) if length_size else split_annex_b(bytes(p))
-            ),
+            units=tuple(split_avcc(bytes(p), length_size) if length_size else split(bytes(p))),
         )
         for p in packets
         if p.stream_index == stream.index
@@ -328,9 +335,9 @@ def _video_track(stream: VideoStream, packets: list[_Packet], origin: Fraction) 
 
 
 def _audio_track(stream: AudioStream, packets: list[_Packet], origin: Fraction) -> FileTrack:
-    codec = _sound_codec(stream)
-    assert codec is not None  # `_check_sendable` refuses other files
+    codec = _CODECS[stream.codec_context.codec.canonical_name]
     rate, channels = stream.codec_context.sample_rate, stream.codec_context.layout.nb_channels
+    rate = _G722_CLOCK if codec == "g722" else rate
     timed: _Timed = (
         (_ticks(p.pts, p.time_base, origin, rate), bytes(p))
         for p in packets
@@ -338,10 +345,9 @@ def _audio_track(stream: AudioStream, packets: list[_Packet], origin: Fraction) 
     )
     if codec == "opus":
         timed = _align_frames(timed, opus_samples, rate)
-    elif codec != "aac":
-        timed = _split_g711(
-            _align_frames(timed, lambda data: len(data) // channels, rate), rate, channels
-        )
+    elif codec in _SAMPLE_BYTES:
+        width = _SAMPLE_BYTES[codec] * channels
+        timed = _split_pcm(_align_frames(timed, lambda data: len(data) // width, rate), rate, width)
     samples = tuple(FileSample(pts=at, dts=at, key=True, units=(data,)) for at, data in timed)
     return FileTrack(
         codec=codec,
@@ -363,19 +369,19 @@ def _align_frames(timed: _Timed, length: Callable[[bytes], int], rate: int) -> _
         due += length(data)
 
 
-def _split_g711(timed: _Timed, rate: int, channels: int) -> _Timed:
-    """Cut G.711 into frames of 20 ms; the last one before a gap may be shorter."""
-    size = rate // _G711_FRAMES_S
+def _split_pcm(timed: _Timed, rate: int, width: int) -> _Timed:
+    """Cut sound of `width` bytes a tick into frames; the last one before a gap may be shorter."""
+    size = min(rate // _PCM_FRAMES_S, _MAX_PCM_BYTES // width)
     start, rest = 0, b""
     for at, data in timed:
-        if at != start + len(rest) // channels:
+        if at != start + len(rest) // width:
             if rest:
                 yield start, rest
             start, rest = at, b""
         rest += data
-        while len(rest) >= size * channels:
-            yield start, rest[: size * channels]
-            start, rest = start + size, rest[size * channels :]
+        while len(rest) >= size * width:
+            yield start, rest[: size * width]
+            start, rest = start + size, rest[size * width :]
     if rest:
         yield start, rest
 
@@ -388,3 +394,7 @@ def _duration(samples: tuple[FileSample, ...]) -> int:
 
 def _h265_parameter_sets(units: Iterable[bytes]) -> tuple[bytes, ...]:
     return tuple(unit for unit in units if h265_nal_kind(unit) in _H265_PARAMETER_SETS)
+
+
+def _mpeg4_sets(units: Iterable[bytes]) -> tuple[bytes, ...]:
+    return tuple(filter(None, map(mpeg4_config, units)))

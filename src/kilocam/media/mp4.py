@@ -30,7 +30,7 @@ from kilocam.media.mp4_boxes import (
     sample_description,
     track_box,
 )
-from kilocam.media.samples import H264Format, MediaTrack, Mp4Format, Sample
+from kilocam.media.samples import MediaTrack, Mp4Format, PictureFormat, Sample
 
 _CHUNK_BYTES = 1 << 20
 _CHUNK_SAMPLES = 64
@@ -261,7 +261,7 @@ def _whole_picture(tables: list[_Table], starts: Mapping[int, int]) -> Mapping[i
     """
     for table in tables:
         start = starts.get(table.id)
-        if start is None or not isinstance(table.formats[0], H264Format):
+        if start is None or not isinstance(table.formats[0], PictureFormat):
             continue
         dts, shown = _first(table)[0], -1
         for duration, offset in zip(table.durations, table.offsets, strict=True):

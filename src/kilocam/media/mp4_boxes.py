@@ -6,7 +6,16 @@ fragments.
 
 import struct
 
-from kilocam.media.samples import AacFormat, H264Format, MediaTrack, Mp4Format, OpusFormat
+from kilocam.media.samples import (
+    AacFormat,
+    H264Format,
+    H265Format,
+    JpegFormat,
+    MediaTrack,
+    Mp4Format,
+    OpusFormat,
+    PictureFormat,
+)
 
 MOVIE_TIMESCALE = 90_000
 LONGEST_SAMPLE = (1 << 31) - 1
@@ -15,6 +24,9 @@ treats the largest values as corrections, and others read it as signed."""
 _MATRIX = struct.pack(">9I", 0x10000, 0, 0, 0, 0x10000, 0, 0, 0, 0x40000000)
 _UNDETERMINED = 0x55C4
 """ISO 639-2/T "und" in three times five bits."""
+_MPEG4_VIDEO, _AAC, _JPEG = 0x20, 0x40, 0x6C
+"""Object types (ISO 14496-1 section 7.2.6.6.2)."""
+_VISUAL_STREAM, _AUDIO_STREAM = 0x11, 0x15
 
 
 def box(kind: bytes, *parts: bytes) -> bytes:
@@ -82,7 +94,7 @@ def sample_description(track: MediaTrack) -> bytes:
 
 def _track_header(track: MediaTrack, shown: int) -> bytes:
     first = track.formats[0]
-    width, height = first.display_size if isinstance(first, H264Format) else (0, 0)
+    width, height = first.display_size if isinstance(first, PictureFormat) else (0, 0)
     volume = 0 if track.video else 0x100
     return full_box(
         b"tkhd", 1, 3,
@@ -111,40 +123,49 @@ _DATA_INFORMATION = box(
 def _sample_entry(entry: Mp4Format) -> bytes:
     match entry:
         case H264Format():
-            return _avc_entry(entry)
+            return _visual_entry(b"avc1", entry, box(b"avcC", entry.config))
+        case H265Format():  # Apple's players accept no `hev1` (quirk 35)
+            return _visual_entry(b"hvc1", entry, box(b"hvcC", entry.config))
+        case PictureFormat():
+            kind = _JPEG if isinstance(entry, JpegFormat) else _MPEG4_VIDEO
+            return _visual_entry(b"mp4v", entry, _stream_box(kind, _VISUAL_STREAM, entry.config))
         case AacFormat():
             return _aac_entry(entry)
         case OpusFormat():
             return _opus_entry(entry)
 
 
-def _avc_entry(entry: H264Format) -> bytes:
-    """`avc1` (ISO 14496-15 section 5.4.2); `pasp` only where pixels are not square."""
+def _visual_entry(kind: bytes, entry: PictureFormat, config: bytes) -> bytes:
+    """A sample entry of video (ISO 14496-12 section 12.1.3); `pasp` if pixels are not square."""
     aspect = b""
     if entry.sar[0] != entry.sar[1]:
         aspect = box(b"pasp", struct.pack(">II", *entry.sar))
     return box(
-        b"avc1",
+        kind,
         struct.pack(">6xH16xHH", 1, entry.width, entry.height),
         struct.pack(">III", 0x480000, 0x480000, 0),
         struct.pack(">H32xHh", 1, 24, -1),
-        box(b"avcC", entry.config),
+        config,
         aspect,
     )
 
 
+def _stream_box(object_type: int, stream_type: int, config: bytes) -> bytes:
+    """`esds` (ISO 14496-14 section 5.6)."""
+    specific = _descriptor(5, config) if config else b""
+    decoder = _descriptor(4, struct.pack(">BBxxxII", object_type, stream_type, 0, 0), specific)
+    stream = _descriptor(3, struct.pack(">HB", 0, 0), decoder, _descriptor(6, b"\x02"))
+    return full_box(b"esds", 0, 0, stream)
+
+
 def _aac_entry(entry: AacFormat) -> bytes:
     """`mp4a` with its `esds` (ISO 14496-14 section 5.6)."""
-    decoder = _descriptor(
-        4, struct.pack(">BBxxxII", 0x40, 0x15, 0, 0), _descriptor(5, entry.config)
-    )
-    stream = _descriptor(3, struct.pack(">HB", 0, 0), decoder, _descriptor(6, b"\x02"))
     return box(
         b"mp4a",
         struct.pack(">6xH8xHHI", 1, entry.channels, 16, 0),
         # 16.16 fixed point, in which 64 kHz and more do not fit; players use the config's rate.
         struct.pack(">I", (entry.sample_rate << 16) & 0xFFFFFFFF),
-        full_box(b"esds", 0, 0, stream),
+        _stream_box(_AAC, _AUDIO_STREAM, entry.config),
     )
 
 

@@ -2,25 +2,27 @@
 
 import struct
 from dataclasses import dataclass
-from typing import TypeAlias
+from typing import ClassVar, TypeAlias
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class H264Format:
-    """Format of H.264 samples, with all fields of an MP4 sample entry."""
+class PictureFormat:
+    """Format of video samples, with all fields of an MP4 sample entry; one subclass per codec."""
 
-    config: bytes
-    """The AVCDecoderConfigurationRecord, payload of `avcC` (ISO 14496-15 section 5.3.3.1)."""
-    width: int
+    decoder: ClassVar[str]
+    """FFmpeg's name of the decoder."""
+    config: bytes = b""
+    """What the decoder needs before the first sample."""
+    width: int = 0
     """Pixels, after cropping."""
-    height: int
+    height: int = 0
     sar: tuple[int, int] = (1, 1)
     """Width and height of a pixel; not square in anamorphic sub-streams (quirk 34)."""
 
     @property
     def codec(self) -> str:
-        """RFC 6381 name: `avc1.64001f`."""
-        return f"avc1.{self.config[1:4].hex()}"
+        """RFC 6381 name."""
+        raise NotImplementedError
 
     @property
     def display_size(self) -> tuple[int, int]:
@@ -29,15 +31,61 @@ class H264Format:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class H265Format:
-    """Format of H.265 samples. Kilocam writes no MP4 with H.265, so it is not an `Mp4Format`."""
+class H264Format(PictureFormat):
+    """H.264; `config` is the payload of `avcC` (ISO 14496-15 section 5.3.3.1)."""
 
-    config: bytes
-    """The HEVCDecoderConfigurationRecord (ISO 14496-15 section 8.3.3.1)."""
+    decoder = "h264"
+
+    @property
+    def codec(self) -> str:
+        """RFC 6381 name: `avc1.64001f`."""
+        return f"avc1.{self.config[1:4].hex()}"
 
 
-PictureFormat: TypeAlias = H264Format | H265Format
-"""Video formats that can be decoded."""
+@dataclass(frozen=True, slots=True, kw_only=True)
+class H265Format(PictureFormat):
+    """H.265; `config` is the payload of `hvcC` (ISO 14496-15 section 8.3.3.1).
+
+    Only the decoder reads the shape of its pixels.
+    """
+
+    decoder = "hevc"
+
+    @property
+    def codec(self) -> str:
+        """RFC 6381 name: `hvc1.1.6.L93.B0` (ISO 14496-15 annex E.3)."""
+        profile, compatible, constraints, level = struct.unpack_from(">xBI6sB", self.config)
+        return ".".join((
+            "hvc1",
+            f"{('', 'A', 'B', 'C')[profile >> 6]}{profile & 31}",
+            f"{int(f'{compatible:032b}'[::-1], 2):X}",
+            f"{'H' if profile & 0x20 else 'L'}{level}",
+            *(f"{byte:02X}" for byte in constraints.rstrip(b"\0")),
+        ))  # fmt: skip
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Mpeg4Format(PictureFormat):
+    """MPEG-4 part 2; `config` has the headers up to the video object layer."""
+
+    decoder = "mpeg4"
+
+    @property
+    def codec(self) -> str:
+        """RFC 6381 name, without the profile."""
+        return "mp4v.20"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class JpegFormat(PictureFormat):
+    """Motion JPEG; each sample is a whole file, so there is no `config`."""
+
+    decoder = "mjpeg"
+
+    @property
+    def codec(self) -> str:
+        """RFC 6381 name."""
+        return "mp4v.6C"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -73,15 +121,15 @@ class OpusFormat:
 PCM_CODECS = {
     "pcmu": ("pcm_mulaw", 8), "pcma": ("pcm_alaw", 8),
     "g726-16": ("g726le", 2), "g726-24": ("g726le", 3), "g726-32": ("g726le", 4),
-    "g726-40": ("g726le", 5), "l16": ("pcm_s16be", 16),
+    "g726-40": ("g726le", 5), "l16": ("pcm_s16be", 16), "g722": ("g722", 8), "g723": ("g723_1", 0),
 }  # fmt: skip
-"""G.711, G.726 and L16 (RFC 3551 sections 4.5.14, 4.5.4, 4.5.11): FFmpeg's name and the bits per
-sample."""
+"""G.711, G.726, L16, G.722 and G.723.1 (RFC 3551 section 4.5): FFmpeg's name, and the bits per code
+word."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PcmFormat:
-    """Format of G.711, G.726 or L16 samples."""
+    """Format of samples that need no configuration, and that MP4 cannot hold."""
 
     codec: str
     """RTP name, a key of `PCM_CODECS`."""
@@ -93,7 +141,7 @@ AnyAudioFormat: TypeAlias = AacFormat | OpusFormat | PcmFormat
 """Audio formats that can be decoded."""
 Mp4AudioFormat: TypeAlias = AacFormat | OpusFormat
 """Audio formats that can be written to MP4."""
-Mp4Format: TypeAlias = H264Format | Mp4AudioFormat
+Mp4Format: TypeAlias = PictureFormat | Mp4AudioFormat
 """Formats that can be written to MP4."""
 
 
@@ -109,7 +157,7 @@ class MediaTrack:
     @property
     def video(self) -> bool:
         """Whether it holds pictures."""
-        return isinstance(self.formats[0], H264Format)
+        return isinstance(self.formats[0], PictureFormat)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

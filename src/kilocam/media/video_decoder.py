@@ -20,10 +20,11 @@ from av.video.frame import VideoFrame
 from av.video.reformatter import VideoReformatter
 from numpy.typing import NDArray
 
+from kilocam.media.codec_config import MAX_JPEG_PIXELS
 from kilocam.media.deinterlace import deinterlace
 from kilocam.media.errors import DecodeError
 from kilocam.media.fisheye import dewarp
-from kilocam.media.samples import H264Format, PictureFormat, Sample
+from kilocam.media.samples import H265Format, JpegFormat, PictureFormat, Sample
 from kilocam.media.video_redaction import ObjectFinder, VideoRedactor
 from kilocam.media.view_options import ViewOptions
 
@@ -232,7 +233,7 @@ def _drain(context: VideoCodecContext, entry: PictureFormat) -> Iterator[Decoded
 
 def _sar(context: VideoCodecContext, entry: PictureFormat) -> tuple[int, int]:
     """Width and height of a pixel; for H.265 the decoder reads them."""
-    if isinstance(entry, H264Format):
+    if not isinstance(entry, H265Format):
         return entry.sar
     ratio = context.sample_aspect_ratio
     return (ratio.numerator, ratio.denominator) if ratio else (1, 1)
@@ -240,12 +241,14 @@ def _sar(context: VideoCodecContext, entry: PictureFormat) -> tuple[int, int]:
 
 def open_video_decoder(entry: PictureFormat, *, deblocking: bool = True) -> VideoCodecContext:
     """Open a software decoder for a picture format."""
-    name = "h264" if isinstance(entry, H264Format) else "hevc"
-    context = av.CodecContext.create(name, "r")
+    context = av.CodecContext.create(entry.decoder, "r")
     assert isinstance(context, VideoCodecContext)
-    context.extradata = entry.config
+    if isinstance(entry, JpegFormat):
+        context.options = {"max_pixels": str(MAX_JPEG_PIXELS)}
+    else:
+        context.extradata = entry.config
     if not deblocking:
-        context.options = {"skip_loop_filter": "all"}
+        context.options |= {"skip_loop_filter": "all"}
     context.thread_count = 1  # many decoders run in parallel; more threads would only add latency
     return context
 

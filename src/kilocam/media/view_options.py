@@ -7,7 +7,7 @@ from typing import Self
 from kilocam.core.rules import Redactions
 from kilocam.media.fisheye import DewarpedArea
 
-_NAME = re.compile(r"([a-z0-9]*)(_low)?(?:_([0-9.,]+))?")
+_NAME = re.compile(r"([a-z0-9]*)(_low)?(_h265)?(?:_([0-9.,]+))?")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -26,10 +26,14 @@ class ViewOptions:
     full_size: bool = False
     """Keep the camera's picture size when transcoding, even if that is slow. This is for exported
     files, so it is not part of the view's name."""
+    codecs: frozenset[str] = frozenset()
+    """Video codecs besides H.264 that the viewer takes unchanged, named as in `core.Track`. Only
+    `h265` is part of the view's name, as the others are for exported files."""
 
     def __str__(self) -> str:
         """The view's name in segment names; it has `masks` instead of `hidden`."""
-        return self.masks + "_low" * self.low + (f"_{self.flat}" if self.flat else "")
+        options = "_low" * self.low + "_h265" * ("h265" in self.codecs)
+        return self.masks + options + (f"_{self.flat}" if self.flat else "")
 
     @classmethod
     def named(cls, name: str) -> Self:
@@ -41,13 +45,18 @@ class ViewOptions:
         match = _NAME.fullmatch(name)
         if match is None:
             raise ValueError
-        flat = DewarpedArea.parse(match[3]) if match[3] else None
-        return cls(masks=match[1], low=bool(match[2]), flat=flat)
+        flat = DewarpedArea.parse(match[4]) if match[4] else None
+        codecs = frozenset({"h265"} if match[3] else ())
+        return cls(masks=match[1], low=bool(match[2]), flat=flat, codecs=codecs)
 
     @property
     def alters(self) -> bool:
         """Whether pictures must be transcoded for this view."""
         return bool(self.hidden or self.low or self.flat)
+
+    def keeps(self, codec: str) -> bool:
+        """Whether the viewer can get pictures of a codec as they were recorded."""
+        return not self.alters and (codec == "h264" or codec in self.codecs)
 
 
 UNALTERED_VIEW = ViewOptions()

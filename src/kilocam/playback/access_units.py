@@ -37,7 +37,7 @@ class TimedAccessUnitReader:
     Args:
         decodable_only: leave out units that a decoder cannot use.
         sound: read the audio track, too.
-        transcoders: convert H.265 to H.264. Without them, pictures stay as recorded.
+        transcoders: convert other codecs to H.264. Without them, pictures stay as recorded.
         view: how the pictures are altered; needs `transcoders`.
         use: purpose of the sound.
     """

@@ -14,7 +14,7 @@ from kilocam.media import (
 )
 from kilocam.rtsp import aac_config_of_track
 
-_NAMES = {"pcmu": "G.711", "pcma": "G.711", "opus": "Opus", "l16": "L16"}
+_NAMES = {"pcmu": "G.711", "pcma": "G.711", "g722": "G.722", "g723": "G.723.1", "opus": "Opus"}
 _OPUS_USUAL = 960
 
 

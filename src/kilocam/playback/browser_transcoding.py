@@ -1,4 +1,4 @@
-"""Transcoding for browsers: H.265 to H.264, and other audio codecs to AAC.
+"""Transcoding for browsers: other video codecs to H.264, and other audio codecs to AAC.
 
 H.264 without IDR pictures (`start_points.py`) and pictures with redactions are transcoded, too.
 Each camera takes up to one core, so the number of transcoders is limited. Further requests are
@@ -11,7 +11,6 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from math import prod
 
-from kilocam.bitstream import join_avcc
 from kilocam.media import (
     UNALTERED_VIEW,
     AudioTranscoder,
@@ -38,6 +37,8 @@ _FULL = 1920 * 1080
 _DETECTION_COST = 0.2
 """Share of a core that object detection for redactions takes, whatever the picture size."""
 _EPSILON = 1e-6
+_JPEG_GOP_S = 2
+"""Time between key frames made from JPEG; with one for each picture the bit rate would be huge."""
 
 
 class BrowserTranscoder:
@@ -62,13 +63,14 @@ class BrowserTranscoder:
         self._video = tracks.video
         self._pool = pool
         self._view = view
-        self._always = tracks.h265 or view.alters
+        self._always = not view.keeps(tracks.video.codec)
         self._as_sent = use is AudioUse.EXPORTED
         self._starts = StartPoints()
         self.transcodes = self._always
         """Pictures are being transcoded now."""
         self._reserved = 0.0
         self._damaged: set[int] = set()
+        self._key_ts: int | None = None
         self._entry: PictureFormat | None = None
         self._transcoder: H264Transcoder | None = None
         self._sound = _sound_transcoder(tracks, use)
@@ -124,7 +126,7 @@ class BrowserTranscoder:
                 yield from self._end_pictures()
                 self.close()
                 self._reserved = self._pool.reserve(entry, self._view)
-                self._entry = entry
+                self._entry, self._key_ts = entry, None
                 self._transcoder = H264Transcoder(
                     entry,
                     self._video.clock_rate,
@@ -135,8 +137,15 @@ class BrowserTranscoder:
         if self._transcoder is not None:
             if unit.damaged:
                 self._damaged.add(unit.ts)
-            made = self._transcoder.push(join_avcc(unit.units), unit.ts, key=unit.key)
+            made = self._transcoder.push(unit.data, unit.ts, key=self._becomes_key(unit))
             yield from map(self._unit, made)
+
+    def _becomes_key(self, unit: AccessUnit) -> bool:
+        if unit.kind is not UnitKind.JPEG:
+            return unit.key
+        if self._key_ts is None or unit.ts - self._key_ts >= _JPEG_GOP_S * self._video.clock_rate:
+            self._key_ts = unit.ts
+        return self._key_ts == unit.ts
 
     def _unit(self, made: EncodedPicture) -> AccessUnit:
         damaged = made.pts in self._damaged

@@ -99,7 +99,7 @@ def _parts(library: FootageCache, wanted: FootageRange, found: ClipLayout) -> Cl
     muxer = TimelineMuxer(library.sync, end_us=to_us, delay=found.delay, sound=found.sound)
     pieces = library.source.pieces(wanted.key, found.start_us, to_us)
     reader = TimedAccessUnitReader(
-        decodable_only=True, transcoders=library.file_transcoders, view=wanted.view
+        decodable_only=True, transcoders=library.file_transcoders, view=found.view
     )
     has_header = False
     for samples in _batches(muxer, units_until(reader.read_all(pieces), to_us)):

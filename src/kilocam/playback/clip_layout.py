@@ -1,8 +1,8 @@
 """Formats and tracks of a clip, found before its first byte is written."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from kilocam.media import H264Format, Mp4AudioFormat, PcmFormat
+from kilocam.media import Mp4AudioFormat, PcmFormat, PictureFormat, ViewOptions
 from kilocam.playback.audio_formats import AudioUse, audio_format_for, audio_transcoding_note
 from kilocam.playback.errors import PlaybackError
 from kilocam.playback.footage_cache import FootageCache, FootageRange
@@ -14,6 +14,7 @@ from kilocam.playback.keyframe_index import (
     downscaling_note,
     needs_transcoding,
     played_format,
+    transcoding_note,
 )
 from kilocam.playback.playable_tracks import decoding_delay, playable_tracks
 
@@ -26,7 +27,9 @@ class ClipLayout:
     """Where reading begins: an intact key frame at or before the range, or the range's start."""
     end_us: int
     """End of the footage, at most the end of the range."""
-    video: H264Format
+    view: ViewOptions
+    """The view to read with. It keeps no other codec than H.264 if one file cannot hold them."""
+    video: PictureFormat
     """The first picture format in the range."""
     sound: Mp4AudioFormat | None
     delay: int
@@ -62,24 +65,33 @@ def find_clip_layout(
         )
     first = playable_tracks(keys[0].session)
     rate = first.video.clock_rate
-    formats = [played_format(k, wanted.view, use) for k in keys]
+    view = _view_for(keys, wanted.view, use)
+    formats = [played_format(k, view, use) for k in keys]
     sounds = [sound for k in keys if (sound := playable_tracks(k.session).sound) is not None]
     audio = audio_format_for(sounds[0], use) if sounds else None
     assert not isinstance(audio, PcmFormat)  # only live viewers get PCM
     left_out = {text for k in keys for text in playable_tracks(k.session).left_out}
-    left_out |= {note for k in keys if (note := downscaling_note(k, wanted.view, use))}
+    left_out |= {note for k in keys if (note := downscaling_note(k, view, use))}
+    left_out |= {note for k in keys if (note := transcoding_note(k, view))}
     left_out |= {note for sound in sounds if (note := audio_transcoding_note(sound, use))}
     return ClipLayout(
         start_us=min(keys[0].at_us, wanted.from_us),
         end_us=min(end_us, wanted.to_us),
+        view=view,
         video=formats[0],
         sound=audio,
         delay=max(decoding_delay(entry, rate) for entry in set(formats)),
         video_rate=rate,
         sound_rate=sounds[0].clock_rate if sounds else 0,
-        transcoded=any(needs_transcoding(k, wanted.view, use) for k in keys),
+        transcoded=any(needs_transcoding(k, view, use) for k in keys),
         left_out=tuple(sorted(left_out)),
     )
+
+
+def _view_for(keys: list[Keyframe], view: ViewOptions, use: AudioUse) -> ViewOptions:
+    """A track of MP4 has one codec; in a clip it has one sample entry, which `hvc1` must follow."""
+    kinds = {type(k.format) if use is AudioUse.EXPORTED else k.format for k in keys}
+    return view if len(kinds) == 1 else replace(view, codecs=frozenset())
 
 
 def check_playable(source: FootageSource, wanted: FootageRange) -> None:

@@ -9,7 +9,7 @@ from kilocam.playback.audio_formats import AudioUse
 from kilocam.playback.clip_layout import find_clip_layout
 from kilocam.playback.errors import PlaybackError
 from kilocam.playback.footage_cache import FootageCache, FootageRange
-from kilocam.playback.playable_tracks import VIDEO_TRACK_ID, media_tracks
+from kilocam.playback.playable_tracks import OTHER_CODECS, VIDEO_TRACK_ID, media_tracks
 from kilocam.playback.timeline_muxer import TimelineMuxer, units_until
 
 
@@ -30,17 +30,21 @@ class ExportResult:
     """Recorded tracks that are left out or altered, with reasons."""
 
 
-def export(library: FootageCache, wanted: FootageRange, file: Path) -> ExportResult:
+def export(
+    library: FootageCache, wanted: FootageRange, file: Path, *, as_h264: bool = False
+) -> ExportResult:
     """Write a range to `file`, beginning with the key frame at or before it.
 
     The file holds every access unit, damaged ones too, with the camera's presentation times. Each
-    picture format gets its own sample entry. Transcoded pictures (H.265) keep the camera's size.
+    picture format gets its own sample entry. Pictures keep their codec, unless the range has
+    several or `as_h264` is set. Transcoded pictures keep the camera's size.
 
     Raises:
         PlaybackError: the range has no playable footage.
         MediaError: the file cannot be written.
     """
-    wanted = replace(wanted, view=replace(wanted.view, full_size=True))
+    codecs = frozenset(() if as_h264 else OTHER_CODECS)
+    wanted = replace(wanted, view=replace(wanted.view, full_size=True, codecs=codecs))
     found = find_clip_layout(library, wanted, AudioUse.EXPORTED)
     tracks = media_tracks(
         found.video, found.sound, video_rate=found.video_rate, sound_rate=found.sound_rate
@@ -60,7 +64,7 @@ def export(library: FootageCache, wanted: FootageRange, file: Path) -> ExportRes
         reader = TimedAccessUnitReader(
             decodable_only=False,
             transcoders=library.file_transcoders,
-            view=wanted.view,
+            view=found.view,
             use=AudioUse.EXPORTED,
         )
         for unit in units_until(reader.read_all(pieces), wanted.to_us):

@@ -10,7 +10,6 @@ from itertools import chain, islice, pairwise
 from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag
 from kilocam.media import (
     FootageReader,
-    H264Format,
     PictureFormat,
     ViewOptions,
     picture_size,
@@ -22,7 +21,12 @@ from kilocam.playback.audio_formats import AudioUse
 from kilocam.playback.bounded_cache import BoundedCache
 from kilocam.playback.errors import NotPlayable
 from kilocam.playback.footage_source import FootageSource, has_break
-from kilocam.playback.playable_tracks import low_delay_format, playable_tracks, recorded_format
+from kilocam.playback.playable_tracks import (
+    OTHER_CODECS,
+    low_delay_format,
+    playable_tracks,
+    recorded_format,
+)
 from kilocam.playback.start_points import StartPoints, is_browser_start
 from kilocam.record import PieceRef
 from kilocam.rtsp import AccessUnit, AccessUnitReader
@@ -31,7 +35,7 @@ MAX_GOP_SEARCH_US = 90_000_000
 """How far back to search for a key frame. Some cameras send one a minute to save bit rate."""
 _MAX_CACHED = 50_000
 _PEEK = 4096
-"""Bytes at the start of a key frame that hold its parameter sets."""
+"""Bytes of a key frame that hold its parameter sets, besides its first packet."""
 _LOSSY = PieceFlag.LOST | PieceFlag.DAMAGED
 _NEAR = 3
 """A key frame usually ends within this many pieces; a loss in them may affect it."""
@@ -220,7 +224,8 @@ def keyframe_timestamp(session: CameraSession, piece: Piece) -> int:
 
 def _peeked_unit(session: CameraSession, piece: Piece) -> AccessUnit | None:
     """Read only the first packets of a key frame that lost none."""
-    head = piece._replace(payload=piece.payload[: piece.key_offset + _PEEK])
+    first_bytes = int.from_bytes(piece.payload[piece.key_offset + 2 : piece.key_offset + 4], "big")
+    head = piece._replace(payload=piece.payload[: piece.key_offset + first_bytes + _PEEK])
     units = list(_units_from_key(session, [head]))
     return next((unit for unit in units if unit.parameter_sets), units[0] if units else None)
 
@@ -241,16 +246,27 @@ def _units_from_key(session: CameraSession, pieces: Iterable[Piece]) -> Iterator
 
 def needs_transcoding(key: Keyframe, view: ViewOptions, use: AudioUse = AudioUse.PLAYED) -> bool:
     """Whether pictures from this key frame on are transcoded."""
-    as_sent = isinstance(key.format, H264Format) and (key.idr or use is AudioUse.EXPORTED)
-    return view.alters or not as_sent
+    can_start = key.idr or use is AudioUse.EXPORTED
+    return not (can_start and view.keeps(playable_tracks(key.session).video.codec))
 
 
-def played_format(key: Keyframe, view: ViewOptions, use: AudioUse = AudioUse.PLAYED) -> H264Format:
+def played_format(
+    key: Keyframe, view: ViewOptions, use: AudioUse = AudioUse.PLAYED
+) -> PictureFormat:
     """The format in which pictures from this key frame on are played or exported."""
     entry = key.format
-    if needs_transcoding(key, view, use) or not isinstance(entry, H264Format):
+    if needs_transcoding(key, view, use):
         return transcoded_format(entry, playable_tracks(key.session).video.clock_rate, view)
     return entry if use is AudioUse.EXPORTED else low_delay_format(entry)
+
+
+def transcoding_note(key: Keyframe, view: ViewOptions) -> str:
+    """A note for the user if pictures get another codec; else empty."""
+    codec = playable_tracks(key.session).video.codec
+    if codec not in OTHER_CODECS or view.keeps(codec):
+        return ""
+    name = OTHER_CODECS[codec]
+    return f"the original {name} pictures: converted to H.264, which every player supports"
 
 
 def downscaling_note(key: Keyframe, view: ViewOptions, use: AudioUse) -> str:

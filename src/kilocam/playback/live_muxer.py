@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kilocam.core import CameraSession, Piece
-from kilocam.media import UNALTERED_VIEW, AnyAudioFormat, H264Format, Sample, ViewOptions
+from kilocam.media import UNALTERED_VIEW, AnyAudioFormat, PictureFormat, Sample, ViewOptions
 from kilocam.playback.access_units import TimedAccessUnit, TimedAccessUnitReader
 from kilocam.playback.audio_formats import AudioUse, audio_format_for
 from kilocam.playback.av_sync_cache import AvSyncCache
@@ -23,7 +23,7 @@ from kilocam.playback.timeline_muxer import TimelineMuxer
 class LiveFormats:
     """Formats of the samples that follow, which begin with a key frame."""
 
-    video: H264Format
+    video: PictureFormat
     video_rate: int
     sound: AnyAudioFormat | None
     """See `AudioUse.LIVE`; None if the camera sends no sound now."""

@@ -9,18 +9,17 @@ from collections import deque
 
 from kilocam.bitstream import H264NalKind, h264_nal_kind, join_avcc, player_sps
 from kilocam.core import Track
-from kilocam.media import AacFormat, H264Format, OpusFormat, Sample, silent_frame
+from kilocam.media import AacFormat, H264Format, OpusFormat, PictureFormat, Sample, silent_frame
 from kilocam.playback.audio_formats import AudioUse, audio_format_for, frame_ticks
 from kilocam.playback.playable_tracks import (
     AUDIO_TRACK_ID,
+    MAX_REORDER_DEPTH,
     VIDEO_TRACK_ID,
     parameter_sets_of,
     reorder_depth,
 )
-from kilocam.rtsp import AccessUnit
+from kilocam.rtsp import AccessUnit, UnitKind
 
-_DEEPEST = 16
-"""Maximum frames in the decoded picture buffer (H.264 section A.3.1)."""
 _MAX_SILENT_FRAMES = 4096
 """Longest gap that is filled with silence: 87 s at 48 kHz. A longer gap stays."""
 _OPUS_SILENCE = b"\xf8\xff\xfe"
@@ -43,8 +42,9 @@ class VideoSampleBuilder:
         shift: added to all times. A file begins at 0; segments keep the session's times.
         format_index: index of `entry` among the file's formats.
         delay: ticks added to presentation times.
-        in_band: add the parameter sets to each key frame that has none.
-        low_delay: change the SPS so that players show the first picture without delay.
+        in_band: add the parameter sets to each key frame of H.264 that has none.
+        low_delay: change the SPS so that players show the first picture without delay. For
+            H.265: leave out the parameter sets of `entry`, as players of `hvc1` expect.
         live: the SPS also tells players to expect gaps.
         hold: hold each picture until the next one, for exact durations; else each picture gets the
             duration of the one before.
@@ -52,7 +52,7 @@ class VideoSampleBuilder:
 
     def __init__(
         self,
-        entry: H264Format,
+        entry: PictureFormat,
         clock_rate: int,
         *,
         shift: int = 0,
@@ -64,8 +64,9 @@ class VideoSampleBuilder:
         hold: bool = True,
     ) -> None:
         self._format = format_index
-        self._sets = parameter_sets_of(entry) if in_band else ()
-        self._depth = min(reorder_depth(entry), _DEEPEST)
+        self._sets = parameter_sets_of(entry) if in_band and isinstance(entry, H264Format) else ()
+        self._known_sets = parameter_sets_of(entry)
+        self._depth = min(reorder_depth(entry), MAX_REORDER_DEPTH)
         self._low_delay = low_delay
         self._live = live
         self._shift = shift
@@ -113,8 +114,12 @@ class VideoSampleBuilder:
             self._held = (unit, time)
         return out
 
-    def _sample(self, unit: AccessUnit, time: int, duration: int) -> Sample:
+    def _data(self, unit: AccessUnit) -> bytes:
         units = unit.units
+        if unit.kind is UnitKind.H265 and self._low_delay and unit.key:
+            return join_avcc(nal for nal in units if nal not in self._known_sets)
+        if unit.kind is not UnitKind.H264:
+            return unit.data
         if self._sets and unit.key and not any(h264_nal_kind(n) == H264NalKind.SPS for n in units):
             units = (*self._sets, *units)
         if self._low_delay and unit.key:
@@ -122,13 +127,16 @@ class VideoSampleBuilder:
                 player_sps(n, live=self._live) if h264_nal_kind(n) == H264NalKind.SPS else n
                 for n in units
             )
+        return join_avcc(units)
+
+    def _sample(self, unit: AccessUnit, time: int, duration: int) -> Sample:
         return Sample(
             track=VIDEO_TRACK_ID,
             pts=unit.ts + self._shift + self._delay,
             dts=time + self._shift,
             duration=duration,
             key=unit.key,
-            data=join_avcc(units),
+            data=self._data(unit),
             format=self._format,
         )
 

@@ -10,15 +10,18 @@ import threading
 from collections import OrderedDict
 from collections.abc import Callable, Iterable, Iterator
 
-from kilocam.bitstream import BitstreamError, parse_avc_config
+from kilocam.bitstream import BitstreamError, parse_avc_config, parse_h265_config
 from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag
 from kilocam.media import (
     UNALTERED_VIEW,
     FootageReader,
+    H265Format,
+    PictureFormat,
     Sample,
     ViewOptions,
     fragment,
     h264_format,
+    h265_format,
     init_segment,
     mp4_audio_format,
     timestamp_at,
@@ -50,12 +53,14 @@ _LEAD_US = 1_200_000
 """Time before a segment from which sound is read, to continue it."""
 _NEAR_S = 0.7
 """Sound that ends within this time before a cut continues after it."""
+_H265 = "hvc1-"
+"""Precedes a configuration of H.265 in a name; one of H.264 begins with `A`."""
 _INIT = re.compile(r"init\.(\d{1,9})\.([\w-]{1,1500})\.(\d{1,9})\.([\w-]{0,100})\.mp4", re.ASCII)
 
 
 def init_name(segment: Segment) -> str:
     """The name of the init segment that a segment needs."""
-    video = encode_base64url(segment.video.config)
+    video = _H265 * isinstance(segment.video, H265Format) + encode_base64url(segment.video.config)
     sound = encode_base64url(segment.sound.config) if segment.sound else ""
     return f"init.{segment.video_rate}.{video}.{segment.sound_rate}.{sound}.mp4"
 
@@ -71,7 +76,7 @@ def make_init(name: str) -> bytes:
         raise NoSuchSegment(f"{name[:80]!r} is not the name of an init segment")
     video_rate, video_text, sound_rate, sound_text = match.groups()
     try:
-        video = h264_format(parse_avc_config(decode_base64url(video_text))[1])
+        video = _named_format(video_text)
         sound = mp4_audio_format(decode_base64url(sound_text)) if sound_text else None
     except (ValueError, BitstreamError):
         video = sound = None
@@ -80,6 +85,13 @@ def make_init(name: str) -> bytes:
     return init_segment(
         media_tracks(video, sound, video_rate=int(video_rate), sound_rate=int(sound_rate))
     )
+
+
+def _named_format(text: str) -> PictureFormat | None:
+    config = decode_base64url(text.removeprefix(_H265))
+    if text.startswith(_H265):
+        return h265_format(parse_h265_config(config)[1])
+    return h264_format(parse_avc_config(config)[1])
 
 
 class SegmentMuxer:
@@ -260,8 +272,8 @@ def _audio_samples(
     samples: list[Sample] = []
     end = cuts[0]
     for unit in units:
-        if unit.track == sound.index:
-            time = sync.audio_ticks(unit.ts)
+        # Some cameras begin their timestamps at 0, and MP4 has no times before that.
+        if unit.track == sound.index and (time := sync.audio_ticks(unit.ts)) >= 0:
             samples += made.push(unit, time)
             end = time + ticks
     return samples + made.finish(0 if continues and end > cuts[1] - near else cuts[1])

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from itertools import islice
 
 from kilocam.core import CameraKey, CameraSession
-from kilocam.media import UNALTERED_VIEW, H264Format, Mp4AudioFormat, ViewOptions
+from kilocam.media import UNALTERED_VIEW, Mp4AudioFormat, PictureFormat, ViewOptions
 from kilocam.playback.audio_formats import AudioUse, becomes_aac
 from kilocam.playback.errors import NoSuchSegment
 from kilocam.playback.footage_source import FootageSource
@@ -77,7 +77,7 @@ class Segment:
     """A planned segment with its formats."""
 
     name: SegmentName
-    video: H264Format
+    video: PictureFormat
     sound: Mp4AudioFormat | None
     video_rate: int
     sound_rate: int
@@ -217,7 +217,9 @@ class Segmenter:
                 end_us=cut.end_us,
                 sound=sound is not None,
                 transcoded_audio=sound is not None and _transcodes_audio(session),
-                view=str(view),
+                view=str(
+                    view if tracks.video.codec in view.codecs else replace(view, codecs=frozenset())
+                ),
             ),
             video=played_format(cut.key, view),
             sound=sound,

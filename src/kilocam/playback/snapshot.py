@@ -4,7 +4,6 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 
-from kilocam.bitstream import join_avcc
 from kilocam.core import CameraKey, CameraSession, Piece, format_time
 from kilocam.media import (
     UNALTERED_VIEW,
@@ -114,9 +113,9 @@ def _format(key: TimedAccessUnit) -> PictureFormat | None:
 
 
 def _samples(units: list[TimedAccessUnit], entry: PictureFormat) -> Iterator[Sample]:
-    if not isinstance(entry, H264Format):  # the H.265 decoder needs no decoding times
+    if not isinstance(entry, H264Format):  # other decoders need no decoding times
         for unit in units:
-            ts, data = unit.unit.ts, join_avcc(unit.unit.units)
+            ts, data = unit.unit.ts, unit.unit.data
             yield Sample(
                 track=VIDEO_TRACK_ID, pts=ts, dts=ts, duration=0, key=unit.unit.key, data=data
             )

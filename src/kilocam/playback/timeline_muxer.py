@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
 from kilocam.core import CameraSession
-from kilocam.media import AnyAudioFormat, H264Format, Sample
+from kilocam.media import AnyAudioFormat, PictureFormat, Sample
 from kilocam.playback.access_units import TimedAccessUnit
 from kilocam.playback.audio_formats import AudioUse, audio_format_for
 from kilocam.playback.av_sync_cache import AvSyncCache
@@ -51,7 +51,7 @@ class TimelineMuxer:
         end_us: int,
         delay: int,
         sound: AnyAudioFormat | None,
-        add_format: Callable[[H264Format], int] | None = None,
+        add_format: Callable[[PictureFormat], int] | None = None,
         origin_us: int | None = None,
         hold: bool = True,
         use: AudioUse = AudioUse.PLAYED,
@@ -63,7 +63,7 @@ class TimelineMuxer:
         self._add_format = add_format
         self._held: dict[int, Sample] = {}
         self._run = 0
-        self._entry: H264Format | None = None
+        self._entry: PictureFormat | None = None
         self._video: VideoSampleBuilder | None = None
         self._sound: AudioSampleBuilder | None = None
         self._shift = 0
@@ -106,7 +106,7 @@ class TimelineMuxer:
         assert self._video is not None
         yield from self._video.push(unit.unit)
 
-    def _begin_run(self, unit: TimedAccessUnit, entry: H264Format) -> Iterator[Sample]:
+    def _begin_run(self, unit: TimedAccessUnit, entry: PictureFormat) -> Iterator[Sample]:
         yield from self._end_run()
         self._run = unit.run
         if self.origin_us is None:
@@ -126,7 +126,7 @@ class TimelineMuxer:
         for audio_unit in early:
             yield from self._place_audio(audio_unit)
 
-    def _pictures(self, session: CameraSession, entry: H264Format) -> VideoSampleBuilder:
+    def _pictures(self, session: CameraSession, entry: PictureFormat) -> VideoSampleBuilder:
         self._entry = entry
         return VideoSampleBuilder(
             entry,

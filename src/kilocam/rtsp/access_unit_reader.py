@@ -8,7 +8,13 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
-from kilocam.rtsp.depacketize import AccessUnit, Depacketizer, RawDepacketizer, UnitKind
+from kilocam.rtsp.depacketize import (
+    AccessUnit,
+    Depacketizer,
+    G723Depacketizer,
+    RawDepacketizer,
+    UnitKind,
+)
 from kilocam.rtsp.depacketize_aac import AacDepacketizer, aac_config
 from kilocam.rtsp.depacketize_h264 import H264Depacketizer, is_key_start
 from kilocam.rtsp.depacketize_h265 import (
@@ -16,7 +22,9 @@ from kilocam.rtsp.depacketize_h265 import (
     has_decoding_order_numbers,
     is_h265_key_start,
 )
+from kilocam.rtsp.depacketize_jpeg import JpegDepacketizer, is_jpeg_start
 from kilocam.rtsp.depacketize_latm import LatmDepacketizer, latm_config
+from kilocam.rtsp.depacketize_mpeg4 import Mpeg4Depacketizer, is_mpeg4_key_start
 from kilocam.rtsp.packet_filter import RTCP, TrackPacketFilter
 from kilocam.rtsp.rtcp import parse_sender_reports
 from kilocam.rtsp.rtp import (
@@ -24,6 +32,7 @@ from kilocam.rtsp.rtp import (
     SequenceTracker,
     TimestampUnwrapper,
     parse_rtp,
+    rtp_extension,
     signed_step,
 )
 
@@ -36,10 +45,18 @@ _UNKNOWN_LOSS = 1 << 16
 """Number of lost packets to report when the real number is unknown."""
 _AUDIO_KINDS = {
     "pcmu": UnitKind.PCMU, "pcma": UnitKind.PCMA, "opus": UnitKind.OPUS, "l16": UnitKind.L16,
-    **{f"g726-{kbps}": UnitKind.G726 for kbps in (16, 24, 32, 40)},
+    "g722": UnitKind.G722, **{f"g726-{kbps}": UnitKind.G726 for kbps in (16, 24, 32, 40)},
 }  # fmt: skip
 """Audio codecs whose packets decode independently, by their SDP names."""
-_KEY_STARTS = {"h264": is_key_start, "h265": is_h265_key_start}
+_KEY_STARTS = {
+    "h264": is_key_start,
+    "h265": is_h265_key_start,
+    "jpeg": is_jpeg_start,
+    "mp4v-es": is_mpeg4_key_start,
+}
+_VIDEO_DEPACKETIZERS: dict[str, Callable[[int, str], Depacketizer]] = {
+    "h264": H264Depacketizer, "jpeg": JpegDepacketizer, "mp4v-es": Mpeg4Depacketizer,
+}  # fmt: skip
 
 
 class TrackLike(Protocol):
@@ -82,17 +99,18 @@ class SenderClock:
 
 def depacketizer_for(track: TrackLike) -> Depacketizer:
     """Create the depacketizer for a track's codec; unknown codecs give one unit per packet."""
-    if track.codec == "h264":
-        return H264Depacketizer(track.index, track.fmtp)
+    if track.codec in _VIDEO_DEPACKETIZERS:
+        return _VIDEO_DEPACKETIZERS[track.codec](track.index, track.fmtp)
     if track.codec == "h265" and not has_decoding_order_numbers(track.fmtp):
         return H265Depacketizer(track.index, track.fmtp)
     if track.codec == "mpeg4-generic" and track.clock_rate > 0:
         return AacDepacketizer(track.index, track.fmtp, track.clock_rate)
     if track.codec == "mp4a-latm" and track.clock_rate > 0:
         return LatmDepacketizer(track.index, track.fmtp, track.clock_rate)
-    if track.codec in _AUDIO_KINDS:
-        return RawDepacketizer(track.index, key=True, kind=_AUDIO_KINDS[track.codec])
-    return RawDepacketizer(track.index, key=track.media != "video")
+    if track.codec == "g723":
+        return G723Depacketizer(track.index)
+    kind = _AUDIO_KINDS.get(track.codec, UnitKind.RAW)
+    return RawDepacketizer(track.index, key=track.media != "video", kind=kind)
 
 
 def packet_filter_for(track: TrackLike) -> TrackPacketFilter:
@@ -311,6 +329,8 @@ class AccessUnitReader:
                 return ()
             lost = _UNKNOWN_LOSS
         ts = state.times.unwrap(packet.timestamp)
+        if data[0] & 0x10 and isinstance(state.depacketizer, JpegDepacketizer):
+            state.depacketizer.set_extension(rtp_extension(data))
         units = state.depacketizer.push(packet.payload, ts, marker=packet.marker, lost=lost)
         return self._decodable(state, units) if units else ()
 

@@ -4,13 +4,16 @@ Also holds the depacketizer for codecs with independent packets, and for unknown
 """
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Protocol
 
-from kilocam.bitstream import BitstreamError, opus_samples
+from kilocam.bitstream import BitstreamError, join_avcc, opus_samples
 
 _PAYLOAD_TYPE = re.compile(r"\d+\s+")
+_G723_FRAME_BYTES = (24, 20, 4, 1)
+"""By the lowest two bits of a frame: high rate, low rate, comfort noise, nothing to send."""
+_G723_FRAME_TICKS = 240
 
 
 class UnitKind(StrEnum):
@@ -20,12 +23,20 @@ class UnitKind(StrEnum):
     """H.264 NAL units without start codes."""
     H265 = "h265"
     """H.265 NAL units without start codes."""
+    JPEG = "jpeg"
+    """One JPEG file."""
+    MPEG4 = "mpeg4"
+    """One picture of MPEG-4 part 2, with start codes."""
     AAC = "aac"
     """One AAC frame without header."""
     PCMU = "pcmu"
     """G.711 µ-law, one byte per sample."""
     PCMA = "pcma"
     """G.711 A-law, one byte per sample."""
+    G722 = "g722"
+    """G.722, one byte for two samples."""
+    G723 = "g723"
+    """One frame of G.723.1."""
     G726 = "g726"
     """G.726, 2 to 5 bits per sample depending on the track's codec."""
     L16 = "l16"
@@ -53,7 +64,15 @@ class AccessUnit:
     A key frame whose first byte is certain does not depend on missing packets before it."""
     parameter_sets: tuple[bytes, ...] = ()
     """The current parameter sets. For video: SPS and PPS (and VPS), with each key frame and each
-    change. For AAC: an AudioSpecificConfig with the track's first unit."""
+    change. For AAC: an AudioSpecificConfig with the track's first unit. With each key frame of
+    MPEG-4 part 2: its configuration; of JPEG: its frame header."""
+
+    @property
+    def data(self) -> bytes:
+        """The bytes in the form of MP4 samples, which decoders take."""
+        if self.kind in (UnitKind.H264, UnitKind.H265):
+            return join_avcc(self.units)
+        return b"".join(self.units)
 
 
 class Depacketizer(Protocol):
@@ -73,7 +92,7 @@ class Depacketizer(Protocol):
 
 
 class RawDepacketizer:
-    """Creates one access unit per packet: for G.711, G.726, L16, Opus and unknown codecs.
+    """Creates one access unit per packet: for G.711, G.722, G.726, L16, Opus and unknown codecs.
 
     Packet loss damages no unit that decodes independently. It is visible in the timestamps, and so
     is silence that was not sent. The marker bit is ignored, as it only marks speech after silence.
@@ -120,6 +139,30 @@ class RawDepacketizer:
     def flush(self) -> list[AccessUnit]:
         """See `Depacketizer`."""
         return []
+
+
+class G723Depacketizer(RawDepacketizer):
+    """Creates one access unit per frame of G.723.1 (RFC 3551 section 4.5.3).
+
+    Dahua's cameras also send the short frames of comfort noise (quirk 33).
+    """
+
+    __slots__ = ()
+
+    def __init__(self, track: int) -> None:
+        super().__init__(track, key=True, kind=UnitKind.G723)
+
+    def push(self, payload: bytes, ts: int, *, marker: bool, lost: int) -> list[AccessUnit]:
+        """See `Depacketizer`."""
+        units: list[AccessUnit] = []
+        pos = 0
+        while pos < len(payload):
+            end = pos + _G723_FRAME_BYTES[payload[pos] & 3]
+            at = ts + len(units) * _G723_FRAME_TICKS
+            (unit,) = super().push(payload[pos:end], at, marker=marker, lost=lost)
+            units.append(replace(unit, damaged=True) if end > len(payload) else unit)
+            pos = end
+        return units
 
 
 def _is_opus(packet: bytes) -> bool:

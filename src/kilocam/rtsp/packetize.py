@@ -1,6 +1,6 @@
-"""Converts access units to RTP payloads for the server: H.264, H.265 and AAC.
+"""Converts access units to RTP payloads for the server: H.264, H.265, MPEG-4 part 2 and AAC.
 
-The formats are those of RFC 6184, RFC 7798 and RFC 3640 (AAC-hbr).
+The formats are those of RFC 6184, RFC 7798, RFC 6416 and RFC 3640 (AAC-hbr).
 """
 
 from collections.abc import Callable, Iterable
@@ -94,3 +94,14 @@ def packetize_aac(frame: bytes, max_payload: int = MAX_PAYLOAD) -> list[bytes]:
     header = b"\x00\x10" + (len(frame) << 3).to_bytes(2, "big")
     room = max_payload - len(header)
     return [header + frame[at : at + room] for at in range(0, len(frame), room)]
+
+
+def packetize_latm(frame: bytes, max_payload: int = MAX_PAYLOAD) -> list[bytes]:
+    """Payloads of one AAC frame in LATM, with the configuration in the SDP only."""
+    full, rest = divmod(len(frame), 255)
+    return packetize_bytes(b"\xff" * full + bytes((rest,)) + frame, max_payload)
+
+
+def packetize_bytes(data: bytes, max_payload: int = MAX_PAYLOAD) -> list[bytes]:
+    """Payloads without a header of their own, as for a picture of MPEG-4 part 2."""
+    return [data[at : at + max_payload] for at in range(0, len(data), max_payload)]

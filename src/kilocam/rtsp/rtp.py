@@ -44,6 +44,12 @@ def parse_rtp(packet: bytes) -> RtpPacket | None:
     return RtpPacket(second & 0x7F, second >= 0x80, sequence, timestamp, ssrc, packet[start:end])
 
 
+def rtp_extension(packet: bytes) -> bytes:
+    """The header extension of a packet that has one, with its profile and length."""
+    start = _HEADER.size + 4 * (packet[0] & 15)
+    return packet[start : start + 4 + 4 * int.from_bytes(packet[start + 2 : start + 4], "big")]
+
+
 def build_rtp(packet: RtpPacket) -> bytes:
     """Encode a packet without padding or extension."""
     second = packet.payload_type | (0x80 if packet.marker else 0)

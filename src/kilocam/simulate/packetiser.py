@@ -3,8 +3,9 @@
 from base64 import b64encode
 from collections import deque
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 
-from kilocam.bitstream import h265_nal_kind
+from kilocam.bitstream import build_stream_mux, h265_nal_kind, mpeg4_config, parse_audio_config
 from kilocam.media import FileSample, FileTrack, MediaFile
 from kilocam.rtsp import (
     H265_SPROPS,
@@ -15,13 +16,17 @@ from kilocam.rtsp import (
     packetize_h264,
     packetize_h265,
 )
+from kilocam.rtsp.packetize import packetize_bytes, packetize_latm
+from kilocam.rtsp.packetize_jpeg import packetize_jpeg
 from kilocam.simulate.errors import SimulateError
 from kilocam.simulate.packet_loop import LoopTrack, PacketLoop, RawBlock
 
 _VIDEO_TYPE, _AUDIO_TYPE = 96, 97
-_STATIC_TYPES = {"pcmu": 0, "pcma": 8}
+_JPEG_TYPE = 26
+_STATIC_TYPES = {"pcmu": 0, "g723": 4, "pcma": 8, "g722": 9}
 _SPS, _PPS = 7, 8
 _MARKER = 0x80
+_WITH_EXTENSION = b"\x90"
 
 
 def build_packet_loop(media: MediaFile) -> PacketLoop:
@@ -38,6 +43,13 @@ def build_packet_loop(media: MediaFile) -> PacketLoop:
     if media.audio is not None and media.audio.samples:
         return _sound_only(media.name, media.audio)
     raise SimulateError(f"video file {media.name}: contains no samples; give another")
+
+
+def as_latm(media: MediaFile) -> MediaFile:
+    """The media with its AAC to be sent in LATM (RFC 6416); other audio stays as it is."""
+    if media.audio is None or media.audio.codec != "aac":
+        return media
+    return replace(media, audio=replace(media.audio, codec="mp4a-latm"))
 
 
 def describe_loop(content: PacketLoop) -> Description:
@@ -110,6 +122,13 @@ def _picture_packets(
     sample: FileSample, video: FileTrack, start: int
 ) -> list[tuple[int, int, bytes]]:
     units = sample.units
+    if video.codec == "jpeg":
+        return _jpeg_packets(units[0], sample.pts - start)
+    if video.codec == "mp4v-es":
+        headers = video.parameter_sets if sample.key and not mpeg4_config(units[0]) else ()
+        return _rtp(
+            packetize_bytes(b"".join((*headers, *units))), _VIDEO_TYPE, 0, sample.pts - start
+        )
     if video.codec == "h265":
         whole = set(H265_SPROPS.values()) <= {h265_nal_kind(unit) for unit in units}
     else:
@@ -118,6 +137,14 @@ def _picture_packets(
         units = (*video.parameter_sets, *units)
     payloads = packetize_h265(units) if video.codec == "h265" else packetize_h264(units)
     return _rtp(payloads, _VIDEO_TYPE, 0, sample.pts - start)
+
+
+def _jpeg_packets(picture: bytes, ticks: int) -> list[tuple[int, int, bytes]]:
+    extension, payloads = packetize_jpeg(picture)
+    packets = _rtp([extension + payloads[0], *payloads[1:]], _JPEG_TYPE, 0, ticks)
+    if extension:
+        packets[0] = 0, ticks, _WITH_EXTENSION + packets[0][2][1:]
+    return packets
 
 
 def _sound_packets(
@@ -138,6 +165,8 @@ def _frame_packets(
 ) -> list[tuple[int, int, bytes]]:
     if audio.codec == "aac":
         return _rtp(packetize_aac(frame), _AUDIO_TYPE, track, ticks)
+    if audio.codec == "mp4a-latm":
+        return _rtp(packetize_latm(frame), _AUDIO_TYPE, track, ticks)
     # One packet each. In these codecs the marker bit ends a silence, and there is none.
     return _rtp([frame], _sound_type(audio), track, ticks, marked=False)
 
@@ -160,13 +189,21 @@ def _video_medium(video: FileTrack) -> LoopTrack:
     return LoopTrack(
         media="video",
         codec=video.codec,
-        payload_type=_VIDEO_TYPE,
+        payload_type=_JPEG_TYPE if video.codec == "jpeg" else _VIDEO_TYPE,
         clock_rate=video.clock_rate,
         channels=1,
-        fmtp=_h265_fmtp(video) if video.codec == "h265" else _h264_fmtp(video),
+        fmtp=_video_fmtp(video),
         packets=0,
         octets=0,
     )
+
+
+def _video_fmtp(video: FileTrack) -> str:
+    if video.codec == "jpeg":
+        return ""
+    if video.codec == "mp4v-es":
+        return f"config={b''.join(video.parameter_sets).hex().upper()}"
+    return _h265_fmtp(video) if video.codec == "h265" else _h264_fmtp(video)
 
 
 def _h264_fmtp(video: FileTrack) -> str:
@@ -197,6 +234,9 @@ def _audio_medium(audio: FileTrack) -> LoopTrack:
             "streamtype=5; profile-level-id=1; mode=AAC-hbr; sizelength=13; indexlength=3; "
             f"indexdeltalength=3; config={audio.config.hex().upper()}"
         )
+    elif audio.codec == "mp4a-latm":
+        config = build_stream_mux(parse_audio_config(audio.config))
+        fmtp = f"cpresent=0; config={config.hex().upper()}"
     elif audio.codec == "opus":  # the rtpmap always says 2 (RFC 7587 section 7)
         fmtp, channels = f"sprop-stereo={int(audio.channels > 1)}", 2
     return LoopTrack(
@@ -212,7 +252,7 @@ def _audio_medium(audio: FileTrack) -> LoopTrack:
 
 
 def _sound_type(audio: FileTrack) -> int:
-    """The static payload type of G.711, if it has one (RFC 3551 section 6)."""
+    """The static payload type of the codec, if it has one (RFC 3551 section 6)."""
     usual = (audio.clock_rate, audio.channels) == (8000, 1)
     return _STATIC_TYPES.get(audio.codec, _AUDIO_TYPE) if usual else _AUDIO_TYPE
 

@@ -17,6 +17,8 @@ from tests.fakes.clock import FakeClock
 from tests.fakes.encoded_footage import T0, Recording, encode, record
 from tests.fakes.footage import open_log
 
+from kilocam.api.view_params import ViewParams
+from kilocam.bitstream import split_avcc
 from kilocam.core import CameraKey, CameraSession, Piece
 from kilocam.media import (
     UNALTERED_VIEW,
@@ -29,15 +31,19 @@ from kilocam.media import (
 )
 from kilocam.playback import (
     Busy,
+    FootageCache,
+    FootageRange,
     LiveFragment,
     LiveInit,
     LiveMessage,
     MediaUrlKeys,
     Playback,
+    export,
     masked_view,
 )
 from kilocam.playback.service import PlaybackLimits
 from kilocam.record import Archive
+from kilocam.rtsp import AccessUnitReader
 
 S = 1_000_000
 FPS = 10
@@ -116,7 +122,8 @@ async def test_export_keeps_the_picture_size_and_a_clip_notes_its_reduction(
     async with Playback(archive, StoredLiveSource(camera), KEYS, clock=clock) as playback:
         clip = await playback.clip(camera.key, T0, T0 + 2 * S)
         small = b"".join([chunk async for chunk in clip.chunks])
-        exported = await playback.export(camera.key, T0, T0 + 2 * S, tmp_path / "a.mp4")
+    wanted = FootageRange(key=camera.key, from_us=T0, to_us=T0 + 2 * S)
+    exported = export(FootageCache(archive), wanted, tmp_path / "a.mp4", as_h264=True)
     assert {frame.width for frame in pictures_of(small)} == {320}
     assert any("640x360" in text for text in clip.left_out)
     whole = pictures_of((tmp_path / "a.mp4").read_bytes())
@@ -273,3 +280,54 @@ async def test_live_h265_is_transcoded_up_to_the_limit(
     finally:
         for live in watched:
             await live.aclose()
+
+
+@pytest.mark.asyncio
+async def test_players_that_ask_for_h265_get_it_unchanged(
+    archive: Archive, camera: Recording
+) -> None:
+    def refuse(_: PictureFormat) -> VideoCodecContext:
+        raise AssertionError("nothing may be transcoded")
+
+    view, clock = ViewParams(h265="yes").shown(UNALTERED_VIEW), FakeClock(T0 + 60 * S)
+    async with Playback(
+        archive, StoredLiveSource(camera), KEYS, clock=clock, decoder=refuse
+    ) as playback:
+        clip = await playback.clip(camera.key, T0, T0 + 3 * S, view)
+        films = [b"".join([c async for c in clip.chunks]), b""]
+        text = await playback.playlist(camera.key, T0, T0 + 5 * S, view=view)
+        for line in text.splitlines():
+            if line.startswith("#EXT-X-MAP") or line.endswith(".m4s"):
+                token, _, _, name = (line.partition('URI="')[2].rstrip('"') or line).split("/")
+                films[1] += await playback.media(token, camera.key, name)
+        async with aclosing(playback.live(camera.key, view)) as live:
+            messages = [await anext(live) for _ in range(8)]
+    assert clip.mime == messages[0].mime == 'video/mp4; codecs="hvc1.1.6.L63.90"'
+    assert not clip.left_out
+    for film in (*films, b"".join(each.data for each in messages)):
+        with av.open(io.BytesIO(film)) as container:
+            assert container.streams.video[0].codec_context.codec_tag == "hvc1"
+        check_pictures(list(shown(film))[: 2 * FPS], 2 * FPS)
+
+
+@pytest.mark.asyncio
+async def test_masks_force_h264_for_players_of_h265(playback: Playback, camera: Recording) -> None:
+    masked = masked_view((((0.0, 0.0), (1.0, 0.0), (1.0, 1.0), (0.0, 1.0)),))
+    assert ViewParams(h265="yes").shown(masked) == masked
+    view = replace(masked, codecs=frozenset({"h265"}))
+    clip = await playback.clip(camera.key, T0, T0 + S // 2, view)
+    assert "avc1" in clip.mime
+    pictures = pictures_of(b"".join([c async for c in clip.chunks]))
+    assert max(each.to_ndarray(format="gray").std() for each in pictures) < 1
+
+
+@pytest.mark.asyncio
+async def test_export_keeps_the_samples_of_h265(
+    playback: Playback, camera: Recording, tmp_path: Path
+) -> None:
+    await playback.export(camera.key, T0, T0 + SECONDS * S, tmp_path / "a.mp4")
+    with av.open(str(tmp_path / "a.mp4")) as container:
+        kept = [tuple(split_avcc(bytes(p), 4)) for p in container.demux() if p.size]
+    reader = AccessUnitReader(camera.session.tracks)
+    sent = [unit.units for piece in camera.pieces for unit in reader.feed(piece.payload)]
+    assert kept == sent

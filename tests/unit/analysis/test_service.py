@@ -525,7 +525,7 @@ async def test_failures_in_a_row_are_logged_once_until_a_success(
 async def test_unsupported_codec_is_skipped_without_reading_footage() -> None:
     async with _running() as stage:
         stage.grant()
-        start = stage.queue.offer(codec="jpeg")
+        start = stage.queue.offer(codec="vp9")
         await stage.until(lambda: stage.storage.positions == {PARTITION: StreamPosition(1, 1)})
         assert stage.storage.skipped == {("gate", start): SkipReason.CODEC}
         assert stage.workers.tasks == []
@@ -615,7 +615,7 @@ async def test_window_is_settled_only_after_it_is_stored() -> None:
         stage.grant()
         start = stage.queue.offer()
         await stage.until(lambda: len(stage.workers.tasks) == 1)
-        skipped = stage.queue.offer(codec="jpeg")
+        skipped = stage.queue.offer(codec="vp9")
         await stage.until(lambda: ("gate", skipped) in stage.storage.skipped)
         await asyncio.sleep(0.05)  # many checkpoints
         assert stage.service.counts()[GATE].looked == 0
@@ -661,7 +661,7 @@ async def test_message_is_settled_with_its_last_window() -> None:
     cameras = [name for name in names if CameraKey("default", name).partition == PARTITION]
     async with _running() as stage:
         stage.storage.errors_by_camera[cameras[0]] = ResultDeferred("its day has no place yet")
-        starts = [stage.queue.offer(camera, codec="jpeg") for camera in cameras[:3]]
+        starts = [stage.queue.offer(camera, codec="vp9") for camera in cameras[:3]]
         stage.queue.merge_last(3)
         stage.grant()
         await stage.until(lambda: len(stage.storage.skipped) == 2)
@@ -680,13 +680,13 @@ async def test_skipped_windows_are_written_early_when_there_are_many(
     monkeypatch.setattr("kilocam.analysis.result_writer._TICK_S", 0.005)
     async with _running(ResultWriterOptions(checkpoint_interval_s=3600)) as stage:
         stage.grant()
-        stage.queue.offer(codec="jpeg")
-        stage.queue.offer(codec="jpeg")
+        stage.queue.offer(codec="vp9")
+        stage.queue.offer(codec="vp9")
         await stage.until(lambda: stage.service.status().windows["skipped_codec"] == 2)
         await asyncio.sleep(0.05)  # many ticks
         assert stage.storage.skipped == {}
 
-        stage.queue.offer(codec="jpeg")
+        stage.queue.offer(codec="vp9")
         await stage.until(lambda: stage.storage.positions == {PARTITION: StreamPosition(1, 3)})
         assert len(stage.storage.skipped) == 3
 
@@ -753,12 +753,12 @@ async def test_deferred_results_delay_no_other_camera() -> None:
         stage.storage.errors_by_camera = {
             camera: ResultDeferred("its tenant has no place") for camera in ghosts
         }
-        late = stage.queue.offer("ghost-0", codec="jpeg")
+        late = stage.queue.offer("ghost-0", codec="vp9")
         await stage.until(lambda: len(stage.workers.tasks) == 6)
         start = stage.queue.offer()
         await stage.until(lambda: stage.storage.starts == [start])
         await stage.until(lambda: stage.storage.positions.get(PARTITION) is not None)
-        seen = stage.queue.offer(codec="jpeg")
+        seen = stage.queue.offer(codec="vp9")
         await stage.until(lambda: ("gate", seen) in stage.storage.skipped)
         assert ("ghost-0", late) not in stage.storage.skipped
 
@@ -815,7 +815,7 @@ async def test_skipped_window_of_an_old_lease_does_not_settle_its_message() -> N
     async with _running() as stage:
         stage.workers.gate.clear()
         stage.storage.errors_by_camera[other_camera] = ResultDeferred("its day has no place")
-        skipped = stage.queue.offer(other_camera, codec="jpeg")
+        skipped = stage.queue.offer(other_camera, codec="vp9")
         start = stage.queue.offer()
         stage.queue.merge_last(2)
         stage.grant()
@@ -840,7 +840,7 @@ async def test_skip_call_that_outlives_its_lease_settles_nothing() -> None:
         held_up = stage.storage.skippable
         held_up.clear()
         stage.workers.gate.clear()
-        skipped = stage.queue.offer(other_camera, codec="jpeg")
+        skipped = stage.queue.offer(other_camera, codec="vp9")
         start = stage.queue.offer()
         stage.queue.merge_last(2)
         stage.grant()

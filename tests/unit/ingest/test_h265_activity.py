@@ -85,7 +85,7 @@ def test_any_combination_of_nal_units_is_accepted(parts: list[bytes]) -> None:
         ("h264", "", H264ActivityMeter),
         ("h265", "", H265ActivityMeter),
         ("h265", "sprop-max-don-diff=1", type(None)),
-        ("jpeg", "", type(None)),
+        ("vp9", "", type(None)),
     ],
 )
 def test_each_codec_has_its_activity_meter(codec: str, fmtp: str, kind: type) -> None:

@@ -64,11 +64,11 @@ def test_export_keeps_opus() -> None:
 
 
 def test_unknown_audio_codec_is_left_out_with_a_note() -> None:
-    other = replace(SESSION.tracks[1], codec="g723", clock_rate=8_000, fmtp="")
+    other = replace(SESSION.tracks[1], codec="g729", clock_rate=8_000, fmtp="")
     found = playable_tracks(replace(SESSION, tracks=(SESSION.tracks[0], other)))
     assert found.sound is None
     (text,) = found.left_out
-    assert "g723" in text
+    assert "g729" in text
     assert "gst+rtsp://" in text
 
 

@@ -163,7 +163,8 @@ def test_audio_and_video_are_read_together(sent_units: Film) -> None:
         (b"m=audio 0 RTP/AVP 97\na=rtpmap:97 PCMA/16000", UnitKind.PCMA),
         (b"m=audio 0 RTP/AVP 97\na=rtpmap:97 OPUS/48000/2", UnitKind.OPUS),
         (b"m=audio 0 RTP/AVP 97\na=rtpmap:97 G726-32/8000", UnitKind.G726),
-        (b"m=audio 0 RTP/AVP 97\na=rtpmap:97 G722/8000", UnitKind.RAW),
+        (b"m=audio 0 RTP/AVP 97\na=rtpmap:97 G722/8000", UnitKind.G722),
+        (b"m=audio 0 RTP/AVP 97\na=rtpmap:97 G729/8000", UnitKind.RAW),
     ],
 )
 def test_audio_kind_follows_the_sdp(medium: bytes, kind: UnitKind) -> None:

@@ -112,7 +112,7 @@ def test_unsupported_codec_or_no_footage_yields_nothing() -> None:
     footage = sounding(Scene(sound=_sound("pcmu", 8_000), seconds=4))
     session, _ = footage[0]
     video, sound = session.tracks
-    for tracks in ((video,), (video, replace(sound, codec="g722"))):
+    for tracks in ((video,), (video, replace(sound, codec="g729"))):
         unsupported = replace(session, tracks=tracks)
         assert not has_decodable_audio(unsupported)
         assert list(AudioReader()([(unsupported, p) for _, p in footage], T0, T0 + 4 * S)) == []
@@ -124,7 +124,7 @@ def test_unsupported_codec_or_no_footage_yields_nothing() -> None:
 def test_first_supported_track_is_used() -> None:
     footage = sounding(Scene(sound=_sound("pcma", 8_000), seconds=4))
     session, _ = footage[0]
-    unknown = replace(session.tracks[1], index=2, codec="g722", rtp_channel=6, rtcp_channel=7)
+    unknown = replace(session.tracks[1], index=2, codec="g729", rtp_channel=6, rtcp_channel=7)
     other = replace(session, tracks=(session.tracks[0], unknown, session.tracks[1]))
     assert len(list(AudioReader()([(other, p) for _, p in footage], T0, T0 + 4 * S))) == 1
 

@@ -169,7 +169,7 @@ async def _running() -> AsyncIterator[RunningService]:
         raise error
 
 
-@pytest.mark.parametrize("codec", [*sorted(AUDIO_CODECS), "g723", "vnd.onvif.metadata"])
+@pytest.mark.parametrize("codec", [*sorted(AUDIO_CODECS), "g729", "vnd.onvif.metadata"])
 def test_supported_codecs_are_those_that_can_be_decoded(codec: str) -> None:
     assert (
         has_supported_audio(_session(codec))
@@ -205,7 +205,7 @@ async def test_audio_before_the_first_analysed_window_is_included() -> None:
 async def test_audio_that_starts_between_two_analysed_windows_is_included() -> None:
     async with _running() as scenario:
         first, silent, now = now_us() - 50 * S, now_us() - 9 * S, now_us() - S
-        scenario.service.looked(replace(_summary(silent, _session("g723")), since_us=first))
+        scenario.service.looked(replace(_summary(silent, _session("g729")), since_us=first))
         scenario.service.looked(replace(_summary(now, _session()), since_us=first))
         await scenario.until(lambda: bool(scenario.storage.saved))
         assert scenario.workers.tasks[0].from_us == silent
@@ -254,12 +254,12 @@ async def test_progress_over_silence_is_stored() -> None:
 @pytest.mark.asyncio
 async def test_cameras_without_supported_audio_are_ignored() -> None:
     async with _running() as scenario:
-        scenario.looked("g723")
+        scenario.looked("g729")
         await asyncio.sleep(0.02)
         assert scenario.workers.tasks == []
         scenario.looked()
         await scenario.until(lambda: bool(scenario.workers.tasks))
-        scenario.looked("g723")
+        scenario.looked("g729")
         await asyncio.sleep(0.02)
         heard = len(scenario.workers.tasks)
         await asyncio.sleep(0.05)

@@ -129,7 +129,7 @@ def test_nothing_is_due_without_offers() -> None:
 
 def test_unsupported_codecs_are_skipped() -> None:
     harness = SchedulerWithClock()
-    for number, codec in enumerate(("h264", "h265", "jpeg", "")):
+    for number, codec in enumerate(("h264", "h265", "vp9", "")):
         ref = replace(_ref(f"c{number}", 0), codec=codec)
         harness.scheduler.offer(ref, StreamPosition(1, number + 1), T0)
     assert [harness.analyse_next()[0], harness.analyse_next()[0]] == ["c0", "c1"]
