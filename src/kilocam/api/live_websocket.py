@@ -1,8 +1,8 @@
 """Live view over a WebSocket: JSON with the MIME type, then fragmented MP4.
 
 Each JSON message, `{"mime": …}`, starts a new MP4; the first binary message after it is the init
-segment. `?sound=no` leaves out the audio. A problem is sent as its JSON object, then the socket
-closes with 4000 + its status.
+segment. `?sound=no` leaves out the audio, and `?h265=yes` leaves H.265 unchanged. A problem is sent
+as its JSON object, then the socket closes with 4000 + its status.
 """
 
 import asyncio

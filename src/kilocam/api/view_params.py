@@ -48,7 +48,17 @@ class ViewParams(StreamParams, FisheyeParams):
         Literal["full", "low"],
         Field(description="`low`: at most 640 pixels wide or high, and 400 kbit/s."),
     ] = "full"
+    h265: Annotated[
+        Literal["no", "yes"],
+        Field(
+            description="`yes`: the player can show H.265, so it is not converted to H.264. Masks, "
+            "`flat` and `quality=low` still give H.264."
+        ),
+    ] = "no"
 
     def shown(self, view: ViewOptions) -> ViewOptions:
         """Apply the options to the view that the caller has."""
-        return replace(super().shown(view), low=self.quality == "low")
+        view = replace(super().shown(view), low=self.quality == "low")
+        if self.h265 == "no" or view.alters:  # viewers of an altered view share one transcoder
+            return view
+        return replace(view, codecs=frozenset({"h265"}))

@@ -11,7 +11,7 @@ SUB_STREAM_SUFFIX = ".sub"
 ANALYSIS_KEEP_US = 3_901_000_000
 """Retention of a sub stream that is only analysed; windows wait for an hour at most. The log gives
 no other footage this value, so the name of a file shows that it holds nothing else."""
-ANALYSED_CODECS = frozenset({"h264", "h265"})
+ANALYSED_CODECS = frozenset({"h264", "h265", "jpeg", "mp4v-es"})
 """Video codecs that analysis can decode."""
 MAX_KEY_FRAME_DISTANCE_US = 30_000_000
 """A window that is further from its key frame is not analysed."""

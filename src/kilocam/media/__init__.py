@@ -20,6 +20,7 @@ from kilocam.media.codec_config import (
     h265_format,
     mp4_audio_format,
     rtp_audio_format,
+    rtp_picture_format,
 )
 from kilocam.media.errors import DecodeError, MediaError, PipelineError
 from kilocam.media.file_transcoder import H265Encoding, VideoEncoding
@@ -63,8 +64,10 @@ from kilocam.media.samples import (
     AnyAudioFormat,
     H264Format,
     H265Format,
+    JpegFormat,
     MediaTrack,
     Mp4AudioFormat,
+    Mpeg4Format,
     OpusFormat,
     PcmFormat,
     PictureFormat,
@@ -110,6 +113,7 @@ __all__ = [
     "H264Transcoder",
     "H265Encoding",
     "H265Format",
+    "JpegFormat",
     "KeyFrameDecoder",
     "MediaError",
     "MediaFile",
@@ -117,6 +121,7 @@ __all__ = [
     "Mp4AudioFormat",
     "Mp4Spool",
     "Mp4Writer",
+    "Mpeg4Format",
     "ObjectFinder",
     "OpusFormat",
     "PatternSpec",
@@ -159,6 +164,7 @@ __all__ = [
     "read_frame_number",
     "resized",
     "rtp_audio_format",
+    "rtp_picture_format",
     "shown_size",
     "silent_frame",
     "still_media",

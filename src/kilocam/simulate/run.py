@@ -13,7 +13,7 @@ import uvloop
 from kilocam.rtsp import Credentials
 from kilocam.simulate.control_socket import ControlSocket
 from kilocam.simulate.errors import SimulateError
-from kilocam.simulate.fleet import CameraGroup, SimulatedFleet
+from kilocam.simulate.fleet import CameraGroup, FootageInput, SimulatedFleet
 from kilocam.simulate.onvif.fleet import OnvifOptions, serve_devices, with_sub_streams
 from kilocam.simulate.server import Simulator
 
@@ -69,7 +69,7 @@ async def run_simulator(
 
 
 def simulate(
-    files: Sequence[Path],
+    files: Sequence[FootageInput],
     *,
     cameras: int | None = None,
     host: str = "127.0.0.1",
@@ -111,7 +111,7 @@ def simulate(
     )
 
 
-def fleet_from_files(files: Sequence[Path], cameras: int) -> SimulatedFleet:
+def fleet_from_files(files: Sequence[FootageInput], cameras: int) -> SimulatedFleet:
     """Create cameras that play the files in turn, or the test pattern without files."""
     if not files:
         return SimulatedFleet(groups=[CameraGroup(count=cameras)])

@@ -85,12 +85,14 @@ class ReaderError(KilocamError):
 @click.option("--from", "start", required=True, help="First moment, such as 2026-11-23T21:40:14Z.")
 @click.option("--to", "end", required=True, help="Last moment.")
 @click.option("-o", "--output", required=True, type=FILE, help="MP4 file to write; must not exist.")
+@click.option("--h264", is_flag=True, help="Convert other video codecs, for players without them.")
 @click.option("--sub-stream", is_flag=True, help="Write the sub stream in place of the main one.")
 @data_option()
 @config_option()
 def export(
     *,
     sub_stream: bool,
+    h264: bool,
     camera: str,
     start: str,
     end: str,
@@ -100,8 +102,8 @@ def export(
 ) -> None:
     """Write footage to an MP4 file.
 
-    The file begins at the last key frame at or before --from. It holds video and audio as the
-    camera sent them.
+    The file begins at the last key frame at or before --from. It holds the video as the camera sent
+    it. Audio other than AAC and Opus is converted to AAC.
     """
     key = sub_stream_key(camera_key(camera)) if sub_stream else camera_key(camera)
     wanted = FootageRange(key=key, from_us=parse_time(start), to_us=parse_time(end))
@@ -114,7 +116,7 @@ def export(
     if not spans:
         raise _nothing(archive, wanted, gaps)
     for line in [
-        *_summary(write_mp4(FootageCache(archive), wanted, output)),
+        *_summary(write_mp4(FootageCache(archive), wanted, output, as_h264=h264)),
         *_missing(wanted, spans, gaps),
         *(
             f"only key frames are kept from {format_time(e.start_us)} to {format_time(e.end_us)}"

@@ -5,9 +5,11 @@ from pathlib import Path
 
 import click
 
+from kilocam.media import open_media
 from kilocam.simulate import PASSWORD_VARIABLE, Simulator
 from kilocam.simulate import simulate as run
 from kilocam.simulate.onvif.fleet import OnvifOptions
+from kilocam.simulate.packetiser import as_latm
 from kilocam.supervisor.open_file_limit import raise_file_limit
 
 
@@ -34,6 +36,12 @@ from kilocam.supervisor.open_file_limit import raise_file_limit
 @click.option(
     "--control", type=click.Path(path_type=Path), help="Unix socket that accepts commands."
 )
+@click.option(
+    "--unchanged",
+    is_flag=True,
+    help="Send Motion JPEG, MPEG-4 part 2, G.722, G.723.1 and L16 in place of H.264 and AAC.",
+)
+@click.option("--latm", is_flag=True, help="Like --unchanged, and send AAC in LATM.")
 @click.option("--onvif", is_flag=True, help="Give each camera a sub stream and an ONVIF service.")
 @click.option(
     "--onvif-port",
@@ -52,6 +60,8 @@ def simulate(
     password: str | None,
     ledger: Path | None,
     control: Path | None,
+    unchanged: bool,
+    latm: bool,
     onvif: bool,
     onvif_port: int,
 ) -> None:
@@ -69,8 +79,9 @@ def simulate(
         click.echo(json.dumps(message))
 
     raise_file_limit((cameras or 1) + 100)
+    media = [open_media(file, unchanged=True) for file in files if unchanged or latm]
     run(
-        files,
+        [as_latm(each) if latm else each for each in media] or files,
         cameras=cameras,
         host=host,
         port=port,
