@@ -1,9 +1,12 @@
 """What was filled from a camera's SD card, what waits and what failed."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
 from kilocam.core.footage_types import GapCause
+
+MAX_REPORTED_FILLS = 8
+_MAX_PROBLEM_LENGTH = 300
 
 
 class FillState(StrEnum):
@@ -61,3 +64,24 @@ class CardLedger:
     problem: str = ""
     """Why no gap can be filled."""
     fills: list[CardFill] = field(default_factory=list)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CardReport:
+    """The summary of a ledger, small enough to be sent every few seconds."""
+
+    problem: str = ""
+    waiting: int = 0
+    """Gaps that are not finished."""
+    fills: tuple[CardFill, ...] = ()
+    """The newest ones first."""
+
+    @classmethod
+    def of(cls, ledger: CardLedger) -> "CardReport":
+        """Summarise a ledger; later changes of it do not show."""
+        newest = reversed(ledger.fills[-MAX_REPORTED_FILLS:])
+        return cls(
+            problem=ledger.problem[:_MAX_PROBLEM_LENGTH],
+            waiting=sum(not fill.is_finished for fill in ledger.fills),
+            fills=tuple(replace(f, problem=f.problem[:_MAX_PROBLEM_LENGTH]) for f in newest),
+        )

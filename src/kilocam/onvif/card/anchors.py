@@ -6,7 +6,7 @@ the card's time and the log's, and the exact packet at which one continues the o
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from itertools import islice
+from itertools import islice, takewhile
 
 from blake3 import blake3
 
@@ -21,6 +21,8 @@ _KEY_PIECES = 8
 """Pieces to read for one key frame at most."""
 _TRIED_KEYS = 3
 _MAX_SOUND_DISTANCE_US = 2_000_000
+_COMPARED_SOUNDS = 100
+_MAX_SOUNDS = 50_000
 _TOUCHING_US = 200_000
 
 
@@ -33,8 +35,8 @@ class Anchor:
     """Of its piece."""
     picture: bytes
     """Hash of the picture."""
-    sound: bytes
-    """Hash of the first packet of sound after the seam; empty without one."""
+    sounds: tuple[bytes, ...]
+    """Hashes of the first packets of sound after it; one alone is often like its neighbours."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -101,9 +103,12 @@ def _anchor(session: CameraSession, pieces: Sequence[Piece], sequence: int) -> A
         return None
     channels = {track.rtp_channel for track in session.tracks if track.media == "audio"}
     packets = _packets(b"".join(from_key))
-    sound = next((_sound_hash(packet) for packet in packets if packet[1] in channels), b"")
+    sounds = (_sound_hash(packet) for packet in packets if packet[1] in channels)
     return Anchor(
-        wall_us=pieces[0].key_us, sequence=sequence, picture=_picture_hash(unit), sound=sound
+        wall_us=pieces[0].key_us,
+        sequence=sequence,
+        picture=_picture_hash(unit),
+        sounds=tuple(islice(sounds, _COMPARED_SOUNDS)),
     )
 
 
@@ -117,15 +122,15 @@ async def find_on_card(
     """
     expected_us = anchor.wall_us + offset_us
     pictures: list[int] = []
-    sounds: list[int] = []
+    sounds: list[tuple[int, bytes]] = []
     until_us = min(expected_us + within_us, options.clock.wall_us() + offset_us)
     try:
         async with open_replay(url, expected_us - within_us, until_us, options) as (played, frames):
             video = next(track for track in played.tracks if track.media == "video")
             async for frame in frames:
                 if not frame.is_video:
-                    if anchor.sound and _sound_hash(frame.payload) == anchor.sound:
-                        sounds.append(frame.card_us)
+                    if anchor.sounds and len(sounds) < _MAX_SOUNDS:
+                        sounds.append((frame.card_us, _sound_hash(frame.payload)))
                 elif (unit := key_frame_of(video, frame)) and _picture_hash(unit) == anchor.picture:
                     pictures.append(frame.card_us)
     except NothingRecorded:
@@ -133,9 +138,20 @@ async def find_on_card(
     if not pictures:
         return None
     card_us = min(pictures, key=lambda each: abs(each - expected_us))
-    near = (each for each in sounds if abs(each - card_us) <= _MAX_SOUND_DISTANCE_US)
-    sound_us = min(near, key=lambda each: abs(each - card_us), default=card_us)
+    sound_us = _find_sound(sounds, anchor.sounds, card_us)
     return Seam(wall_us=anchor.wall_us, card_us=card_us, sound_us=sound_us, anchor=anchor)
+
+
+def _find_sound(sounds: Sequence[tuple[int, bytes]], wanted: Sequence[bytes], near_us: int) -> int:
+    """Where the longest part of `wanted` begins near a picture; the picture's time if nowhere."""
+    hashes = [each for _, each in sounds]
+    best = 0, 0, near_us
+    for number, (at_us, _) in enumerate(sounds):
+        if (distance_us := abs(at_us - near_us)) <= _MAX_SOUND_DISTANCE_US:
+            pairs = zip(wanted, hashes[number : number + len(wanted)], strict=False)
+            length = sum(1 for _ in takewhile(lambda pair: pair[0] == pair[1], pairs))
+            best = max(best, (length, -distance_us, at_us))
+    return best[2]
 
 
 def key_frame_of(video: Track, frame: ReplayFrame) -> AccessUnit | None:

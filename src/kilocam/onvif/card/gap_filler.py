@@ -34,8 +34,8 @@ SETTLE_US = 10_000_000
 RETRY_US = (60_000_000, 600_000_000, 3_600_000_000)
 """Waits after attempts without progress. Cameras put footage on the card minutes late."""
 _NO_RECORDINGS = (
-    "it offers no recordings by ONVIF (profile G); insert a card and switch on recording in the "
-    "camera, or switch off fill_gaps"
+    "it offers no recordings by ONVIF (profile G); to have gaps filled, insert a card and switch "
+    "on recording in the camera"
 )
 _NOT_ON_CARD = "its card has no recording of this time; let the camera record all the time"
 _log = logging.getLogger(__name__)
@@ -95,15 +95,18 @@ class GapFiller:
                 return False
         return True
 
-    async def check_device(self) -> None:
-        """Say at once if the camera can fill no gap, and not only after the first one."""
-        device = await self.device()
+    async def has_card(self) -> bool:
+        """Whether the camera has recordings. Many have no card, so that is no warning."""
+        before, device = self.ledger.problem, await self.device()
         try:
             await self._recordings(device)
+        except OnvifUnreachableError:
+            return True  # the first gap will tell
         except (OnvifError, ReplayFailed) as error:
-            if not isinstance(error, OnvifUnreachableError):
-                self.ledger.problem = str(error)
-                _log.warning("camera %s: gaps cannot be filled: %s", self.key, error)
+            self.ledger.problem = str(error)
+            if self.ledger.problem != before:
+                _log.info("camera %s: gaps are not filled: %s", self.key, error)
+        return not self.ledger.problem
 
     async def _recordings(self, device: OnvifDevice) -> list[CardRecording]:
         found = await find_recordings(device) if offers_recordings(device) else []
