@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import Enum, auto
 
+from kilocam.core.card_fills import CardReport
 from kilocam.core.clock import Clock
 from kilocam.core.ids import CameraKey
 
@@ -47,6 +48,7 @@ class DeviceReport:
     spans: tuple[tuple[int, int], ...] = ()
     is_active: bool = False
     """The last span has not ended."""
+    card: CardReport | None = None
 
     @property
     def key(self) -> CameraKey:

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from kilocam.core import CameraKey
 from kilocam.fleet import AddressCipher
+from kilocam.roles.card_ledgers import delete_other_ledgers
 from kilocam.roles.installation import Installation
 from kilocam.roles.recorder_assignment import AssignedCamera, read_assignment, write_assignment
 
@@ -48,6 +49,7 @@ class LocalAssignments:
             ]
             if own != files.get(name, [] if rebalance else None):
                 write_assignment(self._data.assignment(name), own, self._cipher)
+        delete_other_ledgers(self._data, cameras)
         for name in files.keys() - self._recorders if rebalance else ():
             self._data.assignment(name).unlink()
             self._data.camera_status(name).unlink(missing_ok=True)

@@ -8,6 +8,7 @@ from typing import Any, TypeAlias
 
 from kilocam.bus import Bus
 from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay
+from kilocam.core.card_fills import CardReport
 from kilocam.core.device_reports import DeviceReport
 from kilocam.onvif import (
     OnvifAnswerError,
@@ -69,6 +70,10 @@ class OnvifCamera:
         await self._connected.wait()
         assert self._device is not None
         return self._device
+
+    def report_card(self, card: CardReport) -> None:
+        """Add the filling of gaps to the camera's report."""
+        self._update(card=card)
 
     async def run(self) -> None:
         """Stay connected until cancelled."""
