@@ -21,6 +21,7 @@ from kilocam.api.operations.api_servers import ApiServerOperations
 from kilocam.api.operations.ask import AskOperations
 from kilocam.api.operations.backfill import BackfillOperations
 from kilocam.api.operations.caller_data import AnswerSources
+from kilocam.api.operations.camera_card import CameraCardOperations
 from kilocam.api.operations.camera_csv import CameraCsvOperations
 from kilocam.api.operations.camera_device import CameraDeviceOperations
 from kilocam.api.operations.camera_discovery import CameraDiscoveryOperations
@@ -135,6 +136,7 @@ async def build_application(
         AccountOperations(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
         LayoutOperations(documents),
         CameraDeviceOperations(stores.fleet, server.devices),
+        CameraCardOperations(stores.fleet, server.devices),
         MachineOperations(MachineAdmin(installation)),
         CaseOperations(
             documents=documents, files=clips, playback=stores.playback, cameras=stores.cameras,

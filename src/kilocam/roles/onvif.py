@@ -11,17 +11,17 @@ from kilocam.core import Clock, KilocamError, SystemClock
 from kilocam.database import TenantDatabase
 from kilocam.events import CameraFaultStore, ReportedEventStore
 from kilocam.roles.camera_event_writer import CameraEventWriter
+from kilocam.roles.card_filling import CardFilling
 from kilocam.roles.corrected_clock import ClockCorrection, CorrectedClock
 from kilocam.roles.device_report_exchange import DeviceReportSender
 from kilocam.roles.installation import Installation
 from kilocam.roles.local_assignments import LocalAssignments
 from kilocam.roles.message_schemas import create_bus
-from kilocam.roles.onvif_cameras import CameraTask, OnvifCameras, OnvifServices
+from kilocam.roles.onvif_cameras import OnvifCameras, OnvifServices
 from kilocam.roles.onvif_demand import assignment_versions
 from kilocam.roles.recorder_assignment import POLL_S
 from kilocam.supervisor.role_process import RoleProcess
 
-CAMERA_TASKS: tuple[CameraTask, ...] = ()
 _LAST_EVENTS_S = 3.0
 
 
@@ -49,7 +49,7 @@ async def main(child: RoleProcess) -> None:
             reports=DeviceReportSender(),
             report_clock_offset=CameraFaultStore(database).report_clock_offset,
         )
-        cameras = OnvifCameras(services, CAMERA_TASKS)
+        cameras = OnvifCameras(services, [CardFilling(services).fill_gaps])
         _show_metrics(child, services)
         work += [
             services.events.run(),
