@@ -14,6 +14,7 @@ from kilocam.client.schemas import (
     CameraList,
     CameraOut,
     CameraStreamsOut,
+    CardOut,
     CaseList,
     CaseOut,
     Changes,
@@ -159,6 +160,10 @@ class ClientOperations:
     @operation("GET", "/v1/operations/{id}/stream")
     def follow_operation(self, *, id: str) -> OperationOut:
         """Follow the state of a back-fill until it ends (server-sent events)."""
+
+    @operation("GET", "/v1/cameras/{id}/card")
+    def get_card(self, *, id: str) -> CardOut:
+        """Get the gaps that were filled from a camera's SD card."""
 
     @operation("GET", "/v1/cameras.csv")
     def export_cameras(self) -> bytes:
@@ -383,6 +388,7 @@ class ClientOperations:
         flat: str = ...,
         stream: Literal["main", "sub", "auto"] = ...,
         quality: Literal["full", "low"] = ...,
+        h265: Literal["no", "yes"] = ...,
         from_: str,
         to: str | None = ...,
     ) -> bytes:
@@ -411,6 +417,7 @@ class ClientOperations:
         flat: str = ...,
         stream: Literal["main", "sub", "auto"] = ...,
         quality: Literal["full", "low"] = ...,
+        h265: Literal["no", "yes"] = ...,
     ) -> bytes:
         """Get a range as an MP4 file."""
 

@@ -175,6 +175,46 @@ class OperationList(TypedDict):
     next_cursor: NotRequired[None]
 
 
+class CardFillOut(TypedDict):
+    start: str
+    end: str
+    cause: Literal[
+        "not_connected",
+        "refused",
+        "timed_out",
+        "unauthorized",
+        "not_found",
+        "protocol_error",
+        "ended_by_camera",
+        "silent",
+        "stalled",
+        "recorder_stopped",
+        "recorder_died",
+        "recorder_frozen",
+        "disk_full",
+        "disk_failed",
+        "disk_slow",
+        "damaged",
+        "camera_removed",
+        "at_site",
+        "away",
+        "expired",
+        "unknown",
+    ]
+    state: Literal["open", "waiting", "filled", "partly", "failed"]
+    seconds: float
+    filled_seconds: float
+    by_clock: bool
+    problem: str
+
+
+class CardOut(TypedDict):
+    state: Literal["off", "on", "unavailable"]
+    problem: NotRequired[str]
+    waiting: NotRequired[int]
+    fills: NotRequired[list[CardFillOut]]
+
+
 class ImportedRow(TypedDict):
     line: int
     id: str
@@ -263,6 +303,11 @@ class StorageOut(TypedDict):
     free_bytes: int
 
 
+CameraFaultOut = TypedDict(
+    "CameraFaultOut", {"class": str, "text": str, "start": str, "event_id": str}
+)
+
+
 class CameraStatusOut(TypedDict):
     state: str
     since: str | None
@@ -270,6 +315,7 @@ class CameraStatusOut(TypedDict):
     bitrate_bps: int
     fps: float
     last_packet_at: str | None
+    faults: NotRequired[list[CameraFaultOut]]
     pipeline: NotRequired[str]
     sub_stream_problem: NotRequired[str]
 

@@ -23,6 +23,8 @@ export type PlanOut = { stretches: number; windows: number; looks: number; core_
 export type Came = { events: number; looked: number; unreadable: number; core_seconds: number; };
 export type OperationOut = { id: string; kind: "look_again"; state: string; progress: number; remaining_seconds: number | null; classes: Array<string>; cameras: Array<string>; from: string; to: string; plan: PlanOut; result: Came; error?: null; created: string; updated: string; };
 export type OperationList = { items: Array<OperationOut>; next_cursor?: null; };
+export type CardFillOut = { start: string; end: string; cause: "not_connected" | "refused" | "timed_out" | "unauthorized" | "not_found" | "protocol_error" | "ended_by_camera" | "silent" | "stalled" | "recorder_stopped" | "recorder_died" | "recorder_frozen" | "disk_full" | "disk_failed" | "disk_slow" | "damaged" | "camera_removed" | "at_site" | "away" | "expired" | "unknown"; state: "open" | "waiting" | "filled" | "partly" | "failed"; seconds: number; filled_seconds: number; by_clock: boolean; problem: string; };
+export type CardOut = { state: "off" | "on" | "unavailable"; problem?: string; waiting?: number; fills?: Array<CardFillOut>; };
 export type ImportedRow = { line: number; id: string; result: "added" | "changed" | "unchanged" | "refused"; problem: string; };
 export type ImportOut = { rows: Array<ImportedRow>; ignored_columns: Array<string>; };
 export type DeviceOut = { state: "off" | "connecting" | "connected" | "failed"; problem?: string; manufacturer?: string; model?: string; firmware?: string; serial_number?: string; features?: Array<string>; clock_offset_s?: number | null; subscribed?: boolean; analysis?: "usual" | "fallback" | "triggered" | "replaced"; };
@@ -33,7 +35,8 @@ export type TrackOut = { media: string; codec: string; clock_rate: number; chann
 export type ProbeOut = { tracks: Array<TrackOut>; picture: string; same_as: Array<string>; };
 export type FoundStreamsOut = { tracks: Array<TrackOut>; picture: string; same_as: Array<string>; searched: boolean; url: string; detect_url: string; onvif_url: string; sub_tracks: Array<TrackOut>; transport: string; brand: string; model: string; firmware: string; clock_offset_s: number | null; features: Array<string>; advice: Array<string>; };
 export type StorageOut = { keep: string; max_bytes: number; free_bytes: number; };
-export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; pipeline?: string; sub_stream_problem?: string; };
+export type CameraFaultOut = { class: string; text: string; start: string; event_id: string; };
+export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; faults?: Array<CameraFaultOut>; pipeline?: string; sub_stream_problem?: string; };
 export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; };
 export type CameraList = { items: Array<CameraOut>; next_cursor: string | null; };
 export type CameraStateOut = { id: string; status: CameraStatusOut; };
@@ -143,6 +146,7 @@ export type Operations = {
   get_operation: [{ id: string; }, OperationOut];
   cancel_operation: [{ id: string; }, OperationOut];
   follow_operation: [{ id: string; }, OperationOut];
+  get_card: [{ id: string; }, CardOut];
   export_cameras: [{ }, Blob];
   import_cameras: [{ dry_run?: boolean; body: Blob; }, ImportOut];
   get_device: [{ id: string; }, DeviceOut];
@@ -173,9 +177,9 @@ export type Operations = {
   get_event: [{ id: string; }, OneEventOut];
   search: [{ query: string; from?: string | null; to?: string | null; cameras?: Array<string>; classes?: Array<string>; limit?: number; facets?: boolean; order?: "" | "best" | "time"; cursor?: string | null; }, ResultList];
   get_footage: [{ id: string; from: string; to: string; }, FootageOut];
-  get_playlist: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; from: string; to?: string | null; }, Blob];
+  get_playlist: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; from: string; to?: string | null; }, Blob];
   get_snapshot: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; at?: string | null; width?: number | null; part?: string; }, Blob];
-  get_clip: [{ id: string; from: string; to: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; }, Blob];
+  get_clip: [{ id: string; from: string; to: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; }, Blob];
   get_timelapse: [{ id: string; from: string; to: string; flat?: string; seconds?: number; }, Blob];
   list_notifications: [{ cursor?: string | null; limit?: number; }, NotificationList];
   acknowledge_notifications: [{ ids: Array<number>; }, null];
@@ -260,6 +264,7 @@ export const ROUTES = {
   get_operation: ["GET", "/v1/operations/{id}"],
   cancel_operation: ["DELETE", "/v1/operations/{id}"],
   follow_operation: ["GET", "/v1/operations/{id}/stream"],
+  get_card: ["GET", "/v1/cameras/{id}/card"],
   export_cameras: ["GET", "/v1/cameras.csv"],
   import_cameras: ["POST", "/v1/cameras.csv"],
   get_device: ["GET", "/v1/cameras/{id}/device"],
