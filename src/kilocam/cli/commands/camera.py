@@ -10,6 +10,7 @@ from kilocam.cli.api_client import ApiClient, ServerError, one_line
 from kilocam.cli.discover_command import discover
 from kilocam.cli.login_prompt import brand_option, prompt_password, user_option
 from kilocam.cli.options import client_options
+from kilocam.cli.stream_table import stream_lines
 from kilocam.cli.url_prompt import prompt_url
 from kilocam.core.camera_address import is_onvif_address, parse_camera_host
 from kilocam.core.camera_url import url_login
@@ -142,13 +143,18 @@ def show(
 ) -> None:
     """Show the settings and the state of the camera ID."""
     found = client.call("GET", f"/v1/cameras/{id}", query={"tenant": tenant})
+    streams = None
+    if "record" in found:  # a server of an earlier release has neither
+        streams = client.call("GET", f"/v1/cameras/{id}/streams", query={"tenant": tenant})
     if as_json:
-        click.echo(json.dumps(found))
+        click.echo(json.dumps(found | {"streams": streams}))
         return
     status = found.pop("status")
     for name, value in {**found, **status}.items():
         if value not in (None, ""):
-            click.echo(f"{name:16}{one_line(value)}")
+            click.echo(f"{name:15} {one_line(value)}")
+    if streams is not None:
+        click.echo("\n".join(["", *stream_lines(streams)]))
 
 
 @camera.command(epilog="\b\nExample:\n  kilocam camera remove yard")
