@@ -58,3 +58,7 @@ class CameraStatus(NamedTuple):
     """The socket with the pipeline's graph, see `PipelineHandle`; empty without one."""
     clock_offset_s: float | None = None
     """The camera's clock minus ours, by its last RTCP sender report."""
+    transport: str = ""
+    """The transport in use, see `CameraConnection`."""
+    lost_packets: int = 0
+    """Packets that UDP has lost since the start of the recorder."""

@@ -5,13 +5,21 @@ import contextlib
 import dataclasses
 import secrets
 import socket
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Protocol
 
-from kilocam.core import GapCause, Track
+from kilocam.core import GapCause, SystemClock, Track
+from kilocam.core.camera_options import Transport
+from kilocam.ingest.certificate_pins import CertificatePins
 from kilocam.ingest.dns import Address, DnsResolver, system_lookup
-from kilocam.ingest.errors import ConnectFailed
+from kilocam.ingest.errors import ConnectFailed, NotRtsp, TransportRefused
+from kilocam.ingest.link_opener import LinkOpener
+from kilocam.ingest.links import Link, receive, send_all
+from kilocam.ingest.srtp_link import SrtpLink
+from kilocam.ingest.transport_choice import TransportChoice
+from kilocam.ingest.udp import UdpLink, UdpPorts
 from kilocam.rtsp import (
     LIVE_MEDIA,
     NEED_DATA,
@@ -23,7 +31,10 @@ from kilocam.rtsp import (
     Playing,
     Redirected,
     SessionRequest,
+    TransportRequest,
     detect_formats,
+    outlives_connection,
+    parse_url,
 )
 
 HANDSHAKE_S = 10.0
@@ -34,6 +45,12 @@ HANDSHAKE_BYTES = 4 << 20
 """
 FORMATS_S = 3.0
 """Time to detect the format of a track that may have several."""
+UDP_FIRST_PACKET_S = 5.0
+"""Without a datagram for this long, a firewall is in the way."""
+STALE_SESSION_US = 65_000_000
+"""After this time the camera has ended a broken session by itself."""
+LATE_TEARDOWN_S = 2.0
+_CLOCK = SystemClock()
 _READ_BYTES = 16_384
 """Limits the work for a read that has only small messages to 30 ms, as other cameras wait."""
 _CAUSES = {
@@ -125,7 +142,7 @@ async def _connected(family: int, target: tuple[str | int | bytes, ...]) -> sock
 class CameraConnection:
     """A camera that plays. The receiver owns the socket; the handshake keeps the session alive."""
 
-    connection: socket.socket
+    connection: Link
     handshake: Handshake
     source: str
     """URL without credentials."""
@@ -137,15 +154,23 @@ class CameraConnection:
     """The process that converts the stream of a camera without RTSP."""
     pipeline: str = ""
     """The pipeline of that process as text."""
+    transport: str = ""
+    """`tcp`, `udp`, `http` or `websocket`, with `+tls` and `+srtp`; empty without RTSP."""
+    fingerprint: str = ""
+    """SHA-256 of the camera's certificate; empty without TLS."""
+    udp: UdpLink | None = None
+    """The layer of `connection` that receives datagrams."""
+    report_end: Callable[[bool], None] | None = None
+    """To call when the session breaks, with whether it had packets."""
 
     async def receive(self) -> bytes:
         """Wait for interleaved data after `rest`; empty at the end. Raises `OSError`."""
         await asyncio.sleep(0)  # a read returns at once while there is data, so others would wait
-        return await asyncio.get_running_loop().sock_recv(self.connection, 4 * _READ_BYTES)
+        return await receive(self.connection, 4 * _READ_BYTES)
 
     async def send(self, data: bytes) -> None:
         """Send whole interleaved frames or RTSP messages. Raises `OSError`."""
-        await asyncio.get_running_loop().sock_sendall(self.connection, data)
+        await send_all(self.connection, data)
 
     def close(self) -> None:
         """End the session and close the connection."""
@@ -169,65 +194,216 @@ async def connect(
     *,
     within_s: float = HANDSHAKE_S,
     request: SessionRequest = LIVE_MEDIA,
+    transport: Transport | TransportChoice = "tcp",
+    pins: CertificatePins | None = None,
 ) -> CameraConnection:
     """Connect to a camera and start its stream.
+
+    Args:
+        url: the camera's URL.
+        dialler: opens TCP connections.
+        within_s: time for the handshake with each transport.
+        request: changes to the handshake; with any, UDP is not used.
+        transport: the camera's setting, or its memory of earlier sessions.
+        pins: certificates seen before. Without them, unknown certificates are refused.
 
     Raises:
         ConnectFailed: the camera does not play; the text has cause and remedy.
     """
     try:
-        handshake = Handshake(url, cnonce=secrets.token_hex(8), request=request)
+        has_port = parse_url(url).has_port
     except LocalProtocolError as error:
         raise ConnectFailed(GapCause.NOT_CONNECTED, str(error)) from None
-    try:
-        async with asyncio.timeout(within_s) as limit:
-            while True:
-                connected = await _try_connection(handshake, dialler, limit)
-                if connected is not None:
-                    return connected
-    except TimeoutError:
-        where = "{}:{}".format(*handshake.address)
-        if handshake.peer_answered:
+    choice = TransportChoice(transport) if isinstance(transport, str) else transport
+    if choice.end_stale_session is not None:
+        await choice.end_stale_session()
+
+    def attempt(kind: Transport) -> Awaitable[CameraConnection]:
+        return _Attempt(url, kind, dialler, request=request, pins=pins, choice=choice).run(within_s)
+
+    return await choice.connect(attempt, has_port=has_port, allows_udp=request == LIVE_MEDIA)
+
+
+class _Attempt:
+    """Starts a session with one transport, following redirects."""
+
+    def __init__(
+        self,
+        url: str,
+        transport: Transport,
+        dialler: Dialler,
+        *,
+        request: SessionRequest,
+        pins: CertificatePins | None,
+        choice: TransportChoice,
+    ) -> None:
+        self._ports = ports = UdpPorts() if transport == "udp" else None
+        self._handshake = Handshake(
+            url,
+            cnonce=secrets.token_hex(8),
+            request=request,
+            transport=TransportRequest(
+                open_ports=ports.open_pair if ports else None,
+                is_tunnel=transport in ("http", "websocket"),
+                secret=secrets.token_bytes(32),
+                wall_us=_CLOCK.wall_us(),
+            ),
+        )
+        self._opener = LinkOpener(self._handshake, transport, partial(_dial, dialler=dialler), pins)
+        self._choice = choice
+
+    async def run(self, within_s: float) -> CameraConnection:
+        handshake = self._handshake
+        try:
+            async with asyncio.timeout(within_s) as limit:
+                while (connected := await self._try_connection(limit)) is None:
+                    pass
+                return connected
+        except TimeoutError:
+            where = "{}:{}".format(*self._opener.address)
+            if handshake.peer_answered:
+                raise ConnectFailed(
+                    GapCause.TIMED_OUT,
+                    f"{where} answered, but did not play within {within_s:g} s; does this camera "
+                    "or channel have a picture?",
+                    answered=True,
+                ) from None
             raise ConnectFailed(
                 GapCause.TIMED_OUT,
-                f"{where} answered, but did not play within {within_s:g} s; does this camera or "
-                "channel have a picture?",
-                answered=True,
+                f"{where} did not answer within {within_s:g} s; is the camera on, and is a "
+                "firewall between?",
+                answered=handshake.answered,
             ) from None
-        raise ConnectFailed(
-            GapCause.TIMED_OUT,
-            f"{where} did not answer within {within_s:g} s; is the camera on, and is a firewall "
-            "between?",
-            answered=handshake.answered,
-        ) from None
+        except OSError as error:
+            raise ConnectFailed(
+                GapCause.ENDED, f"{handshake.url}: the connection broke: {error.strerror or error}"
+            ) from None
 
+    async def _try_connection(self, limit: asyncio.Timeout) -> CameraConnection | None:
+        """Run the handshake on one connection; None after a redirect to another address."""
+        handshake, was_encrypted = self._handshake, self._handshake.tls
+        link = await self._opener.open()
+        try:
+            if self._ports is not None:
+                self._ports.attach(link)
+            if (playing := await self._run_handshake(link)) is not None:
+                limit.reschedule(None)  # it plays; the following waits have their own limits
+                return await self._begin_session(link, playing)
+        except BaseException:
+            # An open session would use one of the camera's few places (RFC 2326 section 10.7).
+            with contextlib.suppress(OSError):
+                link.send(handshake.teardown())
+            self._close(link)
+            raise
+        self._close(link)
+        if was_encrypted and not handshake.tls:
+            raise ConnectFailed(
+                GapCause.PROTOCOL,
+                f"it redirects to {handshake.url}, which is not encrypted; if you accept that, "
+                "use it as the camera's URL",
+            )
+        return None
 
-async def _try_connection(
-    handshake: Handshake, dialler: Dialler, limit: asyncio.Timeout
-) -> CameraConnection | None:
-    """Run the handshake on one connection; None after a redirect to another address."""
-    if handshake.tls:
+    def _close(self, link: Link) -> None:
+        link.close()
+        if self._ports is not None:
+            self._ports.close()
+
+    async def _run_handshake(self, link: Link) -> Playing | None:
+        handshake = self._handshake
+        await send_all(link, handshake.start())
+        remaining = HANDSHAKE_BYTES
+        while remaining > 0:
+            event = handshake.next_event()
+            if self._ports is not None:
+                self._ports.punch(handshake.server_ports)  # before PLAY, or NAT drops the start
+            if data := handshake.data_to_send():
+                await send_all(link, data)
+            if event is NEED_DATA:
+                data = await receive(link, _READ_BYTES)
+                remaining -= len(data)
+                handshake.receive_data(data)
+                await asyncio.sleep(0)  # a read returns at once while there is data
+            elif isinstance(event, Failed):
+                raise self._failure(event)
+            else:
+                return None if isinstance(event, Redirected) else event
         raise ConnectFailed(
             GapCause.PROTOCOL,
-            f"it redirects to {handshake.url}, which is encrypted; use that as the camera's URL",
+            f"{handshake.url}: sent {HANDSHAKE_BYTES >> 20} MiB before it began to play; "
+            "is it a camera?",
         )
-    connection = await _dial(handshake.address, dialler)
-    try:
-        connected = await _run_handshake(handshake, connection, limit)
-    except OSError as error:
-        connection.close()
-        raise ConnectFailed(
-            GapCause.ENDED, f"{handshake.url}: the connection broke: {error.strerror or error}"
-        ) from None
-    except BaseException:
-        # An open session would use one of the camera's few places (RFC 2326 section 10.7).
-        with contextlib.suppress(OSError):
-            connection.send(handshake.teardown())
-        connection.close()
-        raise
-    if connected is None:
-        connection.close()
-    return connected
+
+    def _failure(self, event: Failed) -> ConnectFailed:
+        kind = TransportRefused if event.is_transport else ConnectFailed
+        if event.reason is FailureReason.PROTOCOL and not self._handshake.answered:
+            kind = NotRtsp
+        return kind(_CAUSES.get(event.reason, GapCause.PROTOCOL), event.text, status=event.status)
+
+    async def _begin_session(self, link: Link, playing: Playing) -> CameraConnection:
+        """Add the layers for the packets, and wait for those that are needed at once."""
+        handshake, rest, udp = self._handshake, self._handshake.rest(), None
+        if self._ports is not None:
+            link = udp = UdpLink(link, self._ports, rest, _CLOCK.monotonic_us)
+            rest = await _first_datagrams(udp, handshake.url)
+        if playing.srtp:
+            channels = {c for m in playing.media for c in (m.rtp_channel, m.rtcp_channel)}
+            link, rest = SrtpLink(link, playing.srtp, frozenset(channels), rest), b""
+        media, rest = await _detect_formats(playing, rest, link)
+        has_srtp = any(medium.is_required for medium in playing.srtp)
+        return CameraConnection(
+            connection=link,
+            handshake=handshake,
+            source=handshake.url,
+            sdp=playing.sdp,
+            tracks=tuple(Track(**dataclasses.asdict(setup)) for setup in media),
+            rest=rest,
+            transport=self._opener.transport + "+tls" * handshake.tls + "+srtp" * has_srtp,
+            fingerprint=self._opener.fingerprint,
+            udp=udp,
+            report_end=partial(self._report_end, bool(udp) or outlives_connection(playing.sdp)),
+        )
+
+    def _report_end(self, may_continue: bool, had_packets: bool) -> None:
+        self._choice.report_end(had_packets=had_packets)
+        if may_continue:
+            until_us = _CLOCK.monotonic_us() + STALE_SESSION_US
+            self._choice.end_stale_session = partial(self._tear_down_late, until_us)
+
+    async def _tear_down_late(self, until_us: int) -> None:
+        """Repeat the TEARDOWN that the broken connection may have lost; failures do not matter."""
+        teardown = self._handshake.late_teardown()
+        if teardown is None or _CLOCK.monotonic_us() > until_us:
+            self._choice.end_stale_session = None
+            return
+        with contextlib.suppress(ConnectFailed, OSError):
+            async with asyncio.timeout(LATE_TEARDOWN_S):
+                with contextlib.closing(await self._opener.open()) as link:
+                    self._choice.end_stale_session = None
+                    data: bytes | None = teardown.start()
+                    while data is not None:
+                        await send_all(link, data)
+                        data = teardown.receive_data(await receive(link, _READ_BYTES))
+                        await asyncio.sleep(0)
+
+
+async def _first_datagrams(udp: UdpLink, url: str) -> bytes:
+    """Wait until the camera's packets get through; return what was read (quirk 16)."""
+    data = b""
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(UDP_FIRST_PACKET_S):
+            while not udp.has_packets and len(data) < HANDSHAKE_BYTES:
+                if not (more := await receive(udp, _READ_BYTES)):
+                    break
+                data += more
+                await asyncio.sleep(0)
+    if not udp.has_packets:
+        raise TransportRefused(
+            GapCause.SILENT,
+            f"{url} plays over UDP, but no packet arrived within {UDP_FIRST_PACKET_S:g} s; "
+            "is a firewall between?",
+        )
+    return data
 
 
 async def _dial(address: tuple[str, int], dialler: Dialler) -> socket.socket:
@@ -252,58 +428,18 @@ async def _dial(address: tuple[str, int], dialler: Dialler) -> socket.socket:
         ) from None
 
 
-async def _run_handshake(
-    handshake: Handshake, connection: socket.socket, limit: asyncio.Timeout
-) -> CameraConnection | None:
-    loop = asyncio.get_running_loop()
-    await loop.sock_sendall(connection, handshake.start())
-    remaining = HANDSHAKE_BYTES
-    while remaining > 0:
-        event = handshake.next_event()
-        if data := handshake.data_to_send():
-            await loop.sock_sendall(connection, data)
-        if event is NEED_DATA:
-            data = await loop.sock_recv(connection, _READ_BYTES)
-            remaining -= len(data)
-            handshake.receive_data(data)
-            await asyncio.sleep(
-                0
-            )  # `sock_recv` returns at once while there is data, so others would wait
-        elif isinstance(event, Redirected):
-            return None
-        elif isinstance(event, Failed):
-            cause = _CAUSES.get(event.reason, GapCause.PROTOCOL)
-            raise ConnectFailed(cause, event.text, status=event.status)
-        elif isinstance(event, Playing):
-            limit.reschedule(None)  # it plays; `_detect_formats` has its own limit
-            media, rest = await _detect_formats(event, handshake.rest(), connection)
-            return CameraConnection(
-                connection=connection,
-                handshake=handshake,
-                source=handshake.url,
-                sdp=event.sdp,
-                tracks=tuple(Track(**dataclasses.asdict(setup)) for setup in media),
-                rest=rest,
-            )
-    raise ConnectFailed(
-        GapCause.PROTOCOL,
-        f"{handshake.url}: sent {HANDSHAKE_BYTES >> 20} MiB before it began to play; "
-        "is it a camera?",
-    )
-
-
 async def _detect_formats(
-    playing: Playing, rest: bytes, connection: socket.socket
+    playing: Playing, rest: bytes, connection: Link
 ) -> tuple[tuple[MediaSetup, ...], bytes]:
     """The tracks with their detected formats, and all data that was read for this."""
     media = detect_formats(playing, rest)
     with contextlib.suppress(OSError):  # a timeout as well; the next read reports other errors
         async with asyncio.timeout(FORMATS_S):
             while media is None and len(rest) < HANDSHAKE_BYTES:
-                data = await asyncio.get_running_loop().sock_recv(connection, _READ_BYTES)
+                data = await receive(connection, _READ_BYTES)
                 if not data:
                     break
                 rest += data
                 media = detect_formats(playing, rest)
-                await asyncio.sleep(0)  # as in `_run_handshake`
+                await asyncio.sleep(0)  # as in `_Attempt._run_handshake`
     return media or playing.media, rest

@@ -2,6 +2,8 @@
 
 IngestError             a KilocamError
 └── ConnectFailed       a camera sends no footage; has the cause of the gap
+    ├── TransportRefused    another transport may work
+    └── NotRtsp             the port may be that of a web server
 """
 
 from kilocam.core import GapCause, KilocamError
@@ -25,3 +27,11 @@ class ConnectFailed(IngestError):
         self.cause = cause
         self.answered = answered
         self.status = status
+
+
+class TransportRefused(ConnectFailed):
+    """A camera does not play with this transport, but may with another one."""
+
+
+class NotRtsp(ConnectFailed):
+    """The peer did not answer the first request in RTSP; it may be a web server with a tunnel."""

@@ -22,8 +22,11 @@ from kilocam.core import (
     url_login,
     url_scheme,
 )
+from kilocam.core.camera_options import Transport
+from kilocam.ingest.certificate_pins import CertificatePins
 from kilocam.ingest.connect import HANDSHAKE_S, CameraConnection, Dialler, PipelineHandle, connect
 from kilocam.ingest.errors import ConnectFailed
+from kilocam.ingest.transport_choice import TransportChoice
 
 _TIMEOUT_FACTOR = 2
 """A multiple of the handshake timeout: some cameras first wait for their next key frame."""
@@ -54,7 +57,6 @@ _USB_MODES = "; ".join((
 """Modes of a USB camera, the best first. GStreamer would take the largest one, however slow."""
 _SOURCES: Mapping[str, tuple[GStreamerElement, ...]] = {
     "gst+rtsp": _URI_SOURCE,
-    "rtsps": _URI_SOURCE,
     "rtmp": (
         GStreamerElement(factory="rtmp2src", properties={"location": URL_PLACEHOLDER}),
         _DECODE,
@@ -163,9 +165,15 @@ def _rtp(address: str, encoding: str) -> tuple[GStreamerElement, ...]:
 
 
 async def connect_camera(
-    address: str, dialler: Dialler, runner: PipelineRunner | None, *, within_s: float = HANDSHAKE_S
+    address: str,
+    dialler: Dialler,
+    runner: PipelineRunner | None,
+    *,
+    within_s: float = HANDSHAKE_S,
+    transport: Transport | TransportChoice = "tcp",
+    pins: CertificatePins | None = None,
 ) -> CameraConnection:
-    """Connect to any camera and start its stream.
+    """Connect to any camera and start its stream; `transport` and `pins` are for `connect`.
 
     Raises:
         ConnectFailed: the camera does not play; the text has cause and remedy.
@@ -175,7 +183,7 @@ async def connect_camera(
         raise ConnectFailed(GapCause.NOT_CONNECTED, text)
     pipeline = gstreamer_pipeline_for(address)
     if pipeline is None:
-        return await connect(address, dialler, within_s=within_s)
+        return await connect(address, dialler, within_s=within_s, transport=transport, pins=pins)
     if runner is None:
         raise ConnectFailed(GapCause.NOT_CONNECTED, "GStreamer pipelines cannot run here")
     try:
@@ -191,7 +199,9 @@ async def connect_camera(
     except BaseException:
         running.stop()
         raise
-    return replace(connected, source=pipeline.shown, running=running, pipeline=pipeline.launch)
+    return replace(
+        connected, source=pipeline.shown, running=running, pipeline=pipeline.launch, transport=""
+    )
 
 
 async def explain_failure(

@@ -25,7 +25,7 @@ from kilocam.ingest.packet_scanner import PieceScanner, ScannedPiece, activity_m
 from kilocam.ingest.piece_sink import PieceSink
 from kilocam.ingest.playable_share import PlayableShare
 from kilocam.ingest.sender_clock import clock_offset_s
-from kilocam.rtsp import packet_filter_for
+from kilocam.rtsp import RECEIVER_SSRC, packet_filter_for
 
 log = logging.getLogger(__name__)
 
@@ -147,10 +147,11 @@ class RtspSession:
         "_arrival_clock", "_bye_us", "_clock_set_us", "_end_us", "_frame_ts", "_handshake",
         "_has_media_arrived", "_is_decodable", "_last_data_us", "_last_freeze", "_live_until_us",
         "_media", "_media_clock", "_media_ts", "_next_tasks_us", "_on_end", "_playable",
-        "_poll_interval_us", "_rate", "_receive_buffer_bytes", "_report", "_responses",
-        "_rounds_without_media", "_scanner", "_sink", "_socket", "_start_buffer",
-        "_start_buffer_bytes", "_start_buffer_until_us", "_unsent", "_wall_us", "_was_clock_set",
-        "bytes", "clock_offset_s", "frames", "last_packet_us", "packets", "session", "stalls",
+        "_poll_interval_us", "_rate", "_receive_buffer_bytes", "_report", "_report_end",
+        "_responses", "_rounds_without_media", "_scanner", "_sink", "_socket", "_start_buffer",
+        "_start_buffer_bytes", "_start_buffer_until_us", "_udp", "_unsent", "_wall_us",
+        "_was_clock_set", "bytes", "clock_offset_s", "frames", "last_packet_us", "packets",
+        "session", "stalls", "transport",
     )  # fmt: skip
 
     def __init__(
@@ -168,6 +169,9 @@ class RtspSession:
         self.session = session
         self._socket = connected.connection
         self._handshake = connected.handshake
+        self._udp = connected.udp
+        self._report_end = connected.report_end
+        self.transport = connected.transport
         activity_meter = activity_meter_for(reference)
         self._scanner = _scanner(
             session, reference, activity_meter, connected.handshake.dead_sources
@@ -209,7 +213,12 @@ class RtspSession:
     @property
     def notice(self) -> str:
         """A problem with the received footage; empty without one."""
-        return self._playable.notice
+        return (self._udp.notice if self._udp else "") or self._playable.notice
+
+    @property
+    def lost_packets(self) -> int:
+        """Packets that UDP has lost."""
+        return self._udp.lost_packets if self._udp else 0
 
     @property
     def end_us(self) -> int:
@@ -245,6 +254,8 @@ class RtspSession:
             log.exception(_INTERNAL_ERROR, self.session.tenant, self.session.camera)
             self._handle_internal_error(now_us)
             return 0
+        if self._udp is not None:
+            return min(self._udp.interval_us, self._next_poll(received, now_us))
         return self._next_poll(received, now_us)
 
     def close(self) -> None:
@@ -290,6 +301,8 @@ class RtspSession:
 
     def _read_rest(self, now_us: int) -> None:
         """Process the data in the kernel's buffer before the socket is closed."""
+        if self._udp is not None:
+            self._udp.finish()
         self._read(now_us, memoryview(bytearray(_LAST_READ_BYTES)))
 
     def _process(self, data: bytes, now_us: int) -> None:
@@ -444,7 +457,8 @@ class RtspSession:
         data = self._unsent
         if not data:
             keep_alive = self._handshake.keep_alive(now_us) or b""
-            data, self._responses = self._responses + keep_alive + self._report, b""
+            report = self._report if self._udp is None else self._udp.reports()
+            data, self._responses = self._responses + keep_alive + report, b""
         try:
             sent = self._socket.send(data)
         except BlockingIOError:
@@ -496,6 +510,8 @@ class RtspSession:
         except Exception:
             log.exception(_INTERNAL_ERROR, self.session.tenant, self.session.camera)
         self._tear_down()
+        if self._report_end is not None:
+            self._report_end(self.packets > 0)
         self._on_end(self, failure)
 
     def _handle_internal_error(self, now_us: int) -> None:
@@ -548,4 +564,4 @@ def _receiver_report(channel: int) -> bytes:
 
     Some cameras need one every 5 s (quirk 8).
     """
-    return struct.pack(">BBHBBHI", 0x24, channel, 8, 0x80, 201, 1, 0x4B430001)
+    return struct.pack(">BBHBBHI", 0x24, channel, 8, 0x80, 201, 1, RECEIVER_SSRC)

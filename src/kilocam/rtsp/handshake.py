@@ -114,7 +114,7 @@ class Handshake:
         self._is_teardown_sent = False
         self._dead_sources: set[int] = set()
         self._given_up = False
-        """Whether `teardown` was called before the camera had answered."""
+        """Whether the handshake ended before the camera had answered."""
         self._refusal: Response | None = None
         self._timeout_s = 60
         self._early = bytearray()
@@ -495,6 +495,7 @@ class Handshake:
     def _fail(
         self, reason: FailureReason, what: str, status: int = 0, *, is_transport: bool = False
     ) -> None:
+        self._given_up = not self.peer_answered
         self._move(ClientInput.FAILED)
         text = f"camera {self.url} {what}"
         self._result = Failed(reason=reason, text=text, status=status, is_transport=is_transport)

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
-from kilocam.simulate.client_socket import ClientSocket
+from kilocam.simulate.client_socket import BlockWire
 from kilocam.simulate.connection_history import ConnectionHistory, SentPosition
 from kilocam.simulate.packet_loop import PacketBlock, PacketLoop
 
@@ -37,7 +37,7 @@ class AckTracker:
         record: ConnectionHistory,
         content: PacketLoop,
         blocks: Sequence[PacketBlock],
-        wire: ClientSocket,
+        wire: BlockWire,
     ) -> None:
         """`blocks` are the blocks of the packet loop, with the tracks of this connection."""
         self._record = record

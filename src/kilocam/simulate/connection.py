@@ -5,10 +5,13 @@ faults to simulate. The server answers nothing before the first line is complete
 """
 
 import asyncio
+import random
 import re
 import secrets
 import socket
+import ssl
 import time
+from collections.abc import Callable
 from typing import Protocol
 
 from kilocam.rtsp import (
@@ -19,17 +22,23 @@ from kilocam.rtsp import (
     RtpInfo,
     RtspServer,
     ServerQuirk,
+    ServerTransports,
+    SrtpCipher,
     TornDown,
 )
 from kilocam.simulate.camera import SimulatorCamera
 from kilocam.simulate.client_socket import ClientSocket
 from kilocam.simulate.connection_history import ConnectionHistory, SentTrack
 from kilocam.simulate.faults import OfflineMode
+from kilocam.simulate.layered_socket import LayeredSocket
 from kilocam.simulate.packet_loop import PacketLoop
 from kilocam.simulate.player import Player, SimulatorClock
 from kilocam.simulate.timer_wheel import TimerWheel
+from kilocam.simulate.transports import SessionKeys, SimulatedTransports
+from kilocam.simulate.udp_sender import ServerPorts, UdpSender
 
 _FIRST_LINE = re.compile(rb"[A-Z_]+ (?:rtsps?://[^/\s]*)?(/cam/\d+)?[^\r\n]*\r?\n")
+_PLAIN_TCP = SimulatedTransports()
 _MAX_FIRST_LINE = 4096
 _MAX_SETUP_S = 60.0
 """Maximum time until a client plays."""
@@ -47,6 +56,10 @@ class ConnectionServer(Protocol):
     clock: SimulatorClock
     credentials: Credentials | None
     backlog: int
+    transports: SimulatedTransports
+    tls: ssl.SSLContext | None
+    udp: ServerPorts | None
+    tunnels: dict[bytes, Callable[[bytes], None]]
 
     def camera(self, path: str) -> SimulatorCamera | None:
         """The camera at a path; `None` if there is none."""
@@ -72,7 +85,21 @@ class ClientConnection:
         self._server = server
         self._peer = peer
         self._fd = sock.fileno()
-        self.wire = ClientSocket(sock, server.loop, backlog=server.backlog)
+        plain, transports = (
+            ClientSocket(sock, server.loop, backlog=server.backlog),
+            server.transports,
+        )
+        self._layers = None
+        if transports != _PLAIN_TCP:
+            self._layers = LayeredSocket(
+                plain,
+                offered=transports.offered,
+                tls=server.tls,
+                tunnels=server.tunnels,
+                on_requests=self._handle_data,
+            )
+        self.wire = self._layers or plain
+        self._keys = SessionKeys(transports.srtp) if transports.srtp else None
         self._received = b""
         self._camera: SimulatorCamera | None = None
         self._rtsp: RtspServer | None = None
@@ -87,8 +114,10 @@ class ClientConnection:
 
     def _readable(self) -> None:
         data = self.wire.read()
-        if data is None:
-            return
+        if data is not None:
+            self._handle_data(data)
+
+    def _handle_data(self, data: bytes) -> None:
         if not data:
             self.finish("closed by client")
         elif self._is_silent or self._ending:
@@ -125,6 +154,7 @@ class ClientConnection:
         credentials = self._server.credentials
         if faults and faults.other_password:
             credentials = Credentials(user="admin", password=secrets.token_hex(8))
+        is_tunnel, udp = bool(self._layers and self._layers.is_tunnel), self._server.udp
         return RtspServer(
             self._resolve,
             session_id=secrets.token_hex(8),
@@ -132,11 +162,18 @@ class ClientConnection:
             credentials=credentials,
             digest=not (faults and faults.basic),
             quirks=faults.quirks if faults else frozenset(),
+            transports=ServerTransports(
+                interleaved=is_tunnel or "tcp" in self._server.transports.offered,
+                udp_ports=udp.numbers if udp and not is_tunnel else None,
+                accepts_key=self._keys.accepts if self._keys else None,
+            ),
         )
 
     def _resolve(self, path: str) -> Description | None:
         camera = self._server.camera(path)
-        return camera.description if camera else None
+        if camera is None:
+            return None
+        return self._keys.describe(camera.description) if self._keys else camera.description
 
     def _receive(self, rtsp: RtspServer, data: bytes) -> None:
         try:
@@ -157,7 +194,7 @@ class ClientConnection:
             self.finish("reads no answers")
 
     def _give_up(self) -> None:
-        if not self._is_silent:
+        if not self._is_silent and not (self._layers and self._layers.is_post):
             self.finish("did not play")
 
     # -- playing -------------------------------------------------------------------------------
@@ -169,6 +206,8 @@ class ClientConnection:
             return
         self._camera = camera
         record = self._open(camera, event)
+        if self._layers is not None:
+            self._route(self._layers, camera, record, event)
         self._player = Player(
             record,
             camera.content,
@@ -187,6 +226,31 @@ class ClientConnection:
         camera.clients.add(self)
         self._server.opened(record)
         self._server.wheel.add(self._player, self._player.due)
+
+    def _route(
+        self,
+        layers: LayeredSocket,
+        camera: SimulatorCamera,
+        record: ConnectionHistory,
+        event: PlayRequested,
+    ) -> None:
+        """Prepare SRTP and UDP for the session."""
+        ciphers: dict[int, SrtpCipher] = {}
+        udp = None
+        if self._keys is not None:
+            for track in event.tracks:
+                cipher = self._keys.cipher(track)
+                ciphers |= {track.rtp_channel: cipher, track.rtcp_channel: cipher}
+        if self._server.udp is not None and any(track.client_ports for track in event.tracks):
+            udp = UdpSender(
+                self._server.udp,
+                record,
+                event.tracks,
+                reorder=camera.faults.reorder,
+                rng=random.Random(camera.random.getrandbits(64)),  # noqa: S311 - no secret
+                is_blocked=camera.faults.udp_blocked,
+            )
+        layers.route(ciphers, udp)
 
     def _open(self, camera: SimulatorCamera, event: PlayRequested) -> ConnectionHistory:
         now = time.monotonic()
@@ -225,6 +289,8 @@ class ClientConnection:
     def _end_record(self, reason: str) -> None:
         assert self._player is not None
         self._player.stop()
+        if self._layers is not None:
+            self._layers.route({}, None)
         self._player.sample(exact=True)
         record = self._player.record
         record.closed_us = self._server.clock.wall_us(time.monotonic())

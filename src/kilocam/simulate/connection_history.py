@@ -123,6 +123,8 @@ class ConnectionHistory:
     skips: list[SkippedBlocks] = field(default_factory=list)
     lost: list[tuple[int, int]] = field(default_factory=list)
     """(block, packet) of packets dropped on purpose; reports do not count as packets here."""
+    reordered: int = 0
+    """Number of datagrams that later ones have overtaken."""
     jumps: list[tuple[int, int]] = field(default_factory=list)
     """(first block, microseconds added to the timestamps from there on)."""
     checkpoints: "array[int]" = field(default_factory=lambda: array("q"))

@@ -46,6 +46,10 @@ class Faults:
     """Whether a flap resets connections, as a power failure does, instead of closing them."""
     lose: float = 0.0
     """Share of RTP packets that are not sent, which leaves a gap in the sequence numbers."""
+    reorder: float = 0.0
+    """Share of RTP packets over UDP that later ones overtake."""
+    udp_blocked: bool = False
+    """Whether the camera plays over UDP, but a firewall drops all of its datagrams."""
     stall: FaultInterval | None = None
     """How often the camera sends nothing for `stall_s`, with open connections."""
     stall_s: float = 5.0
@@ -65,5 +69,7 @@ class Faults:
     def __post_init__(self) -> None:
         if not 0 <= self.lose < 1:
             raise SimulateError(f"fault lose {self.lose}: give a share from 0 to below 1")
+        if not 0 <= self.reorder < 1:
+            raise SimulateError(f"fault reorder {self.reorder}: give a share from 0 to below 1")
         if abs(self.drift_ppm) >= 100_000:
             raise SimulateError(f"fault drift_ppm {self.drift_ppm}: give less than 100000")

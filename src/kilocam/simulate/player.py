@@ -15,7 +15,7 @@ from typing import Protocol
 
 from kilocam.rtsp import ServerQuirk, frame
 from kilocam.simulate.ack_tracker import AckTracker
-from kilocam.simulate.client_socket import ClientSocket
+from kilocam.simulate.client_socket import BlockWire
 from kilocam.simulate.connection_history import ConnectionHistory, SkipCause
 from kilocam.simulate.packet_loop import STAMP_AT, PacketBlock, PacketLoop
 from kilocam.simulate.rtcp_reports import REPORT_PERIOD_US
@@ -105,7 +105,7 @@ class Player:
         self,
         record: ConnectionHistory,
         content: PacketLoop,
-        wire: ClientSocket,
+        wire: BlockWire,
         *,
         behaviour: CameraBehaviour,
         epoch: float,

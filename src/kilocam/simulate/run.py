@@ -6,6 +6,7 @@ import os
 import signal
 from collections.abc import Callable, Coroutine, Sequence
 from contextlib import AsyncExitStack
+from dataclasses import replace
 from pathlib import Path
 
 import uvloop
@@ -13,9 +14,11 @@ import uvloop
 from kilocam.rtsp import Credentials
 from kilocam.simulate.control_socket import ControlSocket
 from kilocam.simulate.errors import SimulateError
+from kilocam.simulate.faults import Faults
 from kilocam.simulate.fleet import CameraGroup, FootageInput, SimulatedFleet
 from kilocam.simulate.onvif.fleet import OnvifOptions, serve_devices, with_sub_streams
 from kilocam.simulate.server import Simulator
+from kilocam.simulate.transports import SimulatedTransports
 
 PASSWORD_VARIABLE = "KILOCAM_SIMULATE_PASSWORD"  # noqa: S105 - the variable's name, not a password
 _SAVE_EVERY_S = 10.0
@@ -32,6 +35,7 @@ async def run_simulator(
     control: Path | None = None,
     announce: Callable[[Simulator], None] = lambda _: None,
     onvif: OnvifOptions | None = None,
+    transports: SimulatedTransports | None = None,
 ) -> None:
     """Play a fleet until cancelled.
 
@@ -45,13 +49,16 @@ async def run_simulator(
         control: path of a Unix socket for commands (see `control_socket.py`).
         announce: called once, when the cameras are ready.
         onvif: gives each camera a sub stream and an ONVIF device.
+        transports: what the port serves; by default plain RTSP over TCP.
 
     Raises:
         ConfigError: a file cannot be read.
         SimulateError: the simulator cannot listen or has no cameras.
     """
     fleet = fleet if onvif is None else with_sub_streams(fleet)
-    simulator = Simulator(fleet, host=host, port=port, credentials=credentials, cache=cache)
+    simulator = Simulator(
+        fleet, host=host, port=port, credentials=credentials, cache=cache, transports=transports
+    )
     try:
         async with simulator, ControlSocket(simulator, control, ledger), AsyncExitStack() as stack:
             if onvif is not None:
@@ -81,6 +88,8 @@ def simulate(
     control: Path | None = None,
     announce: Callable[[Simulator], None] = lambda _: None,
     onvif: OnvifOptions | None = None,
+    transports: SimulatedTransports | None = None,
+    faults: Faults | None = None,
 ) -> None:
     """Play files as cameras until SIGINT or SIGTERM; the function behind `kilocam simulate`.
 
@@ -93,6 +102,8 @@ def simulate(
         SimulateError: the arguments are invalid, or the port is not available.
     """
     fleet = fleet_from_files(files, max(len(files), 1) if cameras is None else cameras)
+    if faults is not None:
+        fleet = replace(fleet, groups=[replace(group, faults=faults) for group in fleet.groups])
     credentials = _credentials(user, password or os.environ.get(PASSWORD_VARIABLE))
     uvloop.run(
         run_until_signal(
@@ -106,6 +117,7 @@ def simulate(
                 control=control,
                 announce=announce,
                 onvif=onvif,
+                transports=transports,
             )
         )
     )

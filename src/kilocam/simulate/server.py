@@ -5,8 +5,10 @@ import contextlib
 import random
 import resource
 import socket
+import ssl
 import sys
 import time
+from collections.abc import Callable
 from pathlib import Path
 from typing import Self
 
@@ -20,6 +22,8 @@ from kilocam.simulate.fleet import SimulatedFleet
 from kilocam.simulate.ledger import Ledger
 from kilocam.simulate.player import SimulatorClock
 from kilocam.simulate.timer_wheel import TimerWheel
+from kilocam.simulate.transports import SimulatedTransports
+from kilocam.simulate.udp_sender import ServerPorts
 
 BACKLOG = 256 * 1024
 """Maximum size of a client's backlog, in addition to the socket's buffer."""
@@ -54,7 +58,12 @@ class Simulator:
         credentials: Credentials | None = None,
         cache: Path | None = None,
         backlog: int = BACKLOG,
+        transports: SimulatedTransports | None = None,
     ) -> None:
+        self.transports = transports or SimulatedTransports()
+        self.tls: ssl.SSLContext | None = None
+        self.udp: ServerPorts | None = None
+        self.tunnels: dict[bytes, Callable[[bytes], None]] = {}
         self.ledger = Ledger()
         self._saving = asyncio.Lock()
         self.credentials = credentials
@@ -89,7 +98,8 @@ class Simulator:
     def url(self, camera: int) -> str:
         """URL of a camera, without credentials."""
         host = f"[{self._host}]" if ":" in self._host else self._host
-        return f"rtsp://{host}:{self._port}/cam/{camera}"
+        scheme = "rtsps" if self.transports.tls else "rtsp"
+        return f"{scheme}://{host}:{self._port}/cam/{camera}"
 
     async def __aenter__(self) -> Self:
         """Load all footage, then listen.
@@ -107,6 +117,7 @@ class Simulator:
         self.loop = asyncio.get_running_loop()
         self.wheel = TimerWheel(self.loop)
         plans = await asyncio.to_thread(self._fleet.load, self._cache)
+        self.tls = self.transports.tls_context()
         raise_file_limit()
         self._socket = self._listen()
         started = time.monotonic()
@@ -137,6 +148,8 @@ class Simulator:
         for connection in list(self._connections):
             connection.finish("simulator stopped")
         self.wheel.close()
+        if self.udp is not None:
+            self.udp.close()
 
     async def _wait_until_empty(self) -> None:
         while self._connections:
@@ -191,6 +204,8 @@ class Simulator:
             sock.setblocking(False)
             sock.bind(address)
             sock.listen(_LISTEN_BACKLOG)
+            if "udp" in self.transports.offered:
+                self.udp = ServerPorts(self.loop, sock)
         except OSError as error:
             sock.close()
             raise self._cannot_listen(error) from None

@@ -48,14 +48,22 @@ def encrypt(server: GstRtspServer.RTSPServer, certificate: str) -> None:
     server.set_auth(auth)
 
 
-def main(method: str) -> None:
+def main(method: str, *options: str) -> None:
+    """`options`: `srtp` demands SRTP with MIKEY, `udp` refuses RTP over TCP."""
     Gst.init(None)
     server = GstRtspServer.RTSPServer()
     server.set_address("127.0.0.1")
     server.set_service("0")
     factory = GstRtspServer.RTSPMediaFactory()
     factory.set_launch(LAUNCH_H265 if method == "h265" else LAUNCH)
-    factory.set_shared(True)
+    factory.set_shared("udp" not in options)  # a shared medium refuses clients while it ends
+    ports = GstRtspServer.RTSPAddressPool()  # without it, the UDP ports are open on all interfaces
+    ports.add_range("127.0.0.1", "127.0.0.1", 20_000, 29_999, 0)
+    factory.set_address_pool(ports)
+    unicast = GstRtsp.RTSPLowerTrans.UDP
+    factory.set_protocols(unicast if "udp" in options else unicast | GstRtsp.RTSPLowerTrans.TCP)
+    if "srtp" in options:
+        factory.set_profiles(GstRtsp.RTSPProfile.SAVP)
     if method in METHODS:
         guard(server, method)
     if method.endswith(".pem"):
@@ -69,4 +77,4 @@ def main(method: str) -> None:
     GLib.MainLoop().run()
 
 
-main(sys.argv[1])
+main(*sys.argv[1:])

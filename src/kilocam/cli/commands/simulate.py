@@ -8,9 +8,13 @@ import click
 from kilocam.media import open_media
 from kilocam.simulate import PASSWORD_VARIABLE, Simulator
 from kilocam.simulate import simulate as run
+from kilocam.simulate.faults import Faults
 from kilocam.simulate.onvif.fleet import OnvifOptions
 from kilocam.simulate.packetiser import as_latm
+from kilocam.simulate.transports import TRANSPORT_NAMES, SimulatedTransports, SrtpMode
 from kilocam.supervisor.open_file_limit import raise_file_limit
+
+_SHARE = click.FloatRange(0, 1, max_open=True)
 
 
 @click.command(epilog="\b\nExample:\n  kilocam simulate street.mp4 --cameras 10")
@@ -50,6 +54,25 @@ from kilocam.supervisor.open_file_limit import raise_file_limit
     show_default=True,
     help="ONVIF port of the first camera; the others count up. 0: any free ones.",
 )
+@click.option(
+    "--transport",
+    type=click.Choice(TRANSPORT_NAMES),
+    multiple=True,
+    help="Transport that the port serves; repeat it for several. Default: tcp.",
+)
+@click.option("--tls", is_flag=True, help="Serve rtsps://, with a new self-signed certificate.")
+@click.option(
+    "--certificate",
+    type=click.Path(path_type=Path, dir_okay=False),
+    help="Serve rtsps:// with the certificate and the key in this PEM file.",
+)
+@click.option(
+    "--srtp",
+    type=click.Choice([mode.value for mode in SrtpMode]),
+    help="Encrypt the packets, and exchange the key in this way.",
+)
+@click.option("--lose", type=_SHARE, default=0.0, help="Share of packets that are lost, as 0.01.")
+@click.option("--reorder", type=_SHARE, default=0.0, help="Share of UDP packets that come late.")
 def simulate(
     files: tuple[Path, ...],
     *,
@@ -64,6 +87,12 @@ def simulate(
     latm: bool,
     onvif: bool,
     onvif_port: int,
+    transport: tuple[str, ...],
+    tls: bool,
+    certificate: Path | None,
+    srtp: str | None,
+    lose: float,
+    reorder: float,
 ) -> None:
     """Simulate RTSP cameras that play FILES.
 
@@ -91,4 +120,11 @@ def simulate(
         control=control,
         announce=announce,
         onvif=options,
+        transports=SimulatedTransports(
+            offered=frozenset(transport or ["tcp"]),
+            tls=tls or certificate is not None,
+            certificate=certificate,
+            srtp=SrtpMode(srtp) if srtp else None,
+        ),
+        faults=Faults(lose=lose, reorder=reorder),
     )
