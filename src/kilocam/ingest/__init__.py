@@ -5,6 +5,7 @@ It knows neither files nor the message queue, and decodes nothing. Start reading
 """
 
 from kilocam.ingest.camera_status import CameraSpec, CameraState, CameraStatus
+from kilocam.ingest.certificate_pins import CertificatePins
 from kilocam.ingest.connect import CameraConnection, Dialler, PipelineHandle, TcpDialler, connect
 from kilocam.ingest.connection_manager import ConnectionManager
 from kilocam.ingest.errors import ConnectFailed, IngestError
@@ -18,12 +19,14 @@ from kilocam.ingest.probe import (
     probe,
     sample_camera,
 )
+from kilocam.ingest.transport_choice import TransportChoice
 
 __all__ = [
     "CameraConnection",
     "CameraSpec",
     "CameraState",
     "CameraStatus",
+    "CertificatePins",
     "ConnectFailed",
     "ConnectionManager",
     "Dialler",
@@ -34,6 +37,7 @@ __all__ = [
     "ProbeReport",
     "TcpDialler",
     "TrackReport",
+    "TransportChoice",
     "advise_on_track",
     "connect",
     "connect_camera",
