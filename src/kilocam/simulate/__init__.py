@@ -28,6 +28,7 @@ from kilocam.simulate.run import (
     simulate,
 )
 from kilocam.simulate.server import Simulator
+from kilocam.simulate.transports import SimulatedTransports, SrtpMode
 
 __all__ = [
     "PASSWORD_VARIABLE",
@@ -50,7 +51,9 @@ __all__ = [
     "ShownPicture",
     "SimulateError",
     "SimulatedFleet",
+    "SimulatedTransports",
     "Simulator",
+    "SrtpMode",
     "fleet_from_files",
     "run_simulator",
     "run_until_signal",
