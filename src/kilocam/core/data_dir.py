@@ -77,6 +77,11 @@ class DataDir:
         return self.root / "footage-keys"
 
     @property
+    def certificate_pins(self) -> Path:
+        """Fingerprints of the certificates that encrypted cameras showed first."""
+        return self.root / "certificate-pins"
+
+    @property
     def admin_token(self) -> Path:
         """The administrator's API token, mode 600."""
         return self.root / "admin-token"

@@ -8,10 +8,13 @@ import asyncio
 import logging
 from collections.abc import Iterable
 from dataclasses import dataclass
+from functools import cache, partial
+from pathlib import Path
 from random import Random
 
 from kilocam.core import CameraKey, CameraSession, Clock, Gap, GapCause, redact_camera_url
 from kilocam.ingest.camera_status import CameraSpec, CameraState, CameraStatus
+from kilocam.ingest.certificate_pins import CertificatePins
 from kilocam.ingest.connect import (
     HANDSHAKE_S,
     CameraConnection,
@@ -25,6 +28,7 @@ from kilocam.ingest.media_clock import ArrivalClock
 from kilocam.ingest.piece_sink import PieceSink
 from kilocam.ingest.reconnect import ReconnectLimiter, backoff_s
 from kilocam.ingest.rtsp_session import PollWheel, RtspSession
+from kilocam.ingest.transport_choice import TransportChoice
 
 log = logging.getLogger(__name__)
 
@@ -38,6 +42,7 @@ class _Camera:
 
     spec: CameraSpec
     host: str
+    transports: TransportChoice
     state: CameraState
     since_us: int
     missing_since_us: int
@@ -53,6 +58,7 @@ class _Camera:
     packets: int = 0
     bytes: int = 0
     frames: int = 0
+    lost_packets: int = 0
     last_packet_us: int = 0
 
 
@@ -67,6 +73,7 @@ class ConnectionManager:
         epoch: the recorder's epoch, part of each session.
         handshake_s: time for a camera to start its stream.
         runner: runs pipelines for cameras without RTSP; without it they are not recorded.
+        pin_folder: stores the certificates of cameras; without it they are kept in memory.
     """
 
     def __init__(
@@ -79,12 +86,14 @@ class ConnectionManager:
         epoch: int,
         handshake_s: float = HANDSHAKE_S,
         runner: PipelineRunner | None = None,
+        pin_folder: Path | None = None,
     ) -> None:
         self._sink = sink
         self._clock = clock
         self._random = random
         self._dialler = dialler
         self._runner = runner
+        self._pins_of = cache(partial(CertificatePins, pin_folder))
         self._epoch = epoch
         self._handshake_s = handshake_s
         self._cameras: dict[CameraKey, _Camera] = {}
@@ -163,6 +172,8 @@ class ConnectionManager:
             frames=camera.frames + (stream.frames if stream else 0),
             quirks=stream.session.quirks if stream else (),
             clock_offset_s=stream.clock_offset_s if stream else None,
+            transport=stream.transport if stream else "",
+            lost_packets=camera.lost_packets + (stream.lost_packets if stream else 0),
             pipeline=camera.pipeline,
             graph=camera.running.graph if camera.running else "",
         )
@@ -172,6 +183,7 @@ class ConnectionManager:
         camera = _Camera(
             spec=spec,
             host=address_of(spec.url),
+            transports=TransportChoice(spec.transport),
             state=CameraState.WAITING,
             since_us=now,
             missing_since_us=now,
@@ -217,7 +229,12 @@ class ConnectionManager:
             async with self._reconnect_limiter.permit(camera.host):
                 self._set_state(camera, CameraState.CONNECTING)
                 connected = await connect_camera(
-                    camera.spec.url, self._dialler, self._runner, within_s=self._handshake_s
+                    camera.spec.url,
+                    self._dialler,
+                    self._runner,
+                    within_s=self._handshake_s,
+                    transport=camera.transports,
+                    pins=self._pins_of(camera.spec.tenant),
                 )
             outcome = None
             try:
@@ -307,6 +324,7 @@ class ConnectionManager:
         camera.packets += stream.packets
         camera.bytes += stream.bytes
         camera.frames += stream.frames
+        camera.lost_packets += stream.lost_packets
         camera.last_packet_us = stream.last_packet_us
         camera.missing_since_us = stream.end_us or stream.session.started_us
         if stream.frames:

@@ -40,7 +40,7 @@ class PlayableShare:
         elif playable:
             self.notice = (
                 f"only {playable} of {received_frames} pictures of the last minute can be played, "
-                "as packets are missing; check the camera's network and load, or try gst+rtsp://"
+                "as packets are missing; check the camera's network and load"
             )
         else:
             self.notice = (

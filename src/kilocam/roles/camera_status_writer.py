@@ -52,6 +52,8 @@ class CameraStatusWriter:
                 "fps": max(0, frames) / seconds if seconds else 0.0,
                 "last_packet_us": status.last_packet_us,
                 "clock_offset_s": status.clock_offset_s,
+                "transport": status.transport,
+                "lost_packets": status.lost_packets,
                 "pipeline": status.pipeline,
                 "graph": status.graph,
             })  # fmt: skip

@@ -83,6 +83,7 @@ async def _record(
         random=Random(),  # noqa: S311 - jitter, not secrets
         dialler=TcpDialler(),
         runner=pipelines,
+        pin_folder=installation.data.certificate_pins,
         epoch=writer.epoch,
     )
 

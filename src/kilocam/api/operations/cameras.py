@@ -66,6 +66,8 @@ class ReportedCameraStatus:
     last_packet_us: int
     clock_offset_s: float | None = None
     faults: tuple[CameraFault, ...] = ()
+    transport: str = ""
+    lost_packets: int = 0
     pipeline: str = ""
     graph: str = ""
     """The socket that serves the graph of the pipeline."""
@@ -105,6 +107,12 @@ class CameraStatusOut(ApiModel):
     fps: float
     last_packet_at: str | None
     faults: tuple[CameraFaultOut, ...] = ()
+    transport: Annotated[
+        str, Field(description="Transport in use, such as `tcp`, `udp+tls+srtp` or `websocket`.")
+    ] = ""
+    lost_packets: Annotated[
+        int, Field(description="Packets that UDP has lost since the start of the recorder.")
+    ] = 0
     pipeline: Annotated[str, Field(description="GStreamer pipeline, if the camera needs one.")] = ""
     sub_stream_problem: Annotated[
         str, Field(description="Why the main stream is analysed in place of the sub stream.")
@@ -457,6 +465,8 @@ def _status_out(caller: Caller, figures: ReportedCameraStatus) -> CameraStatusOu
         reason=redact_urls_for(caller, figures.reason),
         bitrate_bps=figures.bitrate_bps,
         fps=round(figures.fps, 2),
+        transport=figures.transport,
+        lost_packets=figures.lost_packets,
         faults=tuple(
             CameraFaultOut(
                 label=each.label,
