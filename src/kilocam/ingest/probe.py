@@ -3,11 +3,13 @@
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from kilocam.bitstream import BitstreamError, parse_h264_sps, parse_h265_sps
 from kilocam.core import CameraSession, Gap, GapCause, Piece, SystemClock
-from kilocam.ingest.connect import TcpDialler
+from kilocam.core.camera_options import Transport
+from kilocam.ingest.certificate_pins import CertificatePins
+from kilocam.ingest.connect import CameraConnection, TcpDialler
 from kilocam.ingest.errors import ConnectFailed
 from kilocam.ingest.gstreamer_source import PipelineRunner, connect_camera
 from kilocam.ingest.media_clock import ArrivalClock
@@ -46,7 +48,9 @@ class ProbeReport:
     packets: int
     seconds: float
     transport: str = "tcp"
-    """How the packets travelled."""
+    """How the packets travelled, see `CameraConnection`."""
+    fingerprint: str = ""
+    """SHA-256 of the camera's certificate; empty without TLS."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,28 +94,47 @@ class _Limit:
 
 
 async def probe(
-    url: str, *, seconds: float = _PLAY_S, runner: PipelineRunner | None = None
+    url: str,
+    *,
+    seconds: float = _PLAY_S,
+    runner: PipelineRunner | None = None,
+    transport: Transport = "auto",
 ) -> ProbeReport:
     """Connect, play for `seconds` from the first packet on, and describe the tracks.
 
     Raises:
         ConnectFailed: the camera does not play; the text has the reason.
     """
-    return (await play_camera(url, seconds, runner)).report
+    return (await play_camera(url, seconds, runner, transport)).report
 
 
-async def play_camera(url: str, seconds: float, runner: PipelineRunner | None) -> CameraSample:
+async def play_camera(
+    url: str, seconds: float, runner: PipelineRunner | None, transport: Transport = "auto"
+) -> CameraSample:
     """Like `probe`, with the received data."""
-    session, pieces = await sample_camera(url, seconds, runner)
+    connected = await _connect(url, runner, transport)
+    session, pieces = await _sample(connected, seconds)
     report = await asyncio.to_thread(describe_sample, session, pieces, seconds)
+    report = replace(report, transport=connected.transport, fingerprint=connected.fingerprint)
     return CameraSample(session=session, pieces=pieces, report=report)
 
 
 async def sample_camera(
-    url: str, seconds: float, runner: PipelineRunner | None
+    url: str, seconds: float, runner: PipelineRunner | None, transport: Transport = "auto"
 ) -> tuple[CameraSession, list[Piece]]:
     """Play a camera for `seconds` from the first packet on; raises `ConnectFailed`."""
-    connected = await connect_camera(url, TcpDialler(), runner)
+    return await _sample(await _connect(url, runner, transport), seconds)
+
+
+async def _connect(
+    url: str, runner: PipelineRunner | None, transport: Transport
+) -> CameraConnection:
+    """A probe is a first use: it accepts a self-signed certificate, but stores no pin."""
+    pins = CertificatePins()
+    return await connect_camera(url, TcpDialler(), runner, transport=transport, pins=pins)
+
+
+async def _sample(connected: CameraConnection, seconds: float) -> tuple[CameraSession, list[Piece]]:
     sink, clock = _MemorySink(), SystemClock()
     session = CameraSession(
         tenant="probe",
