@@ -316,6 +316,8 @@ class CameraStatusOut(TypedDict):
     fps: float
     last_packet_at: str | None
     faults: NotRequired[list[CameraFaultOut]]
+    transport: NotRequired[str]
+    lost_packets: NotRequired[int]
     pipeline: NotRequired[str]
     sub_stream_problem: NotRequired[str]
 
