@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Protocol, TypeVar
 
 from kilocam.analysis.detection.motion_detection import Grey
+from kilocam.analysis.detection.pixel_blocks import PixelBlocks
 from kilocam.bus import LeaseChange, StreamBacklog, StreamPosition
 from kilocam.core import CameraKey, GopRef, Window
 from kilocam.core.analysis_results import (
@@ -71,6 +72,8 @@ class AnalysisSummary:
     has_moving_object: bool
     grey: Grey | None
     """The window's key frame in greyscale, reduced."""
+    blocks: PixelBlocks | None = None
+    """A sample of its unscaled pixels."""
     has_audio: bool
     """The camera sends audio in a codec that can be decoded."""
     since_us: int | None = None

@@ -1,5 +1,6 @@
 """Stores notifications, groups them, and remembers the events that each user has reviewed."""
 
+from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
@@ -11,6 +12,9 @@ _SQL = load_queries("kilocam.notifications")
 
 _MAX_GROUP_US = 900_000_000
 """Steady traffic gives a new message after this time."""
+_MAX_SINGLE_FAULTS = 10
+_FLOOD_QUIET_US = 120_000_000
+"""More faults of one kind at once have one cause. They are one message, whatever the rule says."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,17 +44,22 @@ class Inbox:
 
     async def add(self, tenant: str, rule: NotificationRule, found: Sequence[Occurrence]) -> None:
         """Count each occurrence once, in a recent notification or in a new one."""
-        quiet_us = rule.quiet_s * 1_000_000
         by_key = {each.key: each for each in found}
+        # The key of an event stays its own; that of another fault is free again when it ends.
+        is_reused = [by_key[key].event is None for key in sorted(by_key)]
         async with tenant_transaction(self._database, tenant) as transaction:
             await transaction.execute(_SQL["hold_rule"], tenant, rule.id)
-            new = await transaction.fetch(
-                _SQL["count_once"], tenant, rule.id, sorted(by_key), rule.trigger == "health"
+            rows = await transaction.fetch(
+                _SQL["count_once"], tenant, rule.id, sorted(by_key), is_reused
             )
-            for each in sorted((by_key[row["key"]] for row in new), key=lambda e: e.at_us):
-                joined = rule.quiet_s and await transaction.execute(
+            new = sorted((by_key[row["key"]] for row in rows), key=lambda each: each.at_us)
+            faults = Counter(e.kind for e in new if e.event is None or e.event.is_fault)
+            for each in new:
+                is_flood = faults[each.kind] > _MAX_SINGLE_FAULTS
+                quiet_us = max(rule.quiet_s * 1_000_000, _FLOOD_QUIET_US if is_flood else 0)
+                joined = quiet_us and await transaction.execute(
                     _SQL["join_group"], tenant, rule.id, each.kind,
-                    each.camera if rule.per_camera else None, each.at_us,
+                    each.camera if rule.per_camera and not is_flood else None, each.at_us,
                     each.at_us - quiet_us, each.at_us - _MAX_GROUP_US, each.at_us + quiet_us,
                 )  # fmt: skip
                 if not joined:

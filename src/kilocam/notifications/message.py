@@ -10,13 +10,20 @@ _LEAD_US = 4_000_000
 _WORDS = {
     "en": {
         "offline": "Offline", "disk": "Footage is not stored", "no_analysis": "No analysis",
-        "retention": "Too little space for footage",
+        "retention": "Too little space for footage", "frozen": "Frozen picture",
+        "black": "Black picture", "moved": "Camera moved", "out_of_focus": "Out of focus",
+        "wrong_clock": "Wrong clock", "low_frame_rate": "Low frame rate",
+        "low_bit_rate": "Low bit rate", "line": "Line crossed",
     },
     "de": {
         "offline": "Nicht erreichbar", "disk": "Aufnahmen werden nicht gespeichert",
         "no_analysis": "Keine Analyse", "car": "Auto", "truck": "Lastwagen", "bicycle": "Fahrrad",
         "motorcycle": "Motorrad", "dog": "Hund", "cat": "Katze", "bird": "Vogel",
         "speech": "Sprache", "sound": "Geräusch", "retention": "Zu wenig Platz für Aufnahmen",
+        "frozen": "Bild eingefroren", "black": "Bild schwarz", "covered": "Verdeckt",
+        "moved": "Kamera verstellt", "out_of_focus": "Unscharf", "wrong_clock": "Uhr falsch",
+        "low_frame_rate": "Niedrige Bildrate", "low_bit_rate": "Niedrige Bitrate",
+        "motion": "Bewegung", "vehicle": "Fahrzeug", "line": "Linie überquert", "input": "Eingang",
     },
 }  # fmt: skip
 

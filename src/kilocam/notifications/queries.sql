@@ -11,7 +11,8 @@ returning holder;
 
 -- name: count_once
 -- Those keys that the rule has not counted before.
-insert into notified (tenant, rule, key, is_fault) select $1, $2, unnest($3::text[]), $4
+insert into notified (tenant, rule, key, is_fault)
+select $1, $2, each.* from unnest($3::text[], $4::boolean[]) each
 on conflict do nothing returning key;
 
 -- name: forget_faults

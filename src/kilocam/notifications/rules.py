@@ -8,12 +8,12 @@ from typing import Annotated, Literal
 from pydantic import BaseModel, ConfigDict, Field
 
 from kilocam.core import now_us
-from kilocam.core.reported_events import SIGNAL_LABELS
+from kilocam.core.reported_events import SIGNAL_LABELS, FaultLabel
 from kilocam.core.rules import Hours, Schedule
 from kilocam.events import Event, EventFilter, matches_filter
 from kilocam.fleet import DisplayName, Document, OptionalName, Tags
 
-FaultKind = Literal["offline", "disk", "no_analysis"]
+FaultKind = Literal[FaultLabel, "disk", "no_analysis"]
 _Clock = Annotated[str, Field(pattern="^([01][0-9]|2[0-3]):[0-5][0-9]$")]
 
 
@@ -26,6 +26,11 @@ class Occurrence:
     at_us: int
     event: Event | None = None
     search: str = ""
+
+    @property
+    def is_fault(self) -> bool:
+        """Rules for `health` apply to it."""
+        return self.kind not in ("event", "search")
 
     @property
     def key(self) -> str:
@@ -60,7 +65,7 @@ class RuleConditions(BaseModel):
     classes: Annotated[Tags, Field(description="For `event`. Default: all objects.")] = ()
     zones: Tags = ()
     search: Annotated[OptionalName, Field(description="For `search`: a saved search.")] = ""
-    faults: Annotated[tuple[FaultKind, ...], Field(max_length=3, description="For `health`.")] = ()
+    faults: Annotated[tuple[FaultKind, ...], Field(max_length=11, description="For `health`.")] = ()
     cameras: Annotated[tuple[DisplayName, ...], Field(max_length=1000)] = ()
     groups: Tags = ()
     hours: ActiveHours = ActiveHours()
@@ -77,7 +82,7 @@ class RuleConditions(BaseModel):
         if (self.cameras or self.groups) and not named:
             return False
         event = occurrence.event
-        if event is None:
+        if event is None or occurrence.is_fault:
             # Rules name too little space as a fault of the disk: clients know only these kinds.
             fault = "disk" if occurrence.kind == "retention" else occurrence.kind
             return self.trigger == "health" and (not self.faults or fault in self.faults)

@@ -9,6 +9,7 @@ from functools import partial
 
 from kilocam.accounts import UserDirectory
 from kilocam.core import Clock, SystemClock
+from kilocam.core.reported_events import FAULT_LABELS
 from kilocam.core.retry import RetryDelay
 from kilocam.events import ChangeCursor, Event, EventQueries, SavedSearchStore
 from kilocam.fleet import Document, DocumentStore, Principal
@@ -94,6 +95,7 @@ class NotificationService:
             )
             alerts, last_alert = await self.searches.alerts(tenant, cursor.alerts, limit=_BATCH)
             found = [*map(_occurrence, events), *(_occurrence(e.event, e.search) for e in alerts)]
+            found += _faults(events)
             oldest_us = self.clock.wall_us() - _MAX_AGE_US
             await self._apply(tenant, rules, [each for each in found if each.at_us > oldest_us])
             moved = _Cursor(
@@ -101,7 +103,7 @@ class NotificationService:
             )
             if moved != cursor:
                 await self.documents.put(tenant, moved)
-            if len(found) < _BATCH:
+            if len(events) + len(alerts) < _BATCH:
                 return
 
     async def check_health(self, tenant: str) -> None:
@@ -139,8 +141,22 @@ class NotificationService:
 
 
 def _occurrence(event: Event, search: str = "") -> Occurrence:
-    """Its time is the newest one of the event, which is when an object has just entered a zone."""
+    """Its time is the newest one of the event, which is when an object has just entered a zone.
+
+    That of a fault is its start, so a fault that lasts for days does not become news again.
+    """
     return Occurrence(
-        kind="search" if search else "event", camera=event.camera, at_us=event.end_us, event=event,
-        search=search,
+        kind="search" if search else "event", camera=event.camera, event=event, search=search,
+        at_us=event.start_us if event.is_fault else event.end_us,
     )  # fmt: skip
+
+
+def _faults(events: Sequence[Event]) -> list[Occurrence]:
+    """Faults for `health` rules. These know of offline cameras from `HealthMonitor` already."""
+    return [
+        Occurrence(kind=kind, camera=event.camera, at_us=event.start_us, event=event)
+        for event in events
+        if event.is_fault
+        for kind in FAULT_LABELS
+        if kind == event.label != "offline"
+    ]

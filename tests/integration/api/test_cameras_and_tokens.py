@@ -74,6 +74,8 @@ async def test_camera_has_the_status_of_its_recorder(living: GatewayFixture) -> 
         "bitrate_bps": 256_000,
         "fps": 15.0,
         "last_packet_at": format_time(1_790_000_005_000_000),
+        "faults": [],
+        "sub_stream_problem": "",
         "pipeline": "",
     }
     assert items[1]["status"]["state"] == "unknown"

@@ -29,6 +29,7 @@ from kilocam.analysis.detection.motion_detection import (
     detect_motion,
 )
 from kilocam.analysis.detection.object_tracker import Tracker
+from kilocam.analysis.detection.pixel_blocks import PixelBlocks, sample_blocks
 from kilocam.analysis.detection.plugins import ObjectDetector
 from kilocam.analysis.detection.tiling import (
     MIN_PICTURE_HEIGHT,
@@ -130,6 +131,8 @@ class AnalysisOutcome:
     """A moving object was found."""
     grey: Grey | None = None
     """The key frame as motion detection used it."""
+    blocks: PixelBlocks | None = None
+    """A sample of the key frame for the checks of health; only of live windows."""
     audible: bool = False
     """The camera sends audio in a codec that can be decoded."""
     sub_stream: StreamMeasurement | None = None
@@ -238,6 +241,7 @@ class _Analysis:
         self._detected_us = task.state.detected_us
         self._changed: Box | None = None
         self._grey: Grey | None = None
+        self._blocks: PixelBlocks | None = None
         # The rest of the previous window continues the counts of its key frame.
         self._stages: StageCounts = (
             dict(self._previous.stages) if self._previous is not None else {}
@@ -311,12 +315,14 @@ class _Analysis:
             changed=self._changed is not None,
             has_moving_object=self.tracker.moving,
             grey=self._grey,
+            blocks=self._blocks,
             audible=has_supported_audio(self._task.footage[-1][0]),  # it had a picture
         )
 
     def _compare(self, picture: Picture) -> SceneChange:
         started_ns = self._stopwatch_ns()
         self._grey = grey = picture.grey(WIDTH, HEIGHT)
+        self._blocks = None if self._task.is_complete else sample_blocks(picture)
         change, self._background = detect_motion(self._background, grey, picture.at_us)
         self._changed = change.box if change.changed else None
         self.count("difference", started_ns, seen=1, passed=int(change.changed))

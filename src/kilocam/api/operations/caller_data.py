@@ -49,6 +49,7 @@ from kilocam.events.ask import (
     ToolSpec,
     TooManyCalls,
 )
+from kilocam.events.ask.countable_events import countable_events
 from kilocam.fleet import Camera, Fleet
 from kilocam.playback import Playback
 
@@ -165,7 +166,7 @@ class PermittedData:
                     access_filter=access_filter(self._caller, self._sources.cameras.redact_events),
                 )  # fmt: skip
                 summary.count(page.items, page.next_cursor)
-            found += page.items
+            found = countable_events([*found, *page.items], wanted.text)
             cursor = page.next_cursor
             if cursor is None:
                 return found, True
@@ -201,7 +202,8 @@ class PermittedData:
                 access_filter=access_filter(self._caller, self._sources.cameras.redact_results),
             )  # fmt: skip
             summary.count(answer.found)
-        return answer.found
+        kept = {each.id for each in countable_events([m.event for m in answer.found], query)}
+        return [each for each in answer.found if each.event.id in kept]
 
     async def footage(self, camera: str, from_us: int, to_us: int) -> RecordedFootage:
         """What was recorded of a camera."""

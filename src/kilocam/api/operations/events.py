@@ -52,6 +52,7 @@ CLIP_MARGIN_US = 2_000_000
 """A clip starts and ends with this margin around the event."""
 MAX_CLIP_US = 60_000_000
 """For longer events, such as a parked car, the clip shows the time around the best picture."""
+_LAST_FOOTAGE_US = 15_000_000
 MAX_WAIT_S = 60.0
 _MAX_NAMES = 100
 _EXTRA_CLASSES = TEXT_AND_AUDIO_CLASSES | {CYCLIST, *SIGNAL_LABELS, *FAULT_LABELS}
@@ -533,6 +534,8 @@ def snapshot_url(event: Event) -> str:
 def clip_url(event: Event) -> str:
     """URL of a clip of the event, with a margin."""
     from_us, to_us = event.start_us - CLIP_MARGIN_US, event.end_us + CLIP_MARGIN_US
+    if event.is_fault and event.label == "offline":  # it begins with the last footage
+        from_us, to_us = event.start_us - _LAST_FOOTAGE_US, event.start_us + CLIP_MARGIN_US
     if to_us - from_us > MAX_CLIP_US:
         from_us = max(from_us, event.best_us - MAX_CLIP_US // 2)
         to_us = min(to_us, from_us + MAX_CLIP_US)

@@ -30,7 +30,7 @@ class NotificationOut(ApiModel):
     id: int
     rule_name: str
     kind: Annotated[
-        str, Field(description="`event`, `search`, `offline`, `disk`, `no_analysis`, `retention`.")
+        str, Field(description="`event`, `search`, `retention`, or a fault that a rule can name.")
     ]
     camera: str
     label: Annotated[str, Field(description="Class of the event.")]

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from uuid import UUID
 
 from kilocam.core import Clock, SystemClock
+from kilocam.core.reported_events import FAULT_LABELS
 from kilocam.database import TenantDatabase, Transaction, load_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.search.cyclists import find_ridden
@@ -192,7 +193,9 @@ class SavedSearchStore:
         ridden = await find_ridden(
             transaction, tenant, [(b["id"], b["start_us"]) for b in bicycles]
         )
-        searched_count = await transaction.fetchval(_SQL["look"], *batch, sorted(ridden))
+        searched_count = await transaction.fetchval(
+            _SQL["look"], *batch, sorted(ridden), list(FAULT_LABELS)
+        )
         return bool(searched_count == _BATCH)
 
     @asynccontextmanager

@@ -55,7 +55,8 @@ where class = 'bicycle'
 -- name: look
 -- Applies all searches to the next changed events, stores alerts and the new position, and returns the
 -- number of events. Events that began over a day before the last search are not new. The time of the last
--- search only changes when no events are left. $7 are the bicycles with a rider.
+-- search only changes when no events are left. $7 are the bicycles with a rider. Faults of cameras ($8)
+-- are found only by words.
 with fresh as materialized (
   select id, start, changed, camera, class, text, document, zones from event
   where tenant = $1 and (changed, id) > ($2::bigint, $3::text::uuid)
@@ -69,7 +70,8 @@ with fresh as materialized (
     and (s.labels = '{}' or f.class = any(s.labels)
       or f.class = 'vehicle' and s.labels @> '{car,truck,bus}'
       or f.class = 'bicycle' and 'cyclist' = any(s.labels) and f.id = any($7::text[]::uuid[]))
-    and (s.words = '' or f.document @@ websearch_to_tsquery('english', s.words))
+    and (s.words = '' and f.class <> all($8::text[])
+      or s.words <> '' and f.document @@ websearch_to_tsquery('english', s.words))
     and f.text ~* all(s.phrases)
   order by f.changed, f.id, s.name
   on conflict (tenant, search, event) do nothing

@@ -56,7 +56,9 @@ export function NotificationsPage({ inbox }: { inbox: Loaded<NotificationOut[]> 
                   <br />
                   <small>
                     {[
-                      label || (kind === "retention" ? t("Too little space for footage") : Object.fromEntries(FAULTS)[kind]),
+                      kind === "retention"
+                        ? t("Too little space for footage")
+                        : (Object.fromEntries(FAULTS)[kind] ?? label),
                       nameOf(camera),
                       formatMoment(Date.parse(at)),
                       count > 1 && t("and {0} more", count - 1),

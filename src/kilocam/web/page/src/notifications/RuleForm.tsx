@@ -6,12 +6,13 @@ import { Check, Choices, Field, Form, Option, Values, cameraOptions, newId, plai
 import { slug } from "../format";
 import { language, t } from "../i18n";
 import { NotificationRuleOut, Operations } from "../operations";
+import { FAULT_NAMES } from "../player/CameraFaults";
 import { groupsOf, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 
 type Given = Operations["put_notification_rule"][0];
 export const FAULTS: Option[] = [
-  ["offline", t("Offline")],
+  ...Object.entries(FAULT_NAMES),
   ["disk", t("Footage is not stored")],
   ["no_analysis", t("No analysis")],
 ];
@@ -28,6 +29,9 @@ const CLASSES: Option[] = [
   ["person", t("People")],
   ["vehicle", t("Vehicles")],
   ["animal", t("Animals")],
+  ["motion", t("The camera’s motion alarm")],
+  ["line", t("The camera’s line alarm")],
+  ["input", t("The camera’s alarm input")],
 ];
 const DAYS = [0, 1, 2, 3, 4, 5, 6].map((day): Option => [
   String(day),

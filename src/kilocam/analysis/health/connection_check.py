@@ -1,0 +1,121 @@
+"""Finds the faults of one camera in its recorder's reports: offline, wrong clock, low rates."""
+
+from collections.abc import Collection, Iterator, Mapping
+from typing import Any, Protocol
+
+from kilocam.analysis.health.usual_rate import RateLimits, UsualRate
+from kilocam.core import CameraKey
+from kilocam.core.reported_events import FaultLabel, FaultVerdict
+
+S = 1_000_000
+_OFFLINE_US = 30 * S
+"""So long a camera must be away, and back again. A camera that comes and goes has one event."""
+_CLOCK_US = 60 * S
+_CLOCK_WRONG_S, _CLOCK_RIGHT_S = 10.0, 5.0
+"""A sender report may have waited for seconds on its way."""
+_SETTLING_US = 10 * S
+"""The rates of a new session are those of its first burst."""
+_RATES: dict[FaultLabel, RateLimits] = {
+    "low_frame_rate": RateLimits(begins=0.7, ends=0.85, minutes=2),
+    "low_bit_rate": RateLimits(begins=0.3, ends=0.5, minutes=5),
+}
+_EXPLAIN_LOW_BIT_RATE = frozenset({"frozen", "black", "covered", "out_of_focus", "low_frame_rate"})
+
+
+class RecorderReport(Protocol):
+    """What a recorder says of a camera."""
+
+    @property
+    def state(self) -> str: ...  # noqa: D102
+    @property
+    def since_us(self) -> int: ...  # noqa: D102
+    @property
+    def fps(self) -> float: ...  # noqa: D102
+    @property
+    def bitrate_bps(self) -> int: ...  # noqa: D102
+    @property
+    def clock_offset_s(self) -> float | None: ...  # noqa: D102
+
+
+class ConnectionCheck:
+    """Follows one camera. Pure: callers pass the time in.
+
+    Args:
+        key: the camera.
+        saved: empty, or from `usual_rates`.
+        lasting: labels of the camera's faults that have not ended.
+    """
+
+    def __init__(self, key: CameraKey, saved: Mapping[str, Any], lasting: Collection[str]) -> None:
+        self._key = key
+        self._rates = {
+            label: UsualRate(limits, saved.get(label, {}), is_low=label in lasting)
+            for label, limits in _RATES.items()
+        }
+        self._seen: dict[FaultLabel, tuple[bool, int]] = {}
+
+    def usual_rates(self) -> dict[str, object]:
+        """What is learnt, as JSON."""
+        return {label: rate.as_json() for label, rate in self._rates.items()}
+
+    def observe(
+        self,
+        now_us: int,
+        report: RecorderReport | None,
+        onvif_offset_us: int | None,
+        lasting: Collection[str],
+    ) -> Iterator[FaultVerdict]:
+        """Yield what is certain now. `offline` begins when it was noticed; the caller knows better.
+
+        Args:
+            now_us: the time.
+            report: None if no recorder has the camera.
+            onvif_offset_us: the camera's clock minus ours. It is preferred to that of RTCP, which
+                some cameras fill from another clock.
+            lasting: labels of the camera's faults that have not ended.
+        """
+        if report is None or report.state != "recording":
+            is_known = report is not None and report.state != "unknown"
+            text = "the camera sends no video" if is_known else "no recorder reports the camera"
+            self._seen.pop("wrong_clock", None)
+            yield from self._confirm("offline", now_us, _OFFLINE_US, text)
+            return
+        yield from self._confirm("offline", now_us, _OFFLINE_US, "")
+        offset_s = report.clock_offset_s if onvif_offset_us is None else onvif_offset_us / S
+        if offset_s is not None or now_us - report.since_us > _CLOCK_US:
+            limit_s = _CLOCK_RIGHT_S if "wrong_clock" in lasting else _CLOCK_WRONG_S
+            text = _clock_text(offset_s) if offset_s and abs(offset_s) > limit_s else ""
+            yield from self._confirm("wrong_clock", now_us, _CLOCK_US, text)
+        if now_us - report.since_us >= _SETTLING_US:
+            yield from self._check_rate("low_frame_rate", now_us, report.fps)
+            if "low_bit_rate" in lasting or _EXPLAIN_LOW_BIT_RATE.isdisjoint(lasting):
+                yield from self._check_rate("low_bit_rate", now_us, report.bitrate_bps / 1000)
+
+    def _confirm(
+        self, label: FaultLabel, now_us: int, wait_us: int, text: str
+    ) -> Iterator[FaultVerdict]:
+        """`text` describes the fault, and is empty without it."""
+        is_present, since_us = self._seen.get(label, (None, now_us))
+        if is_present != bool(text) or since_us > now_us:
+            self._seen[label] = bool(text), now_us
+        elif now_us - since_us >= wait_us:
+            yield FaultVerdict(
+                key=self._key, label=label, is_present=bool(text), since_us=since_us, at_us=now_us,
+                text=text,
+            )  # fmt: skip
+
+    def _check_rate(self, label: FaultLabel, now_us: int, value: float) -> Iterator[FaultVerdict]:
+        rate = self._rates[label]
+        if rate.observe(now_us, value):
+            unit, digits = ("fps", 1) if label == "low_frame_rate" else ("kbit/s", 0)
+            usual = rate.usual(now_us)
+            yield FaultVerdict(
+                key=self._key, label=label, is_present=rate.is_low, since_us=rate.since_us,
+                at_us=now_us, text=f"{rate.rate:.{digits}f} {unit}, usually {usual:.{digits}f}",
+            )  # fmt: skip
+
+
+def _clock_text(offset_s: float) -> str:
+    units = (("days", 86_400), ("h", 3600), ("min", 60), ("s", 1))
+    name, size = next(unit for unit in units if abs(offset_s) >= 2 * unit[1])
+    return f"{abs(offset_s) / size:.0f} {name} {'ahead' if offset_s > 0 else 'behind'}"

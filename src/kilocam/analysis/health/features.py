@@ -1,0 +1,64 @@
+"""Measures the reduced picture of motion detection: light, detail and edges."""
+
+from dataclasses import dataclass
+
+import numpy as np
+from numpy.typing import NDArray
+
+from kilocam.analysis.detection.motion_detection import Grey
+from kilocam.analysis.detection.pixel_blocks import OVERLAY_ROWS
+
+Edges = NDArray[np.float32]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SceneFeatures:
+    """Measures of the reduced picture, in grey levels."""
+
+    brightness: float
+    peak: float
+    spread: float
+    """Standard deviation."""
+    detail: float
+    """Curvature of the brightness that a tenth of the picture exceeds. Shading has none."""
+    edges: Edges
+    """Directions of edges, of length 1 in all, or 0. The product of two is their likeness."""
+
+
+def measure_scene(grey: Grey) -> SceneFeatures:
+    """Measure the picture of motion detection."""
+    inner = grey[OVERLAY_ROWS:-OVERLAY_ROWS].astype(np.float32)
+    rows = inner[::2] + inner[1::2]
+    cells = (rows[:, ::2] + rows[:, 1::2]) * np.float32(0.25)
+    left, right, up, down = cells[1:-1, :-2], cells[1:-1, 2:], cells[:-2, 1:-1], cells[2:, 1:-1]
+    curvature = np.abs(left + right + up + down - 4 * cells[1:-1, 1:-1]).ravel()
+    tenth = curvature.size * 9 // 10
+    detail = float(np.partition(curvature, tenth)[tenth])
+    brightness = float(cells.sum()) / cells.size
+    deviation = (cells - np.float32(brightness)).ravel()
+    return SceneFeatures(
+        brightness=brightness,
+        peak=float(cells.max()),
+        spread=(float(deviation @ deviation) / cells.size) ** 0.5,
+        detail=detail,
+        edges=_edges(inner, detail),
+    )
+
+
+def _edges(cells: NDArray[np.float32], detail: float) -> Edges:
+    """The doubled angle of each gradient, so that it does not matter which side is brighter.
+
+    Strong edges count little more than weak ones. So lamps and infra-red light change little.
+    """
+    across = cells[1:-1:2, 2:] - cells[1:-1:2, :-2]
+    down = cells[2::2, 1:-1] - cells[:-2:2, 1:-1]
+    across_2, down_2 = across * across, down * down
+    edges = np.stack((across_2 - down_2, 2 * across * down)).reshape(2, -1)
+    edges /= (across_2 + down_2).ravel() + np.float32(0.25 + (detail / 8) ** 2)
+    edges -= edges.sum(axis=1, keepdims=True) / np.float32(edges.shape[1])
+    return unit_length(edges.ravel())
+
+
+def unit_length(edges: Edges) -> Edges:
+    """The same direction with length 1; zeros stay zeros."""
+    return edges * np.float32(1 / max(float(edges @ edges) ** 0.5, 1e-6))

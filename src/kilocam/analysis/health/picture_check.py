@@ -1,0 +1,246 @@
+"""Finds the faults of one camera in its analysed pictures. Pure: callers pass the time in.
+
+A picture is compared with the camera's usual view: the directions of its edges, which light changes
+little, and its sharpness. A dark picture that still shows the usual edges is a night, not a fault.
+"""
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from kilocam.analysis.detection.motion_detection import Grey
+from kilocam.analysis.detection.pixel_blocks import PixelBlocks
+from kilocam.analysis.health.features import (
+    Edges,
+    SceneFeatures,
+    measure_scene,
+    unit_length,
+)
+from kilocam.analysis.health.frozen_picture import FrozenPictureCheck
+from kilocam.core import CameraKey
+from kilocam.core.reported_events import FaultLabel, FaultVerdict
+
+S = 1_000_000
+MIN_INTERVAL_US = 3_500_000
+"""A busy camera is analysed more often than its health needs."""
+_MAX_PAUSE_US = 120 * S
+_BEGIN_AND_END_US: dict[FaultLabel, tuple[int, int]] = {
+    "frozen": (0, 0),
+    "black": (15 * S, 10 * S),
+    "covered": (15 * S, 10 * S),
+    "moved": (40 * S, 10 * S),
+    "out_of_focus": (60 * S, 20 * S),
+}
+"""How long a fault must be seen before it is reported, and be gone before it ends."""
+_TEXTS: dict[FaultLabel, str] = {
+    "frozen": "the same picture is repeated",
+    "black": "nothing is visible",
+    "covered": "something blocks the lens",
+    "moved": "the view has shifted",
+    "out_of_focus": "the picture is blurred",
+}
+_DARK = 25.0
+"""Grey levels. A blank picture below it is black, above it covered."""
+_BLANK_DETAIL, _BLANK_DETAIL_SHARE = 2.5, 0.025
+"""A blank picture has less detail than this, in grey levels or as a share of its brightness ..."""
+_LOST_DETAIL = 0.15
+"""... or than this share of the usual detail, after correction for the brightness."""
+_RECOGNISED, _ALIKE = 0.17, 0.5
+"""Likeness of edges. That of unrelated views is 0 with a deviation of about 0.04."""
+_SAME_LIGHT = 1.6
+"""Greatest ratio of brightness. With other light, another view is learnt without a report."""
+_BLURRED, _SHARP = 0.55, 0.75
+_LEARN_US, _SETTLED_US = 300 * S, 60 * S
+_ACCEPT_VIEW_US = 600 * S
+"""After this time, the view of a moved camera is its usual one."""
+
+
+@dataclass(slots=True)
+class _View:
+    """What a camera shows, averaged over some minutes."""
+
+    edges: Edges
+    brightness: float
+    spread: float
+    detail: float
+    since_us: int
+    likeness: float = 1.0
+    """Of its pictures. It stays low for a camera that patrols or is carried around."""
+    sharpness: float = 0.0
+    size: tuple[int, ...] = ()
+
+    @classmethod
+    def of(cls, scene: SceneFeatures, at_us: int) -> "_View":
+        return cls(scene.edges, scene.brightness, scene.spread, scene.detail, at_us)
+
+    def rate(self, at_us: int, elapsed_us: int) -> float:
+        """The weight of a new picture; a young view is the mean of its pictures."""
+        return min(1.0, elapsed_us / min(_LEARN_US, at_us - self.since_us + elapsed_us))
+
+    def learn(self, scene: SceneFeatures, likeness: float, rate: float) -> None:
+        self.edges = unit_length(self.edges + np.float32(rate) * (scene.edges - self.edges))
+        self.brightness += rate * (scene.brightness - self.brightness)
+        self.spread += rate * (scene.spread - self.spread)
+        self.detail += rate * (scene.detail - self.detail)
+        self.likeness += rate * (likeness - self.likeness)
+
+    def has_light_of(self, scene: SceneFeatures) -> bool:
+        return 1 / _SAME_LIGHT < (scene.brightness + 1) / (self.brightness + 1) < _SAME_LIGHT
+
+    def is_settled(self, at_us: int) -> bool:
+        return at_us - self.since_us >= _SETTLED_US and self.likeness >= _ALIKE
+
+
+class PictureCheck:
+    """Follows one camera; about 25 kB."""
+
+    def __init__(self, key: CameraKey) -> None:
+        self._key = key
+        self._at_us = 0
+        self._frozen = FrozenPictureCheck()
+        self._usual: _View | None = None
+        self._other: _View | None = None
+        """The view since the usual one was last recognised."""
+        self._dark_edges: Edges | None = None
+        self._seen: dict[FaultLabel, tuple[bool, int]] = {}
+        """Whether the last pictures showed a fault, and since when."""
+        self.verdicts: dict[FaultLabel, FaultVerdict] = {}
+        """The last verdicts; none for a fault of which nothing is known yet."""
+
+    def observe(
+        self, at_us: int, gop_us: int, grey: Grey, blocks: PixelBlocks | None
+    ) -> list[FaultVerdict]:
+        """Take a picture; returns the verdicts that have changed."""
+        elapsed_us = at_us - self._at_us
+        if 0 <= elapsed_us < MIN_INTERVAL_US:
+            return []
+        if not 0 < elapsed_us <= _MAX_PAUSE_US:  # an outage, or the clock was set back
+            self._seen, self._frozen, self._other = {}, FrozenPictureCheck(), None
+            elapsed_us = MIN_INTERVAL_US
+            if self._usual is not None:
+                self._usual.since_us = min(self._usual.since_us, at_us)
+        self._at_us = at_us
+        scene = measure_scene(grey)
+        likeness = float(self._usual.edges @ scene.edges) if self._usual else 0.0
+        if self._is_blank(scene, likeness):
+            self._check_blank(scene, likeness)
+        else:
+            self._note("black", is_present=False)
+            self._note("covered", is_present=False)
+            self._check_view(scene, likeness, blocks, elapsed_us)
+        if self._seen.get("black", (False,))[0] or self._seen.get("covered", (False,))[0]:
+            self._note("frozen", is_present=False)
+        elif blocks and (frozen := self._frozen.observe(at_us, gop_us, grey, blocks)):
+            self._seen["frozen"] = frozen
+        return self._decide()
+
+    def forget_view(self) -> None:
+        """Learn the view anew, because the camera was turned on purpose."""
+        self._usual = self._other = None
+        for label in ("moved", "covered", "out_of_focus"):
+            self._seen.pop(label, None)
+            self.verdicts.pop(label, None)
+
+    def _is_blank(self, scene: SceneFeatures, likeness: float) -> bool:
+        if scene.detail < max(_BLANK_DETAIL, _BLANK_DETAIL_SHARE * scene.brightness):
+            return True
+        usual = self._usual
+        if usual is None or likeness >= _RECOGNISED or not usual.is_settled(self._at_us):
+            return False
+        expected = usual.detail * min(1.0, (scene.brightness + _DARK) / (usual.brightness + _DARK))
+        return scene.detail < _LOST_DETAIL * expected
+
+    def _check_blank(self, scene: SceneFeatures, likeness: float) -> None:
+        is_dark = scene.brightness < _DARK
+        before, self._dark_edges = self._dark_edges, scene.edges if is_dark else None
+        self._other = None
+        self._seen.pop("moved", None)
+        self._seen.pop("out_of_focus", None)
+        has_lamp = is_dark and scene.peak > scene.brightness + _DARK
+        if likeness >= _RECOGNISED or has_lamp:
+            self._note("black", is_present=False)
+            self._note("covered", is_present=False)
+        elif self._usual is None and is_dark and _repeats_edges(before, scene):
+            self._seen.pop("black", None)  # it may be a night, and the day is not known
+        else:
+            # A cover near the limit of darkness is one fault, not two in turn.
+            is_black = self._seen.get("black", (False,))[0] and scene.brightness < 2 * _DARK
+            is_covered = self._seen.get("covered", (False,))[0] and scene.brightness > _DARK / 2
+            is_black = is_black or (is_dark and not is_covered)
+            self._note("black", is_present=is_black)
+            self._note("covered", is_present=not is_black)
+
+    def _check_view(
+        self, scene: SceneFeatures, likeness: float, blocks: PixelBlocks | None, elapsed_us: int
+    ) -> None:
+        usual, at_us = self._usual, self._at_us
+        if usual is None:
+            self._usual = _View.of(scene, at_us)
+        elif likeness >= _RECOGNISED or not usual.is_settled(at_us):
+            self._other = None
+            self._note("moved", is_present=False)
+            rate = usual.rate(at_us, elapsed_us)
+            if blocks is None or not self._check_focus(usual, scene, blocks, rate):
+                usual.learn(scene, likeness, rate)
+        else:
+            self._seen.pop("out_of_focus", None)
+            self._check_other_view(usual, scene, elapsed_us)
+
+    def _check_other_view(self, usual: _View, scene: SceneFeatures, elapsed_us: int) -> None:
+        other, at_us = self._other, self._at_us
+        likeness = float(other.edges @ scene.edges) if other else 0.0
+        if other is None or likeness < _ALIKE:
+            other = self._other = _View.of(scene, at_us)
+            self._seen.pop("moved", None)
+        else:
+            other.learn(scene, likeness, other.rate(at_us, elapsed_us))
+        is_moved = usual.has_light_of(scene)
+        if at_us - other.since_us >= (_ACCEPT_VIEW_US if is_moved else _SETTLED_US):
+            self._usual, self._other = other, None
+        elif is_moved:
+            self._note("moved", is_present=True)
+
+    def _check_focus(
+        self, usual: _View, scene: SceneFeatures, blocks: PixelBlocks, rate: float
+    ) -> bool:
+        """Whether the picture is blurred. Fog and dusk lower the spread as much as the contrast."""
+        contrasts = np.frombuffer(blocks.contrasts, np.uint8)
+        first = contrasts.size * 4 // 5
+        strongest = np.partition(contrasts, first)[first:]
+        sharpness = float(strongest.sum()) / strongest.size / max(scene.spread, 1.0)
+        was_blurred = self._seen.get("out_of_focus", (False,))[0]
+        if usual.size != blocks.size or not usual.has_light_of(scene):
+            self._seen.pop("out_of_focus", None)
+            usual.sharpness, usual.size = sharpness, blocks.size
+            return False
+        is_blurred = (
+            sharpness < (_SHARP if was_blurred else _BLURRED) * usual.sharpness
+            and usual.is_settled(self._at_us)
+            and (was_blurred or scene.spread < 1.25 * usual.spread)  # else a lamp was switched on
+        )
+        self._note("out_of_focus", is_present=is_blurred)
+        if not is_blurred:
+            usual.sharpness += rate * (sharpness - usual.sharpness)
+        return is_blurred
+
+    def _note(self, label: FaultLabel, *, is_present: bool) -> None:
+        if label not in self._seen or self._seen[label][0] != is_present:
+            self._seen[label] = is_present, self._at_us
+
+    def _decide(self) -> list[FaultVerdict]:
+        changed = []
+        for label, (is_present, since_us) in self._seen.items():
+            known = self.verdicts.get(label)
+            if known is not None and known.is_present == is_present:
+                continue
+            if self._at_us - since_us >= _BEGIN_AND_END_US[label][not is_present]:
+                self.verdicts[label] = FaultVerdict(
+                    key=self._key, label=label, is_present=is_present, since_us=since_us,
+                    at_us=self._at_us, text=_TEXTS[label],
+                )  # fmt: skip
+                changed.append(self.verdicts[label])
+        return changed
+
+
+def _repeats_edges(before: Edges | None, scene: SceneFeatures) -> bool:
+    return before is None or float(before @ scene.edges) >= 2 * _RECOGNISED

@@ -1,0 +1,39 @@
+"""Leaves out the events that an answer must not count as something that was seen."""
+
+import re
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Sequence
+from itertools import accumulate
+
+from kilocam.core.reported_events import VEHICLE, EventSource
+from kilocam.events.search.query_parser import labels_of_class
+from kilocam.events.types import Event
+
+_MARGIN_US = 5_000_000
+_VEHICLES = frozenset(labels_of_class(VEHICLE))
+_FAULT_WORDS = {
+    "frozen": "frozen", "covered": "covered", "focus": "out_of_focus", "blurred": "out_of_focus",
+}  # fmt: skip
+"""Words that ask for a fault. "Black" and "moved" are more often said of objects."""
+
+
+def countable_events(events: Sequence[Event], words: str) -> list[Event]:
+    """Without faults that `words` do not name, and without what both camera and Kilocam found."""
+    named = {_FAULT_WORDS.get(word) for word in re.findall("[a-z]+", words.lower())}
+    seen: dict[tuple[str, str], list[Event]] = defaultdict(list)
+    for event in sorted(events, key=lambda each: each.start_us):
+        if event.source is EventSource.ANALYSIS and not event.text:
+            seen[event.camera, VEHICLE if event.label in _VEHICLES else event.label].append(event)
+            if not event.still:
+                seen[event.camera, "motion"].append(event)
+    ends = {place: list(accumulate((e.end_us for e in of), max)) for place, of in seen.items()}
+
+    def counts(event: Event) -> bool:
+        if event.source is not EventSource.CAMERA:
+            return not event.is_fault or event.label in named
+        place = event.camera, event.label
+        begun = bisect_right(seen[place], event.end_us + _MARGIN_US, key=lambda e: e.start_us)
+        return not begun or ends[place][begun - 1] < event.start_us - _MARGIN_US
+
+    return [event for event in events if counts(event)]

@@ -1,0 +1,4 @@
+-- name: watched
+-- Enabled cameras that are recorded here, and whose health is not switched off.
+select id from camera
+where tenant = $1 and enabled and url not like 'site:%' and not options @> '{"health": false}';
