@@ -101,7 +101,7 @@ export function EventCard({ card, playing, play, findLike, opened, open, reviewe
           </button>
         )}
       </div>
-      <b class="title">{card.quote ? card.title.split(" ")[0] : card.title}</b>
+      <b class="title">{card.quote ? card.title.split(/ ["(]/)[0] : card.title}</b>
       {card.quote && <Text text={card.quote} author="" />}
       {card.description && <Text text={card.description} author={card.author} />}
       <footer>

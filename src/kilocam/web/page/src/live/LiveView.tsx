@@ -5,6 +5,7 @@ import { MsePlayer } from "./msePlayer";
 import { WebrtcPlayer } from "./webrtcPlayer";
 import { formatDuration, formatMoment, formatBitrate, humanise } from "../format";
 import { t } from "../i18n";
+import { faultNames } from "../player/CameraFaults";
 
 const GLIMPSE_MS = 10_000;
 
@@ -111,8 +112,9 @@ export function CameraStateLabel({ camera, silentSince }: StateProps) {
     ? t("{0}{1} · {2} fps", place, formatBitrate(status.bitrate_bps), Math.round(status.fps))
     : place; // not measured yet
   // One that plays has a reason where its footage is not stored, for instance.
-  const text = isRecording(camera) ? status.reason || rates : offline(camera) || humanise(status.state);
-  const mood = status.reason ? "bad" : isRecording(camera) ? "good" : "";
+  const trouble = status.reason || faultNames(camera);
+  const text = isRecording(camera) ? trouble || rates : offline(camera) || humanise(status.state);
+  const mood = trouble ? "bad" : isRecording(camera) ? "good" : "";
   const subProblem =
     isRecording(camera) &&
     status.sub_stream_problem &&

@@ -2,6 +2,7 @@
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { Camera, clipUrl, iso, snapshotUrl, timelapseUrl } from "../api";
 import { AwayFootage } from "./AwayFootage";
+import { CameraFaults } from "./CameraFaults";
 import { FetchFromSite } from "./FetchFromSite";
 import {
   FullScreenButton,
@@ -185,6 +186,7 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
           <button onClick={() => chooseCameras(cameras, ids, moment && now)}>{t("More cameras")}</button>
         )}
       </div>
+      {!several && <CameraFaults camera={camera} onSeek={seek} />}
       <div
         class={several ? "stage several" : "stage"}
         style={{ "--columns": columns, "--rows": Math.ceil(ids.length / columns) }}
