@@ -435,6 +435,7 @@ class AnalysisService:
             has_moving_object=outcome.has_moving_object,
             objects=(*(previous.objects if previous else ()), *outcome.findings.objects),
             grey=outcome.grey,
+            blocks=outcome.blocks,
             has_audio=outcome.audible,
             since_us=lease.since_us(job.key, job.pending.start_us),
             key_frames_only=self._scheduler.key_frames_only,

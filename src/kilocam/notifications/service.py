@@ -106,11 +106,15 @@ class NotificationService:
             if len(events) + len(alerts) < _BATCH:
                 return
 
+    async def checks_health(self, tenant: str) -> bool:
+        """Whether this API server is the one that looks for the faults of a tenant now."""
+        return not self.holder or await self.inbox.lease_health_check(tenant, self.holder)
+
     async def check_health(self, tenant: str) -> None:
         """Apply the rules to the present faults."""
         rules = await self.documents.list(tenant, NotificationRule)
         if any(rule.trigger == "health" for rule in rules):
-            if self.holder and not await self.inbox.lease_health_check(tenant, self.holder):
+            if not await self.checks_health(tenant):
                 return
             present, lasting = await self.health.check(tenant, self.clock.wall_us())
             await self.inbox.forget_faults(tenant, present)

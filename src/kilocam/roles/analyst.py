@@ -52,6 +52,7 @@ from kilocam.roles.enrichments import enrichment_services
 from kilocam.roles.installation import RECORDER_NAME, Installation
 from kilocam.roles.learned_thresholds import load_thresholds, save_thresholds
 from kilocam.roles.message_schemas import create_bus
+from kilocam.roles.picture_health import picture_health_service
 from kilocam.roles.shared_models import share_models
 from kilocam.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
@@ -170,6 +171,7 @@ async def _work(child: RoleProcess) -> None:
         disabled_classes = DisabledClassLog(database, by_camera.disabled_of)
         storage = LiveResultStorage(database, disabled_classes, enrichments.add_objects)
         devices = DeviceReports(clock)
+        health = picture_health_service(database)
         analyst = AnalysisService(
             source=BusWindowSource(bus, leases),
             sink=storage,
@@ -182,7 +184,7 @@ async def _work(child: RoleProcess) -> None:
             ),
             clock=clock,
             learnt=await asyncio.to_thread(load_thresholds, threshold_file),
-            companions=[by_camera, *enrichments.companions, *models.follow(footage)],
+            companions=[by_camera, health, *enrichments.companions, *models.follow(footage)],
         )
         backfill = await stack.enter_async_context(
             backfill_service(
@@ -208,6 +210,7 @@ async def _work(child: RoleProcess) -> None:
             group.create_task(enrichments.run())
             group.create_task(models.run(lambda: enrichments.likeness_problem))
             group.create_task(by_camera.run())
+            group.create_task(health.run())
             group.create_task(receive_device_reports(bus, devices, partial(_trigger, analyst)))
             if installation.is_shared:
                 group.create_task(share_models(bus, installation.data.model_status(child.name)))

@@ -76,6 +76,7 @@ async def main(child: RoleProcess) -> None:
             receive_device_reports(bus, server.devices),
             stores.audit_log.run(),
             application.notifications.run(),
+            application.health.run(),
             _choose_decoder(stores.decoders),
         ]
         if shared:

@@ -82,6 +82,7 @@ from kilocam.outputs import OutputStatusReader
 from kilocam.roles.api_server import ApiServer, open_clip_files, site_footage_receiver
 from kilocam.roles.api_stores import ApiStores
 from kilocam.roles.camera_discovery import discover_cameras, own_networks
+from kilocam.roles.camera_health import CameraHealthMonitor
 from kilocam.roles.camera_probe import PlayingProber
 from kilocam.roles.image_embedding import image_encoder
 from kilocam.roles.installation import Installation
@@ -110,6 +111,7 @@ class ApiApplication:
     limit: RateLimit
     servers: ApiServerOperations
     clips: ClipFiles
+    health: CameraHealthMonitor
 
 
 async def build_application(
@@ -128,9 +130,13 @@ async def build_application(
     catalogue, identity, documents = services.catalogue, services.identity, stores.fleet.documents
     sign_in = _user_sign_in(installation, stores, identity, GuessLimit(peers=peers))
     notifications = _notification_service(installation, stores)
+    health = CameraHealthMonitor(
+        stores.database, stores.statuses, tenants=stores.fleet.tenant_ids,
+        footage=stores.playback.footage, lease=notifications.checks_health,
+    )  # fmt: skip
     clips = open_clip_files(installation, stores.database)
     subjects: Sequence[_Operations] = (
-        *_camera_operations(installation, stores),
+        *_camera_operations(installation, stores, health),
         *await _operations(installation, stores, services, server, stack),
         UserOperations(stores.users, sign_in.credentials, stores.audit_log, notifications.inbox),
         AccountOperations(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
@@ -158,7 +164,7 @@ async def build_application(
         documents=documents, files=clips, sessions=stores.sessions, identity=identity,
         guesses=sign_in.guesses, timezone=str(services.zone),
     ).mount(app)  # fmt: skip
-    return ApiApplication(app, catalogue, notifications, services.limit, servers, clips)
+    return ApiApplication(app, catalogue, notifications, services.limit, servers, clips, health)
 
 
 def _services(installation: Installation, stores: ApiStores, metrics: Metrics) -> ApiServices:
@@ -226,9 +232,11 @@ def _notification_service(installation: Installation, stores: ApiStores) -> Noti
     )  # fmt: skip
 
 
-def _camera_operations(installation: Installation, stores: ApiStores) -> Sequence[_Operations]:
+def _camera_operations(
+    installation: Installation, stores: ApiStores, health: CameraHealthMonitor
+) -> Sequence[_Operations]:
     fleet, storage = stores.fleet, installation.settings.storage
-    cameras = CameraOperations(fleet, stores.statuses, stores.users)
+    cameras = CameraOperations(fleet, health, stores.users)
     return (
         cameras,
         CameraSetupOperations(fleet, PlayingProber(), storage, installation.footage),
