@@ -43,7 +43,7 @@ TABLE = [
     (OPERATORS, OPERATORS, "change_camera remove_camera restore_camera"),
     (GATE_OPERATORS, OPERATORS, """get_pipeline put_rule remove_rule evaluate_rule keep_footage
         remove_case add_case_note get_kept_clip export_case share_case revoke_share_link"""),
-    (GATE_OPERATORS, OPERATORS, "get_device"),
+    (GATE_OPERATORS, OPERATORS, "get_card get_device"),
     (GATE_OPERATORS, None, "list_cases"),
     (VIEWERS, None, """show_digest list_models plan_operation list_operations get_operation
         follow_operation"""),
