@@ -1,72 +1,57 @@
-// Adds a camera in two steps: test its address, then name it.
+// Adds cameras: find them or type an address, test them, then name them.
 import { useState } from "preact/hooks";
 import { ApiError, api } from "../api";
-import { announce, openDialog } from "../ui/Dialog";
+import { Login, LoginFields } from "./CameraFields";
+import { openDialog } from "../ui/Dialog";
+import { DiscoverCameras } from "./DiscoverCameras";
 import { Field, Form, Values, plain } from "../ui/Form";
-import { formatBitrate, formatBytes } from "../format";
-import { Operations, ProbeOut } from "../operations";
-import { useCameraName, useShared } from "../session";
+import { Address, NameCameras, NewCamera, previous } from "./NameCameras";
+import { useCameraName } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 
-type Address = Operations["probe_camera"][0];
-let previous: Address = { url: "" }; // the next camera often has the same brand and login
-
 export const addCamera = (): void => openDialog(t("Add a camera"), <AddCamera />);
 
-export const GroupsField = ({ initial }: { initial?: string }) => (
-  <Field
-    name="groups"
-    label={t("Groups")}
-    initial={initial}
-    hint={t("Such as the site or the floor. Separate several with commas.")}
-  />
-);
-
-export const KeepField = (props: { initial?: string; hint?: string; onValue?: (value: string) => void }) => (
-  <Field
-    name="keep"
-    label={t("Days to store footage")}
-    inputMode="decimal"
-    placeholder={t("Default")}
-    {...props}
-  />
-);
-
-/** A number alone means days. */
-export const keepOf = (text: string): string | null =>
-  text.trim().replace(",", ".").replace(/\d$/, "$&d") || null;
+/** The login that was typed into an address. The server never sends it back. */
+function loginIn(url: string): Login {
+  const [, user, password = ""] = /^(?:\w+:\/\/)?([^:/]*)(?::(.*))?@/.exec(url) ?? [];
+  const decode = (text: string) => {
+    try {
+      return decodeURIComponent(text);
+    } catch {
+      return text; // a bare percent sign
+    }
+  };
+  return user ? { user: decode(user), password: decode(password) } : {};
+}
 
 function AddCamera() {
-  const [tested, setTested] = useState<{ address: Address; found?: ProbeOut }>();
+  const [isDiscovering, setDiscovering] = useState(false);
+  const [tested, setTested] = useState<NewCamera>();
   const [failed, setFailed] = useState<Address>();
-  const [brand, setBrand] = useState(previous.brand ?? "");
   const brands = useLoad(() => api("list_brands", {})).data?.items ?? [];
   const nameOf = useCameraName();
   const test = async ({ text }: Values) => {
-    const url = text("url").trim();
-    const address = {
-      url: brand || url.includes("://") ? url : `rtsp://${url}`,
-      brand,
-      sub_stream: text("stream") === "sub",
-      user: text("user"),
-      password: text("password"),
-    };
+    const [url, brand] = [text("url").trim(), text("brand")];
+    const login = { user: text("user"), password: text("password") };
+    const whole = { url: url.includes("://") ? url : `rtsp://${url}`, ...login };
+    const hasPath = /:\/\/[^/]+\/./.test(whole.url);
+    previous.brand = brand;
     try {
-      const found = await api("probe_camera", address);
+      const found = await api("find_streams", { url, brand, ...login });
       const [same] = found.same_as;
       if (same)
-        throw ApiError.at(
-          "url",
-          t("This camera is here already, as “{0}”. Check the address.", nameOf(same)),
-        );
-      setTested({ address, found });
+        throw ApiError.at("url", t("This camera is here already, as “{0}”. Check the address.", nameOf(same)));
+      setTested({ address: found.searched ? { url: found.url, ...login, ...loginIn(url) } : whole, found });
     } catch (error) {
-      setFailed(address);
+      // Without a path or a brand, the address of the stream is still unknown.
+      const isKnown = hasPath ? !url.endsWith("/device_service") : brand || url.includes("://");
+      setFailed(isKnown ? { ...whole, brand: hasPath ? "" : brand } : undefined);
       throw error;
     }
   };
-  if (tested) return <NameCamera {...tested} />;
+  if (tested) return <NameCameras cameras={[tested]} />;
+  if (isDiscovering) return <DiscoverCameras onBack={() => setDiscovering(false)} />;
   return (
     <Form
       submit={t("Test the camera")}
@@ -79,88 +64,26 @@ function AddCamera() {
         )
       }
     >
-      <Field
-        name="brand"
-        label={t("Brand")}
-        options={[["", t("Other: I know the address")], ...plain(brands)]}
-        initial={brand}
-        onValue={setBrand}
-      />
+      <div class="bar">
+        <button type="button" onClick={() => setDiscovering(true)}>
+          {t("Find cameras in the network")}
+        </button>
+      </div>
       <Field
         name="url"
         label={t("Address")}
         inputMode="url"
-        placeholder={brand ? "192.168.1.10" : "rtsp://192.168.1.10/stream1"}
+        placeholder="192.168.1.10"
+        hint={t("The camera's IP address is enough. The address of a stream works, too.")}
         required
       />
-      {brand && (
-        <Field
-          name="stream"
-          label={t("Stream")}
-          options={[
-            ["main", t("Main stream: sharp")],
-            ["sub", t("Sub stream: needs less space")],
-          ]}
-        />
-      )}
-      <Field name="user" label={t("User of the camera")} autocomplete="off" initial={previous.user} />
       <Field
-        name="password"
-        label={t("Password of the camera")}
-        type="password"
-        autocomplete="new-password"
-        initial={previous.password}
+        name="brand"
+        label={t("Brand")}
+        options={[["", t("Find it out")], ...plain(brands)]}
+        initial={previous.brand}
       />
-    </Form>
-  );
-}
-
-function NameCamera({ address, found }: { address: Address; found?: ProbeOut }) {
-  const { reloadCameras } = useShared();
-  const storage = useLoad(() => api("get_storage", {})).data;
-  const bytesPerDay = ((found?.tracks.reduce((sum, track) => sum + track.bitrate_bps, 0) ?? 0) / 8) * 86_400;
-  const save = async ({ text, list }: Values) => {
-    const given = { ...address, name: text("name"), groups: list("groups"), keep: keepOf(text("keep")) };
-    const { id, name } = await api("add_camera", given).catch((error: ApiError) => {
-      throw error.status === 409
-        ? ApiError.at("name", t("A camera has this name already. Choose another."))
-        : error;
-    });
-    previous = address;
-    reloadCameras();
-    announce(t("{0} was added", name), () => api("remove_camera", { id }).then(reloadCameras));
-  };
-  return (
-    <Form submit={t("Add the camera")} onSubmit={save}>
-      {found?.picture && (
-        <img
-          class="preview"
-          src={`data:image/jpeg;base64,${found.picture}`}
-          alt={t("Picture of the camera")}
-        />
-      )}
-      {found?.tracks.map(({ codec, width, height, fps, bitrate_bps, advice }) => (
-        <p>
-          {[codec, width && `${width}×${height}`, fps && `${Math.round(fps)} fps`, formatBitrate(bitrate_bps)]
-            .filter(Boolean)
-            .join(" · ")}
-          {advice && <small class="advice">{advice}</small>}
-        </p>
-      ))}
-      <Field name="name" label={t("Name")} placeholder={t("Front door")} required />
-      <GroupsField />
-      <KeepField
-        hint={
-          found &&
-          storage &&
-          t(
-            "A day takes about {0}; {1} are free. The default is {2}.",
-            formatBytes(bytesPerDay),
-            formatBytes(storage.free_bytes),
-            storage.keep,
-          )
-        }
-      />
+      <LoginFields {...previous} />
     </Form>
   );
 }

@@ -1,6 +1,15 @@
 // Changes one camera or many, with undo.
-import { GroupsField, KeepField, keepOf } from "./AddCamera";
 import { api } from "../api";
+import {
+  GroupsField,
+  KeepField,
+  LoginFields,
+  OptionFields,
+  choiceOf,
+  keepOf,
+  optionTexts,
+  optionsOf,
+} from "./CameraFields";
 import { announce, attempt } from "../ui/Dialog";
 import { Field, Form, Option, Values } from "../ui/Form";
 import { CameraOut, Operations } from "../operations";
@@ -33,6 +42,7 @@ const textsOf = (camera: CameraOut): Record<string, string> => ({
   keep: camera.keep?.replace(/d$/, "") ?? "",
   weight: String(camera.weight),
   enabled: String(camera.enabled),
+  ...optionTexts(camera),
 });
 
 /** Only the fields that differ from `initial`. */
@@ -49,6 +59,7 @@ function changeOf(values: Values, initial: Record<string, string>): Change {
     keep: keepOf(text("keep")),
     weight: Number(text("weight")),
     enabled: text("enabled") === "true",
+    ...optionsOf(values),
   };
   const changed = Object.entries(all).filter(
     ([name]) => values.has(name) && text(name) !== (initial[name] ?? ""),
@@ -60,8 +71,9 @@ const restore = ({ id, version }: CameraOut) => api("restore_camera", { id, vers
 
 /** Undo only these fields. The server restores an address, because the page lacks its password. */
 async function undo(camera: CameraOut, change: Change): Promise<void> {
-  if ("url" in change) await restore(camera);
-  const before = Object.entries(camera).filter(([name]) => name in change && name !== "url");
+  const addresses = ["url", "detect_url"];
+  if (addresses.some((name) => name in change)) await restore(camera);
+  const before = Object.entries(camera).filter(([name]) => name in change && !addresses.includes(name));
   await api("change_camera", { ...Object.fromEntries(before), id: camera.id });
 }
 
@@ -86,14 +98,7 @@ export function EditCameras({ cameras }: { cameras: CameraOut[] }) {
     await forAll(({ id }) => api("remove_camera", { id }));
     announce(t("Removed. The footage stays until it is too old."), () => forAll(restore));
   };
-  const choice = (name: string, options: Option[]) => {
-    const value = initial[name] ?? "";
-    return {
-      name,
-      initial: value,
-      options: options.some(([each]) => each === value) ? options : [[value, value] as const, ...options],
-    };
-  };
+  const choice = (name: string, options: Option[]) => choiceOf(name, options, initial[name]);
   return (
     <Form
       submit={t("Save")}
@@ -142,15 +147,10 @@ export function EditCameras({ cameras }: { cameras: CameraOut[] }) {
             hint={t("If you change address or login, type both user and password again.")}
             required
           />
-          <Field name="user" label={t("User of the camera")} autocomplete="off" />
-          <Field
-            name="password"
-            label={t("Password of the camera")}
-            type="password"
-            autocomplete="new-password"
-          />
+          <LoginFields />
         </>
       )}
+      {!declared && <OptionFields initial={initial} single={single} />}
     </Form>
   );
 }

@@ -1,6 +1,6 @@
 // How many days of footage fit, and the retention rules of groups and cameras.
 import { useState } from "preact/hooks";
-import { keepOf } from "./AddCamera";
+import { keepOf } from "./CameraFields";
 import { api } from "../api";
 import { announce, attempt, openDialog } from "../ui/Dialog";
 import { Field, Form, Option, Trouble, Values } from "../ui/Form";

@@ -50,6 +50,7 @@ export function Form({ submit, onSubmit, beside, children }: FormProps) {
       setRefusal(
         input ? { field, message: first!.message } : { field: "", message: (error as Error).message },
       );
+      input?.closest("details")?.setAttribute("open", "");
       input?.focus();
     }
     setBusy(false);
