@@ -14,23 +14,22 @@ from kilocam.ingest.probe import CameraSample
 from kilocam.playback import first_picture
 from kilocam.roles.stream_finder import LoginRefused, StreamFinder, StreamPlayer, open_player
 
+PLAY_S = 5.0
+
 
 class PlayingProber:
-    """The API's `CameraProber`; a main stream is played for `seconds`."""
-
-    def __init__(self, seconds: float = 5.0) -> None:
-        self._seconds = seconds
+    """The API's `CameraProber`."""
 
     async def probe(self, url: str) -> ProbeOut:
         """Describe the stream at `url`."""
         async with _player() as play:
-            sample = await play(url, self._seconds)
+            sample = await play(url, PLAY_S)
         return ProbeOut(tracks=_tracks(sample), picture=await _picture(sample), same_as=[])
 
     async def find(self, address: str, brand: str, *, is_onvif: bool) -> FoundStreamsOut:
         """Describe the camera at `address`, with both streams."""
         async with _player() as play:
-            found = await StreamFinder(play, self._seconds, brand).find(address, is_onvif=is_onvif)
+            found = await StreamFinder(play, PLAY_S, brand).find(address, is_onvif=is_onvif)
         return FoundStreamsOut(
             **found.summary(),
             url=found.streams.main,

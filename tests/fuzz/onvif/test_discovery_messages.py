@@ -45,4 +45,6 @@ def test_other_answers_are_ignored():
 
 def test_own_address_is_chosen_among_several():
     several = f"http://[fe80::1]/a http://169.254.1.1/a https://{HOST}/a {URL}"
-    assert [each.onvif_url for each in read(ANSWER.replace(URL.encode(), several.encode()))] == [URL]
+    assert [each.onvif_url for each in read(ANSWER.replace(URL.encode(), several.encode()))] == [
+        URL
+    ]

@@ -150,6 +150,12 @@ async def test_port_of_another_service_gets_no_login():
 def test_kinds_of_addresses_are_told_apart():
     for host in ("cam", "me:p@ss@10.0.0.1:554", "[fe80::1]:80", "HTTP://cam/"):
         assert parse_camera_host(host)
-    for other in ("cam/1", "cam:0", "rtmp://cam", "http://cam/?action=stream", "http://cam/onvif/1"):
+    for other in (
+        "cam/1",
+        "cam:0",
+        "rtmp://cam",
+        "http://cam/?action=stream",
+        "http://cam/onvif/1",
+    ):
         assert not parse_camera_host(other)
         assert not is_onvif_address(other)
