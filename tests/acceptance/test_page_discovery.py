@@ -41,7 +41,7 @@ def test_cameras_are_found_and_added(chromium, size):
         owner.click("Add a camera")
         owner.check("add-by-address")
         owner.click("Find cameras in the network")
-        owner.field("Network").fill("10.0.0.0/7")
+        owner.field("Network").fill("127.0.0.0/9")
         owner.click("Search this network")
         owner.is_refused_at("Network", "too large")
         owner.check("network")

@@ -86,12 +86,15 @@ def add(
     --user, or write '-' as URL: the command asks for the address, or reads it from standard input.
     """
     url = prompt_url(url, "URL")
-    fields["detect_url"] = prompt_url(detect_url, "detect URL") or None
+    fields["detect_url"] = prompt_url(detect_url, "detect URL")
     body: dict[str, object] = {"url": url, "user": user, "password": prompt_password(user)}
     if brand or is_onvif_address(url) or ("://" not in url and parse_camera_host(url)):
         body |= _find_streams(client, {**body, "brand": brand}, tenant)
-    body |= {name: value for name, value in fields.items() if value is not None}
-    body |= {"fill_gaps": not no_fill_gaps, "health": not no_health}
+    body |= {name: value for name, value in fields.items() if value not in (None, "")}
+    switched_off = {"fill_gaps": no_fill_gaps, "health": no_health}
+    body |= {name: False for name, is_off in switched_off.items() if is_off}
+    if body["transport"] == "auto":  # the default, which a server of an earlier release refuses
+        del body["transport"]
     added = client.call("POST", "/v1/cameras", query={"tenant": tenant}, body=body)
     click.echo(f"camera {added['id']} is added: {added['url']}")
 

@@ -61,6 +61,8 @@ def _lines(found: FoundCamera) -> Iterator[str]:
         if advice := advise_on_track(track, report.seconds):
             yield f"    {advice}"
     yield f"  transport: {report.transport}"
+    if report.fingerprint:
+        yield f"  certificate: sha256={report.fingerprint}"
     yield f"  quirks met: {', '.join(report.quirks) or 'none'}"
     if found.sub:
         yield f"sub stream: {redact_camera_url(found.streams.sub)}"

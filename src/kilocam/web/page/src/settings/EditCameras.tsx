@@ -14,6 +14,7 @@ import { announce, attempt } from "../ui/Dialog";
 import { Field, Form, Option, Values } from "../ui/Form";
 import { CameraOut, Operations } from "../operations";
 import { useShared } from "../session";
+import { StreamCosts } from "./StreamCosts";
 import { t } from "../i18n";
 
 type Change = Omit<Operations["change_camera"][0], "id">;
@@ -151,6 +152,12 @@ export function EditCameras({ cameras }: { cameras: CameraOut[] }) {
         </>
       )}
       {!declared && <OptionFields initial={initial} single={single} />}
+      {single && !cameras[0]!.url.startsWith("site:") && (
+        <details>
+          <summary>{t("What its streams cost")}</summary>
+          <StreamCosts camera={cameras[0]!.id} />
+        </details>
+      )}
     </Form>
   );
 }
