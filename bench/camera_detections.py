@@ -15,10 +15,11 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from types import SimpleNamespace
 
+import httpx
 import numpy as np
 from bench.recorder_harness import wait_until
 from bench.report import Check, at_least, at_most, parse_options, percentile, print_checks, within
@@ -84,6 +85,17 @@ def empty_kilocam() -> Iterator[RunningKilocam]:
         shutil.rmtree(folder, ignore_errors=True)
 
 
+@contextmanager
+def notified_user(client: Client, it: RunningKilocam) -> Iterator[httpx.Client]:
+    """The session of a user who is notified of people."""
+    user = client.invite_user(name="Anna", role="viewer")
+    client.put_notification_rule(id="people", name="People", classes=["person"], user=user["id"])
+    with httpx.Client(base_url=it.url, trust_env=False, timeout=30) as session:
+        login = {"invitation": user["link"].rpartition("/")[2], "password": "a long password"}
+        session.put("/v1/session/invitation", json=login).raise_for_status()
+        yield session
+
+
 def seconds_until(condition: Callable[[], object], limit_s: float = 60) -> float:
     begun = time.monotonic()
     while not condition() and time.monotonic() - begun < limit_s:
@@ -122,11 +134,11 @@ def measure_delays(client: Client, cameras: OnvifCameras) -> list[Check]:
     ]
 
 
-def check_finding(client: Client, it: RunningKilocam) -> list[Check]:
+def check_finding(client: Client, it: RunningKilocam, user: httpx.Client) -> list[Check]:
     person = own_events(client, "replace", "person")[0]
     results = client.search(query="person", cameras=["replace"])["items"]
     answer = client.ask(question="was there a person at replace today?")
-    seconds_until(lambda: client.list_notifications()["items"], 20)
+    seconds_until(lambda: user.get("/v1/notifications").json()["items"], 20)
     whole = [[0, 0], [1, 0], [1, 1], [0, 1]]
     client.put_rule(id="replace", name="private", kind="mask", polygon=whole)
     viewer = client.create_token(role="viewer", name="viewer")["token"]
@@ -138,7 +150,7 @@ def check_finding(client: Client, it: RunningKilocam) -> list[Check]:
     return [
         at_least("results of a search for the camera's person", len(results), 1),
         at_least("mentions in the answer to a question", str(answer).count(person["id"]), 1),
-        at_least("notifications", len(client.list_notifications()["items"]), 1),
+        at_least("notifications", len(user.get("/v1/notifications").json()["items"]), 1),
         at_least("contrast of its picture for an operator", contrast(it.token), 10),
         at_most("contrast for a viewer, with a mask", contrast(viewer), 2),
     ]
@@ -186,14 +198,16 @@ def measure_restart(client: Client, cameras: OnvifCameras, it: RunningKilocam) -
 
 def main() -> int:
     options = parse_options(__doc__, seconds=(20.0, "length of the comparison of the modes"))
-    with onvif_cameras() as cameras, empty_kilocam() as it, Client(it.url, it.token) as client:
+    with ExitStack() as stack:
+        cameras, it = stack.enter_context(onvif_cameras()), stack.enter_context(empty_kilocam())
+        client = stack.enter_context(Client(it.url, it.token))
         checks = [at_most("ONVIF processes without cameras", it.children().count("onvif-0"), 0)]
-        client.put_notification_rule(id="people", name="People", classes=["person"])
+        anna = stack.enter_context(notified_user(client, it))
         checks.append(add_cameras(client, cameras))
         with suppress(TimeoutError):
             wait_until(lambda: it.figure("analyst-0", "cameras") >= len(MODES), 60, "analysis")
         checks += measure_delays(client, cameras)
-        checks += check_finding(client, it)
+        checks += check_finding(client, it, anna)
         checks += measure_analysis(client, cameras, options.seconds)
         checks.append(measure_restart(client, cameras, it))
         offset_s = client.get_device(id="add")["clock_offset_s"]
