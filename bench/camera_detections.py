@@ -212,6 +212,7 @@ def main() -> int:
         checks.append(measure_restart(client, cameras, it))
         offset_s = client.get_device(id="add")["clock_offset_s"]
         checks.append(at_most("error of the clock offset, s", round(abs(offset_s - 3600), 1), 1))
+        seconds_until(lambda: client.list_events(class_="wrong_clock")["items"], 90)
         wrong = client.list_events(class_="wrong_clock")["items"]
         checks.append(at_least("events about the wrong clock", len(wrong), 1))
         checks.append(at_most("files that show the password", len(it.secrets_shown()), 0))

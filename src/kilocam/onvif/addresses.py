@@ -20,7 +20,7 @@ def parse_device_url(text: str) -> SplitResult:
     Raises:
         OnvifError: it is no HTTP address.
     """
-    url = _split(text)
+    url = _split(text.partition("#")[0])
     if url is None or url.scheme not in _DEFAULT_PORTS or not _is_host(url.hostname or ""):
         raise OnvifError(
             f"{redact_camera_url(text)!r} is no ONVIF address; "
@@ -28,6 +28,11 @@ def parse_device_url(text: str) -> SplitResult:
         )
     path = url.path if url.path.strip("/") else "/onvif/device_service"
     return url._replace(netloc=url.netloc.rpartition("@")[2], path=path)
+
+
+def read_fingerprint(text: str) -> str:
+    """From `#sha256=` at the end of an address: the only certificate to accept."""
+    return text.partition("#sha256=")[2].replace(":", "").lower()
 
 
 def on_configured_host(named: str, device: SplitResult) -> SplitResult:

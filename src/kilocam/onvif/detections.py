@@ -49,6 +49,8 @@ class CameraDetection:
     """Topic and source; a camera can have several detectors for one label."""
     name: str = ""
     """The name of a line or an input."""
+    video_sources: frozenset[str] = frozenset()
+    """The names that the message gives the sensor or channel."""
     is_initial: bool = False
     """It is the state at the start of a subscription, not a change."""
     age_us: int = 0
@@ -66,12 +68,14 @@ def parse_notification(notification: Element, age_us: int = 0) -> list[CameraDet
     operation = message.get("PropertyOperation")
     is_initial = operation == "Initialized"
     name = next((source[item] for item in _NAME_ITEMS if item in source), "")
+    videos = [v for item, v in source.items() if item == "source" or "videosource" in item]
     return [
         CameraDetection(
             label=label,
             is_active=False if operation == "Deleted" else state,
             detector=" ".join((topic, *source.values())),
             name=name if label in (LINE, INPUT) else "",
+            video_sources=frozenset(() if label == INPUT else videos),
             is_initial=is_initial,
             age_us=0 if is_initial else age_us,
         )

@@ -15,10 +15,12 @@ from xml.etree.ElementTree import Element
 
 from kilocam.core import Clock, SystemClock
 from kilocam.core.camera_url import url_login
+from kilocam.ingest import CertificatePins, ConnectFailed
 from kilocam.onvif.addresses import (
     MAX_ADDRESS_LENGTH,
     on_configured_host,
     parse_device_url,
+    read_fingerprint,
     service_address,
 )
 from kilocam.onvif.errors import (
@@ -28,7 +30,7 @@ from kilocam.onvif.errors import (
     OnvifUnreachableError,
     OnvifUnsupportedError,
 )
-from kilocam.onvif.http_post import HttpAnswer, TlsDialler, dial_verified, post, request_target
+from kilocam.onvif.http_post import HttpAnswer, HttpPoster, request_target
 from kilocam.onvif.xml_values import (
     clean_text,
     find_all,
@@ -91,7 +93,8 @@ class OnvifDevice:
         user: empty for a device without a login.
         password: never sent as it is, except to a device that demands Basic over HTTPS.
         timeout_s: the limit for each request.
-        dial_tls: opens HTTPS connections; by default the system must trust the certificate.
+        pins: for HTTPS. Without them, the system must trust the certificate, or `url` must end
+            with its fingerprint.
         clock: this machine's clock.
 
     Attributes:
@@ -105,13 +108,13 @@ class OnvifDevice:
         password: str = "",
         *,
         timeout_s: float = TIMEOUT_S,
-        dial_tls: TlsDialler = dial_verified,
+        pins: CertificatePins | None = None,
         clock: Clock | None = None,
     ) -> None:
         self._url = parse_device_url(url)
         self._login = (user, password) if user else None
         self._timeout_s = timeout_s
-        self._dial_tls = dial_tls
+        self._http = HttpPoster(read_fingerprint(url), pins)
         self._clock = clock or SystemClock()
         self._http_login = Authenticator(
             Credentials(user=user, password=password),
@@ -255,6 +258,9 @@ class OnvifDevice:
                 if self._is_new_challenge(answer):
                     answer = await self._post(url, message, is_signed)
             return self._read_response(answer, message.action.rpartition("/")[2])
+        except ConnectFailed as error:
+            reason = str(error).replace("rtsps://", "https://").replace("the address", "onvif_url")
+            raise OnvifUnreachableError(f"ONVIF device {reason}") from error
         except OSError as error:
             raise OnvifUnreachableError(f"{self}: {_explain(error, timeout_s)}") from error
         except OnvifAnswerError as error:
@@ -277,7 +283,7 @@ class OnvifDevice:
             body = message.serialise(self._login if is_signed else None, self.clock_offset_s or 0)
         except ValueError:  # XML cannot carry the user's name
             raise self._login_error() from None
-        return await post(url, headers, body, self._dial_tls)
+        return await self._http.post(url, headers, body)
 
     def _read_response(self, answer: HttpAnswer, operation: str) -> Element:
         from kilocam.onvif import soap
@@ -362,8 +368,6 @@ def _read_time_s(element: Element | None) -> float | None:
 
 
 def _explain(error: OSError, timeout_s: float) -> str:
-    if isinstance(error, ssl.SSLCertVerificationError):
-        return f"its certificate is not trusted ({error.verify_message}); install a valid one"
     if isinstance(error, ssl.SSLError):
         return "TLS failed; check whether onvif_url must begin with http:// or https://"
     if isinstance(error, TimeoutError):

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from urllib.parse import unquote
 from xml.etree.ElementTree import Element
 
 from kilocam.onvif.addresses import MAX_ADDRESS_LENGTH
@@ -35,6 +36,8 @@ class MediaProfile:
     has_audio_output: bool = False
     video_source: str = ""
     """The sensor or input; recorders and cameras with several lenses have more than one."""
+    source_configuration: str = ""
+    """The other name by which notifications refer to the video source."""
     url: str = ""
     """The RTSP address on the configured host, without a login."""
 
@@ -79,6 +82,30 @@ def choose_streams(profiles: Sequence[MediaProfile]) -> tuple[MediaProfile, Medi
     return main, max(smaller, key=_pixels, default=None)
 
 
+def find_other_sources(profiles: Sequence[MediaProfile], camera_url: str) -> frozenset[str]:
+    """The names of the video sources that a camera does not show, such as a recorder's channels.
+
+    Empty if the camera's address does not tell which source it is.
+    """
+    path, parameters = _split_stream(camera_url)
+    own = {
+        each.video_source
+        for each in profiles
+        if (theirs := _split_stream(each.url))[0] == path and theirs[1] >= parameters
+    }
+    names: dict[bool, set[str]] = {True: set(), False: set()}
+    for each in profiles:
+        names[each.video_source in own] |= {each.video_source, each.source_configuration}
+    return frozenset(names[False] - names[True] - {""} if own else ())
+
+
+def _split_stream(url: str) -> tuple[str, set[str]]:
+    """Path and parameters; a device names more parameters than users write."""
+    target = url.partition("://")[2].rpartition("@")[2].partition("/")[2].partition("#")[0]
+    path, _, query = unquote(target).lower().partition("?")
+    return path.rstrip("/"), set(query.split("&")) - {""}
+
+
 def _pixels(profile: MediaProfile) -> int:
     return profile.width * profile.height
 
@@ -107,6 +134,7 @@ def _parse_profile(element: Element, part: str) -> MediaProfile | None:
     encoder = find_one(element, part.format("VideoEncoder"))
     if encoder is None or not (token := clean_text(element.get("token"))):
         return None
+    source = find_one(element, part.format("VideoSource"))
     return MediaProfile(
         token=token,
         name=read_text(element, "Name"),
@@ -118,7 +146,8 @@ def _parse_profile(element: Element, part: str) -> MediaProfile | None:
         has_audio=has("AudioEncoder"),
         has_ptz=has("PTZ"),
         has_audio_output=has("AudioOutput", "AudioDecoder"),
-        video_source=read_text(element, part.format("VideoSource") + "/SourceToken"),
+        video_source=read_text(source, "SourceToken"),
+        source_configuration="" if source is None else clean_text(source.get("token")),
     )
 
 

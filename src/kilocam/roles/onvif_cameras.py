@@ -3,6 +3,7 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any, TypeAlias
 
@@ -10,6 +11,7 @@ from kilocam.bus import Bus
 from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay
 from kilocam.core.card_fills import CardReport
 from kilocam.core.device_reports import DeviceReport
+from kilocam.ingest import CertificatePins
 from kilocam.onvif import (
     OnvifAnswerError,
     OnvifDevice,
@@ -18,6 +20,7 @@ from kilocam.onvif import (
     OnvifUnsupportedError,
 )
 from kilocam.onvif.detection_joiner import DetectionJoiner
+from kilocam.onvif.profiles import find_other_sources, read_profiles
 from kilocam.onvif.subscription import PullPoint
 from kilocam.roles.camera_event_writer import CameraEventWriter
 from kilocam.roles.device_report_exchange import DeviceReportSender
@@ -104,7 +107,10 @@ class OnvifCamera:
 
     async def _connect(self) -> OnvifDevice:
         url, clock = self.assigned.options.onvif_url, self.services.clock
-        device = OnvifDevice.for_camera(url, self.assigned.url, clock=clock)
+        pins = CertificatePins(
+            self.services.installation.data.certificate_pins, self.assigned.tenant
+        )
+        device = OnvifDevice.for_camera(url, self.assigned.url, pins=pins, clock=clock)
         await device.open()
         information = await device.read_information()
         self._device, self._was_refused = device, False
@@ -138,11 +144,14 @@ class OnvifCamera:
 
     async def _follow_detections(self, device: OnvifDevice) -> None:
         """Raises if the device is lost; a device that only refuses subscriptions stays usable."""
+        other_sources = frozenset[str]()
+        with suppress(OnvifFaultError, OnvifAnswerError):
+            other_sources = find_other_sources(await read_profiles(device), self.assigned.url)
         while True:
             try:
                 async with PullPoint(device) as subscription:
                     try:
-                        await self._pull(subscription)
+                        await self._pull(subscription, other_sources)
                     finally:  # before the wait for the end of the subscription
                         self._lose_subscription()
             except OnvifUnsupportedError:
@@ -153,11 +162,12 @@ class OnvifCamera:
                 self._update(problem=str(error))
                 await self._retry.wait(error)
 
-    async def _pull(self, subscription: PullPoint) -> None:
+    async def _pull(self, subscription: PullPoint, other_sources: frozenset[str]) -> None:
         joiner, answer_count = self._joiner, 0
         self._update(is_subscribed=True, problem="")
         while True:
-            joiner.add(await subscription.pull(), self.services.clock.wall_us())
+            own = [e for e in await subscription.pull() if not e.video_sources & other_sources]
+            joiner.add(own, self.services.clock.wall_us())
             self._publish_detections()
             answer_count += 1
             if answer_count > 1:  # a camera that fails after its initial states is not well

@@ -2,12 +2,15 @@
 
 import asyncio
 import contextlib
+import re
+import ssl
 import subprocess
 import sys
 
 import pytest
 from tests.fakes.onvif_schema import check_answers
 
+from kilocam.ingest import CertificatePins
 from kilocam.onvif import (
     MediaProfile,
     OnvifAnswerError,
@@ -23,6 +26,7 @@ from kilocam.onvif import (
 )
 from kilocam.onvif.addresses import parse_device_url, service_address
 from kilocam.simulate.onvif import DeviceProfile, SimulatedDevice
+from kilocam.simulate.transports import self_signed_certificate
 
 PROFILES = [
     DeviceProfile("sub", "rtsp://inner.invalid:8554/b?x=1&y=2", 640, 360),
@@ -179,6 +183,28 @@ async def test_silent_device_is_unreachable():
     async with answering(b"") as url:
         with pytest.raises(OnvifUnreachableError, match="no answer"):
             await OnvifDevice(url, timeout_s=0.05).open()
+
+
+@pytest.mark.asyncio
+async def test_certificate_is_pinned_and_a_changed_one_gets_no_login(tmp_path):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+
+    def renew_certificate() -> None:
+        (tmp_path / "camera.pem").write_bytes(self_signed_certificate())
+        context.load_cert_chain(tmp_path / "camera.pem")
+
+    async def model(url: str) -> str:
+        async with connect_device(url, "admin", "p@ß:/", pins=CertificatePins(tmp_path)) as device:
+            return (await device.read_information()).model
+
+    renew_certificate()
+    async with simulated(tls=context) as camera:
+        assert await model(camera.url)
+        renew_certificate()
+        with pytest.raises(OnvifUnreachableError, match="has changed") as raised:
+            await model(camera.url)
+        assert camera.calls.count("GetDeviceInformation") == 1
+        assert await model(camera.url + re.search("#sha256=.*", str(raised.value))[0])
 
 
 def test_package_does_not_import_the_library():

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 from tests.fakes.onvif_schema import check_answers
@@ -10,14 +11,16 @@ from tests.fakes.onvif_schema import check_answers
 from kilocam.core import CameraKey, SystemClock
 from kilocam.core.analysis_results import ResultDeferred, ResultRejected
 from kilocam.core.camera_options import CameraOptions
+from kilocam.core.data_dir import DataDir
 from kilocam.core.reported_events import EventSource, ReportedEvent
 from kilocam.roles.camera_event_writer import CameraEventWriter
 from kilocam.roles.device_report_exchange import DeviceReportSender
+from kilocam.roles.installation import Installation
 from kilocam.roles.local_assignments import recorded_elsewhere
 from kilocam.roles.onvif_cameras import OnvifCameras, OnvifServices
 from kilocam.roles.onvif_demand import OnvifDemand
 from kilocam.roles.recorder_assignment import AssignedCamera, write_assignment
-from kilocam.simulate.onvif import SimulatedDevice
+from kilocam.simulate.onvif import DeviceProfile, SimulatedDevice
 
 KEY = CameraKey("default", "gate")
 
@@ -42,7 +45,7 @@ class Process:
     def __init__(self, device, tasks):
         self.device, self.events, self.offsets = device, {}, []
         self.services = OnvifServices(
-            installation=None,
+            installation=Installation(DataDir(Path("unused")), None),
             child=None,
             bus=None,
             clock=SystemClock(),
@@ -98,6 +101,19 @@ async def test_detections_become_events_at_our_time():
         await process.cameras.assign([recorded_elsewhere(assigned(device.url))])
         assert (process.report, device.events.subscription_count) == (None, 0)
         check_answers(device)
+
+
+@pytest.mark.asyncio
+async def test_detections_of_another_channel_are_dropped():
+    own = DeviceProfile("1", "rtsp://recorder.invalid/a?unicast=true", video_source="first")
+    other = DeviceProfile("2", "rtsp://recorder.invalid/b", video_source="sensor")
+    async with running(profiles=[own, other]) as process:
+        await process.serve()
+        await until(lambda: process.report.is_subscribed)
+        process.device.fire("person")  # it names the source "sensor"
+        process.device.fire("input")
+        await until(lambda: process.events)
+        assert set(process.events) == {"input"}
 
 
 @pytest.mark.asyncio
