@@ -16,6 +16,7 @@ import { CameraOut, Operations } from "../operations";
 import { useShared } from "../session";
 import { StreamCosts } from "./StreamCosts";
 import { t } from "../i18n";
+import { DeviceStatus } from "./DeviceStatus";
 
 type Change = Omit<Operations["change_camera"][0], "id">;
 const WEIGHTS: Option[] = [
@@ -112,6 +113,7 @@ export function EditCameras({ cameras }: { cameras: CameraOut[] }) {
         )
       }
     >
+      {single && cameras[0]!.onvif_url && <DeviceStatus camera={cameras[0]!.id} />}
       {single ? (
         <Field name="name" label={t("Name")} initial={initial.name} required />
       ) : (
