@@ -6,6 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from kilocam.fleet.camera_brands import CameraBrand
+from kilocam.ingest import CertificatePins
 from kilocam.onvif import (
     MediaProfile,
     OnvifDevice,
@@ -52,7 +53,7 @@ async def find_onvif_url(host: str, ports: Sequence[int]) -> str:
 
 async def describe_camera(onvif_url: str, user: str, password: str) -> CameraDescription:
     """Ask the device service; raises `OnvifError`."""
-    async with connect_device(onvif_url, user, password) as device:
+    async with connect_device(onvif_url, user, password, pins=CertificatePins()) as device:
         information = await device.read_information()
         profiles = await read_profiles(device)
         choose_streams(profiles)  # raises without a profile
