@@ -105,6 +105,17 @@ def test_people_keep_their_events_across_windows(analyser: WindowAnalyser, busy:
     assert max(sum(one in window for window in windows) for one in everyone) >= 7
 
 
+def test_window_that_is_left_to_the_camera_is_decoded_without_detection(
+    analyser: WindowAnalyser, busy: Recording
+) -> None:
+    first = analyser.analyse(_task(busy, 0))
+    task = dataclasses.replace(_task(busy, 2, first.state, whole=True), detects_objects=False)
+    outcome = analyser.analyse(task)
+    assert outcome.grey is not None
+    assert not {"detector", "whole", "tiles"} & set(outcome.stages)
+    assert not outcome.findings.objects
+
+
 def test_backlog_window_is_analysed_whole(analyser: WindowAnalyser, busy: Recording) -> None:
     outcome = analyser.analyse(_task(busy, 4, whole=True))
     times = {b.at_us - T0 for each in outcome.findings.objects for b in each.boxes}
