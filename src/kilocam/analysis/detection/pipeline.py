@@ -70,6 +70,8 @@ class DetectionState:
     """State of a camera between analyses."""
 
     background: Background | None = None
+    sub_stream_area: Box | None = None
+    """The background was learnt from a sub stream with this area; None: from the main stream."""
     detected_us: int = 0
     """Time of the last object detection."""
     tracker: bytes = b""
@@ -237,8 +239,11 @@ class _Analysis:
         self._detector = detector
         self._stopwatch_ns = stopwatch_ns
         self._previous = _previous_findings(task)
-        self._background = task.state.background
-        self._detected_us = task.state.detected_us
+        self._area = task.sub_stream.alignment.area if task.sub_stream else None
+        # Two streams differ at every edge, which would look like motion for a minute.
+        is_same_stream = self._area == task.state.sub_stream_area
+        self._background = task.state.background if is_same_stream else None
+        self._detected_us = task.state.detected_us if is_same_stream else 0
         self._changed: Box | None = None
         self._grey: Grey | None = None
         self._blocks: PixelBlocks | None = None
@@ -303,6 +308,7 @@ class _Analysis:
         )
         state = DetectionState(
             background=self._background,
+            sub_stream_area=self._area,
             detected_us=self._detected_us,
             tracker=pickle.dumps(self.tracker) if self.tracker.tracks else b"",
             last_findings=findings,
