@@ -41,6 +41,7 @@ _AUDITED_VALUES = frozenset({
     "id", "name", "role", "grants", "enabled", "cameras", "groups", "keep", "clip", "link",
     "expires_in", "query", "question", "mode", "masked", "dry_run", "version", "classes",
     "camera", "group", "keep_events", "keep_key_frames", "before_event", "after_event", "network",
+    "preset",
 })  # fmt: skip
 """Fields whose values the audit log shows. Others may be secret, so it only names them."""
 
@@ -185,6 +186,7 @@ class Operation(Generic[In, Out]):
         media_type: The media type of a `BinaryAnswer`.
         in_system: Whether it also works in the tenant `SYSTEM`.
         tool: Whether MCP offers it to language models; only if it changes nothing.
+        repeats: Clients call it all the time, so the audit log notes it once in ten minutes.
         in_header: Fields of the input that REST takes as headers, by their alias.
         accepts: Media types of the request body if it is not JSON. The input's field `body` reads
             it; all other fields are in the query.
@@ -207,6 +209,7 @@ class Operation(Generic[In, Out]):
     media_type: str = "application/json"
     in_system: bool = False
     tool: bool = False
+    repeats: bool = False
     in_header: tuple[str, ...] = ()
     accepts: tuple[str, ...] = ()
     body_bytes: int = MAX_BODY_BYTES
@@ -246,7 +249,7 @@ class Operation(Generic[In, Out]):
                 parts.append(f"{name}={to_json(value).decode()}")
             elif not reads:
                 parts.append(name)
-        caller.audit(self.name, camera, " ".join(parts), repeats=reads or self.tool)
+        caller.audit(self.name, camera, " ".join(parts), repeats=reads or self.tool or self.repeats)
 
 
 class Catalogue:

@@ -1,0 +1,184 @@
+"""Operations that turn a camera: pan, tilt, zoom and presets.
+
+All need the role operator for the camera. Masks are fixed in the picture, so whoever turns a camera
+can look behind them, and operators may do that anyway. None is a tool for language models.
+"""
+
+from dataclasses import asdict
+from functools import partial
+from typing import Annotated
+
+from pydantic import Field, StringConstraints
+
+from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.core import CameraKey, KilocamError, check_id
+from kilocam.fleet import Role
+from kilocam.onvif import OnvifError, OnvifUnsupportedError
+from kilocam.onvif.controls import MAX_MOVE_S, CameraControls
+from kilocam.onvif.ptz import MAX_NAME_CHARS, NoSuchPresetError, Preset, Velocity
+
+CONTROL_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
+    OnvifError: (502, "camera"),
+    OnvifUnsupportedError: (409, "not-supported"),
+    NoSuchPresetError: (404, "not-found"),
+}
+_Speed = Annotated[float, Field(ge=-1, le=1)]
+
+
+class ControlledCamera(ApiModel):
+    """A camera."""
+
+    id: str
+
+
+class ControlsOut(ApiModel):
+    """What a camera can do; nothing without `onvif_url`."""
+
+    pan_tilt: bool
+    zoom: bool
+    home: bool
+    presets: bool
+    talk: Annotated[bool, Field(description="It has a speaker: WS /v1/cameras/{id}/talk.")]
+
+
+class MoveCamera(ControlledCamera):
+    """Speeds, as shares of the camera's highest ones."""
+
+    pan: Annotated[_Speed, Field(description="-1 is left, 1 is right.")] = 0
+    tilt: Annotated[_Speed, Field(description="-1 is down, 1 is up.")] = 0
+    zoom: Annotated[_Speed, Field(description="-1 is out, 1 is in.")] = 0
+    seconds: Annotated[
+        float,
+        Field(ge=0.1, le=MAX_MOVE_S, description="It stops then, unless another move follows."),
+    ] = 1
+
+
+class SavePreset(ControlledCamera):
+    """The name for the present position; a preset of this name is replaced."""
+
+    name: Annotated[
+        str,
+        StringConstraints(
+            strip_whitespace=True,
+            min_length=1,
+            max_length=MAX_NAME_CHARS,
+            pattern=r"^[^\x00-\x1f\x7f\uFFFE\uFFFF]*$",  # XML cannot carry these
+        ),
+    ]
+
+
+class OnePreset(ControlledCamera):
+    """A preset of a camera."""
+
+    preset: Annotated[str, Field(max_length=MAX_NAME_CHARS, description="From `list_presets`.")]
+
+
+class PresetOut(ApiModel):
+    """A position that the camera has stored."""
+
+    preset: Annotated[str, Field(description="The camera's id for it.")]
+    name: str
+
+
+class PresetList(ApiModel):
+    """All presets of a camera."""
+
+    items: list[PresetOut]
+    next_cursor: None = None
+
+
+class CameraControlOperations:
+    """The operations."""
+
+    def __init__(self, controls: CameraControls) -> None:
+        self._controls = controls
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the operations to the catalogue."""
+        operation = partial(Operation, needs=Role.OPERATOR, reach=Reach.CAMERA)
+        catalogue.add(operation(
+            name="get_controls", summary="Find out whether a camera can turn, zoom and talk.",
+            method="GET", path="/v1/cameras/{id}/controls",
+            takes=ControlledCamera, gives=ControlsOut, call=self.describe,
+        ))  # fmt: skip
+        catalogue.add(operation(
+            name="move_camera", summary="Pan, tilt or zoom a camera for some seconds.",
+            method="POST", path="/v1/cameras/{id}/ptz/move", status=204, repeats=True,
+            takes=MoveCamera, gives=Nothing, call=self.move,
+        ))  # fmt: skip
+        catalogue.add(operation(
+            name="stop_camera", summary="Stop the movement of a camera.",
+            method="POST", path="/v1/cameras/{id}/ptz/stop", status=204, repeats=True,
+            takes=ControlledCamera, gives=Nothing, call=self.stop,
+        ))  # fmt: skip
+        catalogue.add(operation(
+            name="go_home", summary="Turn a camera to its home position.",
+            method="POST", path="/v1/cameras/{id}/ptz/home", status=204,
+            takes=ControlledCamera, gives=Nothing, call=self.go_home,
+        ))  # fmt: skip
+        catalogue.add(operation(
+            name="list_presets", summary="List the positions that a camera has stored.",
+            method="GET", path="/v1/cameras/{id}/presets",
+            takes=ControlledCamera, gives=PresetList, call=self.list_presets,
+        ))  # fmt: skip
+        catalogue.add(operation(
+            name="save_preset", summary="Store the present position of a camera in it.",
+            method="POST", path="/v1/cameras/{id}/presets",
+            takes=SavePreset, gives=PresetOut, call=self.save_preset,
+        ))  # fmt: skip
+        catalogue.add(operation(
+            name="go_to_preset", summary="Turn a camera to a stored position.",
+            method="POST", path="/v1/cameras/{id}/ptz/preset",
+            takes=OnePreset, gives=PresetOut, call=self.go_to_preset,
+        ))  # fmt: skip
+        catalogue.add(operation(
+            name="remove_preset", summary="Remove a stored position from a camera.",
+            method="DELETE", path="/v1/cameras/{id}/presets/{preset:text}",
+            takes=OnePreset, gives=PresetOut, call=self.remove_preset,
+        ))  # fmt: skip
+
+    async def describe(self, caller: Caller, given: ControlledCamera) -> ControlsOut:
+        """Ask the camera; this also prepares the connection for the first move."""
+        ptz, has_speaker = await self._controls.describe(_key(caller, given))
+        return ControlsOut(**asdict(ptz), talk=has_speaker)
+
+    async def move(self, caller: Caller, given: MoveCamera) -> Nothing:
+        """Start a move."""
+        velocity = Velocity(pan=given.pan, tilt=given.tilt, zoom=given.zoom)
+        await self._controls.move(_key(caller, given), velocity, given.seconds)
+        return Nothing()
+
+    async def stop(self, caller: Caller, given: ControlledCamera) -> Nothing:
+        """Stop all axes."""
+        await self._controls.stop(_key(caller, given))
+        return Nothing()
+
+    async def go_home(self, caller: Caller, given: ControlledCamera) -> Nothing:
+        """Start the way to the home position."""
+        await self._controls.go_home(_key(caller, given))
+        return Nothing()
+
+    async def list_presets(self, caller: Caller, given: ControlledCamera) -> PresetList:
+        """The presets, in the camera's order."""
+        presets = await self._controls.list_presets(_key(caller, given))
+        return PresetList(items=[_shown(each) for each in presets])
+
+    async def save_preset(self, caller: Caller, given: SavePreset) -> PresetOut:
+        """Save the position."""
+        return _shown(await self._controls.save_preset(_key(caller, given), given.name))
+
+    async def go_to_preset(self, caller: Caller, given: OnePreset) -> PresetOut:
+        """Start the way to a preset."""
+        return _shown(await self._controls.go_to_preset(_key(caller, given), given.preset))
+
+    async def remove_preset(self, caller: Caller, given: OnePreset) -> PresetOut:
+        """Remove a preset; the answer names it."""
+        return _shown(await self._controls.remove_preset(_key(caller, given), given.preset))
+
+
+def _key(caller: Caller, given: ControlledCamera) -> CameraKey:
+    return CameraKey(caller.tenant, check_id("camera", given.id))
+
+
+def _shown(preset: Preset) -> PresetOut:
+    return PresetOut(preset=preset.token, name=preset.name)
