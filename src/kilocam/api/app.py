@@ -31,6 +31,7 @@ from kilocam.api.middleware import (
     HeadRequestMiddleware,
 )
 from kilocam.api.openapi import PROBLEM_RESPONSE, openapi_document
+from kilocam.api.operations.camera_controls import CONTROL_PROBLEMS
 from kilocam.api.operations.events import EVENT_PROBLEMS
 from kilocam.api.operations.outputs import OUTPUT_PROBLEMS
 from kilocam.api.operations.sites import SITE_PROBLEMS
@@ -95,6 +96,7 @@ PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     PlaybackError: (503, "no-pictures"),
     ProviderFailed: (503, "unavailable"),
     ClipUnavailable: (507, "storage"),
+    **CONTROL_PROBLEMS,
     **EVENT_PROBLEMS,
     **OUTPUT_PROBLEMS,
     **SITE_PROBLEMS,
@@ -342,6 +344,7 @@ _PAGE_HEADERS = {
         "default-src 'self'; media-src 'self' blob:; worker-src 'self' blob:; "
         "img-src 'self' blob: data:; style-src 'self' 'unsafe-inline'; frame-ancestors 'none'"
     ),
+    "Permissions-Policy": "microphone=(self), camera=()",
     "X-Content-Type-Options": "nosniff",
     "Referrer-Policy": "no-referrer",
 }

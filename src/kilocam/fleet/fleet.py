@@ -30,7 +30,15 @@ from kilocam.fleet.keyring import Keyring
 from kilocam.fleet.pagination import check_limit, make_page, read_all_pages
 from kilocam.fleet.rules import CameraRuleStore
 from kilocam.fleet.tokens import TokenStore
-from kilocam.fleet.types import Camera, CameraChange, CameraInput, FleetEvent, ListPage, Tenant
+from kilocam.fleet.types import (
+    Assignment,
+    Camera,
+    CameraChange,
+    CameraInput,
+    FleetEvent,
+    ListPage,
+    Tenant,
+)
 
 _SQL = load_queries("kilocam.fleet")
 
@@ -183,6 +191,12 @@ class Fleet:
         """
         async with tenant_transaction(self._database, tenant) as transaction:
             return camera_from_row(await self._row(transaction, tenant, camera))
+
+    async def enabled_assignment(self, tenant: str, camera: str) -> Assignment | None:
+        """One camera with its credentials; None if it is switched off. Raises `FleetNotFound`."""
+        async with tenant_transaction(self._database, tenant) as transaction:
+            row = await self._row(transaction, tenant, camera)
+        return self._camera_rows.assignment(row) if row["enabled"] else None
 
     async def has_secret(self, tenant: str, camera: str) -> bool:
         """Whether the address of a camera contains more than is shown of it."""

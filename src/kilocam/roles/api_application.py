@@ -22,6 +22,7 @@ from kilocam.api.operations.ask import AskOperations
 from kilocam.api.operations.backfill import BackfillOperations
 from kilocam.api.operations.caller_data import AnswerSources
 from kilocam.api.operations.camera_card import CameraCardOperations
+from kilocam.api.operations.camera_controls import CameraControlOperations
 from kilocam.api.operations.camera_csv import CameraCsvOperations
 from kilocam.api.operations.camera_device import CameraDeviceOperations
 from kilocam.api.operations.camera_discovery import CameraDiscoveryOperations
@@ -50,6 +51,7 @@ from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import GuessLimit
 from kilocam.api.request_tracing import TracingMiddleware
 from kilocam.api.share_links import ShareLinkRoutes
+from kilocam.api.talk_websocket import TalkWebSocket
 from kilocam.api.user_sign_in import UserSignInRoutes
 from kilocam.core.metrics import Metrics
 from kilocam.events import (
@@ -81,6 +83,7 @@ from kilocam.notifications import (
 from kilocam.outputs import OutputStatusReader
 from kilocam.roles.api_server import ApiServer, open_clip_files, site_footage_receiver
 from kilocam.roles.api_stores import ApiStores
+from kilocam.roles.camera_controls import open_camera_controls
 from kilocam.roles.camera_discovery import discover_cameras, own_networks
 from kilocam.roles.camera_health import CameraHealthMonitor
 from kilocam.roles.camera_probe import PlayingProber
@@ -135,11 +138,13 @@ async def build_application(
         footage=stores.playback.footage, lease=notifications.checks_health,
     )  # fmt: skip
     clips = open_clip_files(installation, stores.database)
+    controls = open_camera_controls(installation, stores, peers, stack)
     subjects: Sequence[_Operations] = (
         *_camera_operations(installation, stores, health),
         *await _operations(installation, stores, services, server, stack),
         UserOperations(stores.users, sign_in.credentials, stores.audit_log, notifications.inbox),
         AccountOperations(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
+        CameraControlOperations(controls),
         LayoutOperations(documents),
         CameraDeviceOperations(stores.fleet, server.devices),
         CameraCardOperations(stores.fleet, server.devices),
@@ -159,6 +164,7 @@ async def build_application(
         app.add_middleware(TracingMiddleware)
     EventStreamRoutes(stores.feed, stores.cameras, identity, ProblemTranslator(PROBLEMS)).mount(app)
     AlertStreamRoute(stores.searches, stores.cameras, stores.feed, identity).mount(app)
+    TalkWebSocket(controls, identity, ProblemTranslator(PROBLEMS), peers).mount(app)
     sign_in.mount(app)
     ShareLinkRoutes(
         documents=documents, files=clips, sessions=stores.sessions, identity=identity,

@@ -44,6 +44,8 @@ TABLE = [
     (GATE_OPERATORS, OPERATORS, """get_pipeline put_rule remove_rule evaluate_rule keep_footage
         remove_case add_case_note get_kept_clip export_case share_case revoke_share_link"""),
     (GATE_OPERATORS, OPERATORS, "get_card get_device"),
+    (GATE_OPERATORS, OPERATORS, """get_controls move_camera stop_camera go_home list_presets
+        save_preset go_to_preset remove_preset"""),
     (GATE_OPERATORS, None, "list_cases"),
     (VIEWERS, None, """show_digest list_models plan_operation list_operations get_operation
         follow_operation"""),
