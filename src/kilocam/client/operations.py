@@ -19,6 +19,7 @@ from kilocam.client.schemas import (
     CaseOut,
     Changes,
     CodeKeyOut,
+    ControlsOut,
     CountList,
     DeliveryOut,
     DeviceOut,
@@ -51,6 +52,8 @@ from kilocam.client.schemas import (
     PipelineOut,
     PlanOut,
     PresenceMode,
+    PresetList,
+    PresetOut,
     ProbeOut,
     PushKeyOut,
     ResultList,
@@ -164,6 +167,46 @@ class ClientOperations:
     @operation("GET", "/v1/cameras/{id}/card")
     def get_card(self, *, id: str) -> CardOut:
         """Get the gaps that were filled from a camera's SD card."""
+
+    @operation("GET", "/v1/cameras/{id}/controls")
+    def get_controls(self, *, id: str) -> ControlsOut:
+        """Find out whether a camera can turn, zoom and talk."""
+
+    @operation("POST", "/v1/cameras/{id}/ptz/move")
+    def move_camera(
+        self,
+        *,
+        id: str,
+        pan: float = ...,
+        tilt: float = ...,
+        zoom: float = ...,
+        seconds: float = ...,
+    ) -> None:
+        """Pan, tilt or zoom a camera for some seconds."""
+
+    @operation("POST", "/v1/cameras/{id}/ptz/stop")
+    def stop_camera(self, *, id: str) -> None:
+        """Stop the movement of a camera."""
+
+    @operation("POST", "/v1/cameras/{id}/ptz/home")
+    def go_home(self, *, id: str) -> None:
+        """Turn a camera to its home position."""
+
+    @operation("GET", "/v1/cameras/{id}/presets")
+    def list_presets(self, *, id: str) -> PresetList:
+        """List the positions that a camera has stored."""
+
+    @operation("POST", "/v1/cameras/{id}/presets")
+    def save_preset(self, *, id: str, name: str) -> PresetOut:
+        """Store the present position of a camera in it."""
+
+    @operation("POST", "/v1/cameras/{id}/ptz/preset")
+    def go_to_preset(self, *, id: str, preset: str) -> PresetOut:
+        """Turn a camera to a stored position."""
+
+    @operation("DELETE", "/v1/cameras/{id}/presets/{preset}")
+    def remove_preset(self, *, id: str, preset: str) -> PresetOut:
+        """Remove a stored position from a camera."""
 
     @operation("GET", "/v1/cameras.csv")
     def export_cameras(self) -> bytes:

@@ -215,6 +215,24 @@ class CardOut(TypedDict):
     fills: NotRequired[list[CardFillOut]]
 
 
+class ControlsOut(TypedDict):
+    pan_tilt: bool
+    zoom: bool
+    home: bool
+    presets: bool
+    talk: bool
+
+
+class PresetOut(TypedDict):
+    preset: str
+    name: str
+
+
+class PresetList(TypedDict):
+    items: list[PresetOut]
+    next_cursor: NotRequired[None]
+
+
 class ImportedRow(TypedDict):
     line: int
     id: str

@@ -25,6 +25,9 @@ export type OperationOut = { id: string; kind: "look_again"; state: string; prog
 export type OperationList = { items: Array<OperationOut>; next_cursor?: null; };
 export type CardFillOut = { start: string; end: string; cause: "not_connected" | "refused" | "timed_out" | "unauthorized" | "not_found" | "protocol_error" | "ended_by_camera" | "silent" | "stalled" | "recorder_stopped" | "recorder_died" | "recorder_frozen" | "disk_full" | "disk_failed" | "disk_slow" | "damaged" | "camera_removed" | "at_site" | "away" | "expired" | "unknown"; state: "open" | "waiting" | "filled" | "partly" | "failed"; seconds: number; filled_seconds: number; by_clock: boolean; problem: string; };
 export type CardOut = { state: "off" | "on" | "unavailable"; problem?: string; waiting?: number; fills?: Array<CardFillOut>; };
+export type ControlsOut = { pan_tilt: boolean; zoom: boolean; home: boolean; presets: boolean; talk: boolean; };
+export type PresetOut = { preset: string; name: string; };
+export type PresetList = { items: Array<PresetOut>; next_cursor?: null; };
 export type ImportedRow = { line: number; id: string; result: "added" | "changed" | "unchanged" | "refused"; problem: string; };
 export type ImportOut = { rows: Array<ImportedRow>; ignored_columns: Array<string>; };
 export type DeviceOut = { state: "off" | "connecting" | "connected" | "failed"; problem?: string; manufacturer?: string; model?: string; firmware?: string; serial_number?: string; features?: Array<string>; clock_offset_s?: number | null; subscribed?: boolean; analysis?: "usual" | "fallback" | "triggered" | "replaced"; };
@@ -147,6 +150,14 @@ export type Operations = {
   cancel_operation: [{ id: string; }, OperationOut];
   follow_operation: [{ id: string; }, OperationOut];
   get_card: [{ id: string; }, CardOut];
+  get_controls: [{ id: string; }, ControlsOut];
+  move_camera: [{ id: string; pan?: number; tilt?: number; zoom?: number; seconds?: number; }, null];
+  stop_camera: [{ id: string; }, null];
+  go_home: [{ id: string; }, null];
+  list_presets: [{ id: string; }, PresetList];
+  save_preset: [{ id: string; name: string; }, PresetOut];
+  go_to_preset: [{ id: string; preset: string; }, PresetOut];
+  remove_preset: [{ id: string; preset: string; }, PresetOut];
   export_cameras: [{ }, Blob];
   import_cameras: [{ dry_run?: boolean; body: Blob; }, ImportOut];
   get_device: [{ id: string; }, DeviceOut];
@@ -265,6 +276,14 @@ export const ROUTES = {
   cancel_operation: ["DELETE", "/v1/operations/{id}"],
   follow_operation: ["GET", "/v1/operations/{id}/stream"],
   get_card: ["GET", "/v1/cameras/{id}/card"],
+  get_controls: ["GET", "/v1/cameras/{id}/controls"],
+  move_camera: ["POST", "/v1/cameras/{id}/ptz/move"],
+  stop_camera: ["POST", "/v1/cameras/{id}/ptz/stop"],
+  go_home: ["POST", "/v1/cameras/{id}/ptz/home"],
+  list_presets: ["GET", "/v1/cameras/{id}/presets"],
+  save_preset: ["POST", "/v1/cameras/{id}/presets"],
+  go_to_preset: ["POST", "/v1/cameras/{id}/ptz/preset"],
+  remove_preset: ["DELETE", "/v1/cameras/{id}/presets/{preset}"],
   export_cameras: ["GET", "/v1/cameras.csv"],
   import_cameras: ["POST", "/v1/cameras.csv"],
   get_device: ["GET", "/v1/cameras/{id}/device"],
