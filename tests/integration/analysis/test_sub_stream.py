@@ -137,3 +137,13 @@ def test_streams_are_compared_seldom() -> None:
     assert comparisons(StreamComparison(area=whole), moves=False) == 4
     assert 4 < comparisons(StreamComparison(area=whole), moves=True) < 15
     assert 4 < comparisons(StreamComparison(), moves=False) < 15
+
+
+def test_change_of_the_stream_is_no_motion(analyse: Analyse) -> None:
+    footage = stream("main").between(T0, T0 + S)
+    before = analyse(replace(task_at(T0), sub_stream=None, footage=footage))
+    task = replace(task_at(T0 + 1_500_000), state=before.state)
+    read = lookup(stream("main"), stream("cropped"))
+    outcome = analyse_sub_stream(task, read, PictureReader(), analyse)
+    assert not outcome.changed
+    assert outcome.findings.objects, "the detector runs all the same"
