@@ -43,7 +43,7 @@ from kilocam.media import PictureArray, VideoEncoding, encode_media
 
 S = 1_000_000
 FPS, WINDOW_S, STEP_S = 5, 2, 6
-FIRST_S, PAUSE_S = 120, 31
+FIRST_S, PAUSE_S = 120, 37
 """Quiet time before the first fault and after each; it is odd, so faults begin amid a GOP, too."""
 LIMIT_S = {"frozen": 30, "black": 30, "covered": 30, "moved": 60, "out_of_focus": 75}
 OTHER_FILMS = ("bikes.mp4", "bigbuckbunny.mp4", "carphone.mp4")

@@ -7,6 +7,7 @@ changes the prediction of the blocks after it.
 """
 
 from collections import deque
+from collections.abc import Iterable
 from typing import NamedTuple
 
 import numpy as np
@@ -18,11 +19,12 @@ _COMPARED = 4
 """Earlier key frames; one of them probably had the same quantiser."""
 _MIN_CONTRAST = 14
 _MIN_BLOCKS = 16
-_EQUAL_SHARE = 0.2
+_FROZEN_SHARE, _DOUBTFUL_SHARE, _LIVE_SHARE = 0.15, 0.08, 0.025
+"""Shares of equal blocks. A frozen picture has few at first, while the encoder's rate settles."""
 _FROZEN_US = 15_000_000
 _MIN_MATCHES = 2
-_THAWED_US = 120_000_000
-"""Without a visible change, it takes this long without equal blocks to end the fault."""
+_MIN_MISSES = 4
+"""Without a visible change, so many key frames in a row must differ to end the fault."""
 _VISIBLE_STEP = 8
 _MAX_CHANGED_CELLS = 2
 _MAX_OVERLAY_CELLS = 250
@@ -37,50 +39,60 @@ class _KeyFrame(NamedTuple):
 class FrozenPictureCheck:
     """Follows one camera."""
 
-    __slots__ = ("_first_us", "_grey", "_key_frames", "_last_us", "_matches")
+    __slots__ = ("_first_us", "_grey", "_key_frames", "_matches", "_misses")
 
     def __init__(self) -> None:
         self._grey: Grey | None = None
         self._key_frames: deque[_KeyFrame] = deque(maxlen=_COMPARED)
-        self._first_us = self._last_us = self._matches = 0
+        self._first_us = self._matches = self._misses = 0
 
     def observe(
         self, at_us: int, gop_us: int, grey: Grey, blocks: PixelBlocks
     ) -> tuple[bool, int] | None:
         """Whether the picture is frozen and since when; None if that is not known yet."""
         before, self._grey = self._grey, grey
-        if before is None:
-            self._last_us = at_us
-        elif _has_changed(before, grey):
+        has_changed = before is not None and _has_changed(before, grey)
+        if has_changed:
             self._key_frames.clear()
-            self._key_frames.append(_KeyFrame(at_us, gop_us, blocks))
-            self._matches, self._last_us = 0, at_us
-            return False, at_us
+            self._matches = self._misses = 0
         # Later pictures of a GOP may repeat its key frame, whatever the sensor gives.
         if not self._key_frames or self._key_frames[-1].gop_us != gop_us:
-            self._compare(_KeyFrame(at_us, gop_us, blocks))
-        if at_us - self._last_us >= _THAWED_US:
+            self._add(_KeyFrame(at_us, gop_us, blocks))
+        if has_changed:
+            return False, at_us
+        if self._misses >= _MIN_MISSES:
             self._matches = 0
-            return False, self._last_us
+            return False, self._key_frames[0].at_us
         if self._matches >= _MIN_MATCHES and at_us - self._first_us >= _FROZEN_US:
             return True, self._first_us
         return None
 
-    def _compare(self, new: _KeyFrame) -> None:
-        contrasts = np.frombuffer(new.blocks.contrasts, np.uint8)
-        textured = contrasts >= max(_MIN_CONTRAST, int(contrasts.sum()) // contrasts.size)
-        count = np.count_nonzero(textured)
-        digests = np.frombuffer(new.blocks.digests, np.uint64)
-        for old in self._key_frames if count >= _MIN_BLOCKS else ():
-            if old.blocks.size != new.blocks.size:
-                continue
-            equal = np.frombuffer(old.blocks.digests, np.uint64) == digests
-            if np.count_nonzero(equal & textured) >= _EQUAL_SHARE * count:
-                if not self._matches:
-                    self._first_us = old.at_us
-                self._matches, self._last_us = self._matches + 1, new.at_us
-                break
+    def _add(self, new: _KeyFrame) -> None:
+        share = _greatest_equal_share(new.blocks, (each.blocks for each in self._key_frames))
+        if not self._matches and share < _LIVE_SHARE:
+            self._first_us = new.at_us
+        elif not self._matches:
+            self._first_us = max(self._first_us, self._key_frames[0].at_us)
+        self._matches += share >= _FROZEN_SHARE
+        self._misses = self._misses + 1 if self._key_frames and share < _DOUBTFUL_SHARE else 0
         self._key_frames.append(new)
+
+
+def _greatest_equal_share(new: PixelBlocks, earlier: Iterable[PixelBlocks]) -> float:
+    """The share of the blocks with texture that one earlier picture has, too.
+
+    It is 0 if the last picture shares next to none: a film that is played in a loop is not frozen.
+    """
+    contrasts = np.frombuffer(new.contrasts, np.uint8)
+    textured = contrasts >= max(_MIN_CONTRAST, int(contrasts.sum()) // contrasts.size)
+    count = int(np.count_nonzero(textured))
+    comparable = b"".join(each.digests for each in earlier if each.size == new.size)
+    if count < _MIN_BLOCKS or not comparable:
+        return 0.0
+    digests = np.frombuffer(comparable, np.uint64).reshape(-1, contrasts.size)
+    equal = (digests == np.frombuffer(new.digests, np.uint64)) & textured
+    counts = equal.sum(axis=1).tolist()
+    return float(max(counts) / count) if counts[-1] >= _LIVE_SHARE * count else 0.0
 
 
 def _has_changed(before: Grey, now: Grey) -> bool:

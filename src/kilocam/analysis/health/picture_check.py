@@ -113,6 +113,7 @@ class PictureCheck:
         """Take a picture; returns the verdicts that have changed."""
         elapsed_us = at_us - self._at_us
         if 0 <= elapsed_us < MIN_INTERVAL_US:
+            self._check_frozen(at_us, gop_us, grey, blocks)  # any change proves that it is not
             return []
         if not 0 < elapsed_us <= _MAX_PAUSE_US:  # an outage, or the clock was set back
             self._seen, self._frozen, self._other = {}, FrozenPictureCheck(), None
@@ -128,10 +129,7 @@ class PictureCheck:
             self._note("black", is_present=False)
             self._note("covered", is_present=False)
             self._check_view(scene, likeness, blocks, elapsed_us)
-        if self._seen.get("black", (False,))[0] or self._seen.get("covered", (False,))[0]:
-            self._note("frozen", is_present=False)
-        elif blocks and (frozen := self._frozen.observe(at_us, gop_us, grey, blocks)):
-            self._seen["frozen"] = frozen
+        self._check_frozen(at_us, gop_us, grey, blocks)
         return self._decide()
 
     def forget_view(self) -> None:
@@ -140,6 +138,18 @@ class PictureCheck:
         for label in ("moved", "covered", "out_of_focus"):
             self._seen.pop(label, None)
             self.verdicts.pop(label, None)
+
+    def _shows(self, label: FaultLabel) -> bool:
+        return label in self._seen and self._seen[label][0]
+
+    def _check_frozen(
+        self, at_us: int, gop_us: int, grey: Grey, blocks: PixelBlocks | None
+    ) -> None:
+        if self._shows("black") or self._shows("covered"):
+            self._frozen = FrozenPictureCheck()
+            self._note("frozen", is_present=False)
+        elif blocks and (frozen := self._frozen.observe(at_us, gop_us, grey, blocks)):
+            self._seen["frozen"] = frozen
 
     def _is_blank(self, scene: SceneFeatures, likeness: float) -> bool:
         if scene.detail < max(_BLANK_DETAIL, _BLANK_DETAIL_SHARE * scene.brightness):
@@ -164,8 +174,8 @@ class PictureCheck:
             self._seen.pop("black", None)  # it may be a night, and the day is not known
         else:
             # A cover near the limit of darkness is one fault, not two in turn.
-            is_black = self._seen.get("black", (False,))[0] and scene.brightness < 2 * _DARK
-            is_covered = self._seen.get("covered", (False,))[0] and scene.brightness > _DARK / 2
+            is_black = self._shows("black") and scene.brightness < 2 * _DARK
+            is_covered = self._shows("covered") and scene.brightness > _DARK / 2
             is_black = is_black or (is_dark and not is_covered)
             self._note("black", is_present=is_black)
             self._note("covered", is_present=not is_black)
@@ -208,7 +218,7 @@ class PictureCheck:
         first = contrasts.size * 4 // 5
         strongest = np.partition(contrasts, first)[first:]
         sharpness = float(strongest.sum()) / strongest.size / max(scene.spread, 1.0)
-        was_blurred = self._seen.get("out_of_focus", (False,))[0]
+        was_blurred = self._shows("out_of_focus")
         if usual.size != blocks.size or not usual.has_light_of(scene):
             self._seen.pop("out_of_focus", None)
             usual.sharpness, usual.size = sharpness, blocks.size
