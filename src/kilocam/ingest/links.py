@@ -5,10 +5,12 @@ So sessions read all transports alike and at intervals, and plain TCP needs no l
 """
 
 import asyncio
+import errno
 import socket
 from typing import TypeAlias
 
 _WRITE_WAIT_S = 0.01
+_READS_AT_ONCE = 4
 
 
 class Layer:
@@ -20,10 +22,16 @@ class Layer:
         """Decoded data that the caller has not read yet."""
         self._unsent = b""
         self._has_ended = False
+        self._error: OSError | None = None
+        """Why the link has ended; raised after the data before it was read."""
 
     def _decode(self, data: memoryview) -> bytes:
-        """Convert received bytes; raises `OSError` if they are invalid."""
+        """Convert received bytes; call `_fail` if they are invalid."""
         return bytes(data)
+
+    def _fail(self, why: str) -> None:
+        """End the link after the data that was valid."""
+        self._has_ended, self._error = True, OSError(errno.EPROTO, why)
 
     def _encode(self, data: bytes) -> bytes:
         """Convert bytes to send."""
@@ -32,18 +40,32 @@ class Layer:
     def _write(self, data: bytes) -> int:
         return self._below.send(data)
 
-    def _read(self, scratch: memoryview) -> bytes:
-        count = self._below.recv_into(scratch)
-        self._has_ended = not count
-        return self._decode(scratch[:count]) if count else b""
+    def _read(self, scratch: memoryview) -> bool:
+        """Add to the ready data; return whether the link below may have more."""
+        try:
+            count = self._below.recv_into(scratch)
+            self._has_ended = not count
+            self._ready += self._decode(scratch[:count]) if count else b""
+        except BlockingIOError:
+            return False
+        except OSError as error:
+            self._has_ended, self._error = True, error
+            return False
+        return count == len(scratch)
 
     def recv_into(self, buffer: memoryview) -> int:
-        """As for a socket: 0 at the end, `BlockingIOError` without data."""
-        if not self._ready and not self._has_ended:
-            self._ready = self._read(buffer)
+        """As for a socket: 0 at the end, `BlockingIOError` without data.
+
+        Decoded data is shorter, so this reads on. Callers take a short read for an empty socket.
+        """
+        for _ in range(_READS_AT_ONCE):
+            if len(self._ready) >= len(buffer) or self._has_ended or not self._read(buffer):
+                break
         count = min(len(self._ready), len(buffer))
         if not count and not self._has_ended:
             raise BlockingIOError
+        if not count and self._error is not None:
+            raise self._error
         buffer[:count], self._ready = self._ready[:count], self._ready[count:]
         return count
 

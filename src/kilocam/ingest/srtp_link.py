@@ -1,6 +1,5 @@
 """A layer that decrypts SRTP, so that the log has plain RTP and needs no key (quirk 19)."""
 
-import errno
 from collections.abc import Sequence
 
 from kilocam.ingest.links import Layer, Link
@@ -18,19 +17,18 @@ class _Medium:
         self.is_encrypted = setup.is_required
         """Some cameras name a key, but do not encrypt."""
         self._receivers = [SrtpCipher(key, sending=False) for key in setup.camera_keys]
-        self._rejected = 0
+        self.rejected = 0
+        """Invalid packets since the last valid one."""
 
     def decrypt(self, packet: bytes) -> bytes | None:
         for receiver in self._receivers:
             if (plain := receiver.decrypt(packet)) is not None:
                 if plain[1] not in RTCP:
-                    self._receivers, self.is_encrypted, self._rejected = [receiver], True, 0
+                    self._receivers, self.is_encrypted, self.rejected = [receiver], True, 0
                 return plain
         if not self.is_encrypted:
             return packet
-        self._rejected += 1
-        if self._rejected >= MAX_REJECTED:
-            raise OSError(errno.EBADMSG, "its SRTP packets do not fit the key that it named")
+        self.rejected += 1
         return None
 
 
@@ -55,7 +53,10 @@ class SrtpLink(Layer):
         self._ready = self._decode(memoryview(rest))
 
     def _decode(self, data: memoryview) -> bytes:
-        return self._convert(self._incoming, bytes(data), sending=False)
+        plain = self._convert(self._incoming, bytes(data), sending=False)
+        if any(medium.rejected >= MAX_REJECTED for medium in self._media.values()):
+            self._fail("its SRTP packets do not fit the key that it named")
+        return plain
 
     def _encode(self, data: bytes) -> bytes:
         return self._convert(self._outgoing, data, sending=True)

@@ -61,15 +61,18 @@ class TlsLink(Layer):
                 self._unsent = self._outgoing.read()
                 self.flush()
             return b"".join(records)
-        except ssl.SSLError:
-            if not records:
-                raise
+        except ssl.SSLError as error:
+            self._fail(f"TLS failed ({_reason(error)})")
         self._has_ended = True
         return b"".join(records)
 
     def _encode(self, data: bytes) -> bytes:
         self._tls.write(data)
         return self._outgoing.read()
+
+
+def _reason(error: ssl.SSLError) -> str:
+    return (error.reason or "no answer").replace("_", " ").lower()
 
 
 @cache
@@ -110,8 +113,9 @@ async def open_tls(
     try:
         link = await _negotiate(dial, address[0], _context(None))
     except ssl.SSLError as error:
-        reason = (error.reason or "no answer").replace("_", " ").lower()
-        text = f"TLS failed ({reason}); is this its port for rtsps://, with TLS 1.2 or newer?"
+        text = (
+            f"TLS failed ({_reason(error)}); is this its port for rtsps://, with TLS 1.2 or newer?"
+        )
         raise ConnectFailed(GapCause.PROTOCOL, "{}:{}: ".format(*address) + text) from None
     shown = link.fingerprint
     if shown == expected or (not expected and pins is not None):

@@ -25,6 +25,7 @@ WEBSOCKET_PATH = "/rtsp-over-websocket"
 SUBPROTOCOL = "rtsp.onvif.org"
 _TUNNELLED = "application/x-rtsp-tunnelled"
 _MAX_HEAD_BYTES = 16_384
+_MAX_CHUNK_HEAD_BYTES = 300
 _MAX_MESSAGE_BYTES = 16 << 20
 _STATUS = re.compile(rb"HTTP/1\.[01] +(\d{3})")
 _END_OF_HEAD = re.compile(rb"\n\r?\n")
@@ -76,8 +77,8 @@ class HttpTunnel(Layer):
             elif size := _CHUNK_SIZE.match(rest, pos):
                 self._chunk_left, pos = int(size[1], 16), size.end()
                 self._has_ended = not self._chunk_left
-            elif len(rest) - pos > 300:
-                raise OSError(errno.EPROTO, "the HTTP tunnel has an invalid chunk")
+            elif len(rest) - pos > _MAX_CHUNK_HEAD_BYTES:
+                self._fail("the HTTP tunnel has an invalid chunk")
             else:
                 break
         self._tail = rest[pos:]
@@ -115,9 +116,9 @@ class WebSocketTunnel(Layer):
         protocol.receive_data(bytes(data))
         frames = (event for event in protocol.events_received() if isinstance(event, Frame))
         received = b"".join(frame.data for frame in frames if frame.opcode in DATA_OPCODES)
-        if protocol.parser_exc is not None and not received:
-            raise OSError(errno.EPROTO, "the WebSocket tunnel has an invalid frame")
         self._has_ended = protocol.state is not State.OPEN
+        if protocol.parser_exc is not None:
+            self._fail("the WebSocket tunnel has an invalid frame")
         answers = b"".join(protocol.data_to_send())
         if answers and not self._unsent and not self._has_ended:  # pongs
             self._unsent = answers
@@ -125,7 +126,7 @@ class WebSocketTunnel(Layer):
         return received
 
     def _encode(self, data: bytes) -> bytes:
-        if self._has_ended or self._protocol.parser_exc is not None:
+        if self._has_ended:
             raise BrokenPipeError(errno.EPIPE, "the WebSocket tunnel is closed")
         self._protocol.send_binary(data)
         return b"".join(self._protocol.data_to_send())

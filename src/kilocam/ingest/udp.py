@@ -146,7 +146,6 @@ class UdpLink(Layer):
         self._outgoing = Demultiplexer(frozenset(ports.by_channel))
         self._ready = self._decode(memoryview(rest))
         self._is_finishing = False
-        self._error: OSError | None = None
         self._history = deque([(0, 0, 0)], maxlen=_REPORTS_PER_MINUTE + 1)
         self.has_packets = False
         """Whether a datagram of the camera has arrived."""
@@ -202,21 +201,9 @@ class UdpLink(Layer):
         """Stop waiting for missing packets, because the next read is the last one."""
         self._is_finishing = True
 
-    def recv_into(self, buffer: memoryview) -> int:
-        """See `Layer.recv_into`. An error of the RTSP connection follows the last packets."""
-        count = super().recv_into(buffer)
-        if not count and self._error is not None:
-            raise self._error
-        return count
-
-    def _read(self, scratch: memoryview) -> bytes:
-        parts = []
-        try:
-            parts.append(super()._read(scratch))
-        except BlockingIOError:
-            pass
-        except OSError as error:
-            self._error, self._has_ended = error, True
+    def _read(self, scratch: memoryview) -> bool:
+        super()._read(scratch)
+        parts: list[bytes] = []
         now_us = self._monotonic_us()
         for channel, port in self._by_channel.items():
             self._drain(port, now_us)
@@ -224,7 +211,8 @@ class UdpLink(Layer):
             start = b"$%c" % channel
             for packet in port.packets.take(None if is_last else now_us):
                 parts += start, len(packet).to_bytes(2, "big"), packet
-        return b"".join(parts)
+        self._ready += b"".join(parts)
+        return False
 
     def _drain(self, port: _Port, now_us: int) -> None:
         """Read the datagrams of the camera's host, whichever of its ports they come from."""
