@@ -57,6 +57,7 @@ _USB_MODES = "; ".join((
 """Modes of a USB camera, the best first. GStreamer would take the largest one, however slow."""
 _SOURCES: Mapping[str, tuple[GStreamerElement, ...]] = {
     "gst+rtsp": _URI_SOURCE,
+    "gst+rtsps": _URI_SOURCE,
     "rtmp": (
         GStreamerElement(factory="rtmp2src", properties={"location": URL_PLACEHOLDER}),
         _DECODE,

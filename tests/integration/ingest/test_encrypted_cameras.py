@@ -21,6 +21,7 @@ from tests.integration.ingest.test_transports import (
 
 from kilocam.core.camera_options import Transport
 from kilocam.ingest import CertificatePins, ConnectFailed, TcpDialler, connect, connect_camera
+from kilocam.media import GStreamerPipelines
 from kilocam.rtsp import AccessUnitReader
 from kilocam.simulate import CameraGroup, SimulatedFleet, SimulatedTransports, Simulator
 
@@ -67,6 +68,25 @@ async def test_self_signed_certificate_is_accepted_when_pinned(certificate: Path
     connected.close()
     assert {track.codec for track in connected.tracks} == {"h264", "mpeg4-generic"}
     assert connected.fingerprint == fingerprint
+
+
+@pytest.mark.asyncio
+async def test_gstreamer_accepts_only_the_named_certificate(
+    certificate: Path, url: str, tmp_path: Path
+) -> None:
+    body = certificate.read_text().partition("-----BEGIN PRIVATE")[0]
+    fingerprint = hashlib.sha256(ssl.PEM_cert_to_DER_cert(body)).hexdigest()
+    pipelines, url = GStreamerPipelines(tmp_path), f"gst+{url}"
+    try:
+        with pytest.raises(ConnectFailed, match=f"#sha256={fingerprint}"):
+            await connect_camera(url, TcpDialler(), pipelines)
+        with pytest.raises(ConnectFailed, match="certificate"):
+            await connect_camera(f"{url}#sha256={'0' * 64}", TcpDialler(), pipelines)
+        connected = await connect_camera(f"{url}#sha256={fingerprint}", TcpDialler(), pipelines)
+        connected.connection.close()
+        assert {track.codec for track in connected.tracks} == {"h264", "mpeg4-generic"}
+    finally:
+        await pipelines.close()
 
 
 @pytest.mark.asyncio
