@@ -173,7 +173,7 @@ class CameraControls:
 
     async def _read_device(self, settings: Assignment) -> _KnownCamera:
         url, pins = settings.options.onvif_url, CertificatePins(self._pin_folder, settings.tenant)
-        device = OnvifDevice.for_camera(url, settings.url, timeout_s=_REQUEST_S)
+        device = OnvifDevice.for_camera(url, settings.url, timeout_s=_REQUEST_S, pins=pins)
         await device.open()
         profiles = own_profiles(settings, await read_profiles(device))
         driver = PtzDriver(settings.key, await open_head(device, profiles))

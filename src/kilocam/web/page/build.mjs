@@ -19,6 +19,7 @@ async function asset(name, content) {
 
 const icon = await asset("icon.png", await readFile("icon.png"));
 const worker = await asset("worker.js", await readFile("src/notifications/worker.js"));
+const microphone = await asset("microphone.js", await readFile("src/controls/microphone.js"));
 const manifest = await asset(
   "manifest.json",
   JSON.stringify({
@@ -33,7 +34,7 @@ const manifest = await asset(
 );
 const { metafile } = await build({
   entryPoints: ["src/main.tsx"],
-  define: { WORKER_URL: JSON.stringify(worker) },
+  define: { WORKER_URL: JSON.stringify(worker), MICROPHONE_URL: JSON.stringify(microphone) },
   bundle: true,
   minify: true,
   format: "esm",

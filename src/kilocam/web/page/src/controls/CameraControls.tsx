@@ -1,0 +1,72 @@
+// Turning a camera and talking through it, as far as the camera can and the user may.
+import { useRef, useState } from "preact/hooks";
+import { api } from "../api";
+import { operates, useShared } from "../session";
+import { Trouble } from "../ui/Form";
+import { useLoad } from "../ui/useLoad";
+import { HoldButton, useRelease } from "./HoldButton";
+import { Presets } from "./Presets";
+import { PtzPad } from "./PtzPad";
+import { talk } from "./talk";
+import { t } from "../i18n";
+import "./controls.css";
+
+const RENEW_MS = 60_000; // also keeps the server's connection to the camera open
+
+export function CameraControls({ id, isMasked }: { id: string; isMasked: boolean }) {
+  const { cameras, session } = useShared();
+  const isOnvif = cameras.some((each) => each.id === id && each.onvif_url && each.enabled);
+  return isOnvif && operates(session, id) ? <Controls key={id} {...{ id, isMasked }} /> : null;
+}
+
+function Controls({ id, isMasked }: { id: string; isMasked: boolean }) {
+  const loaded = useLoad(() => api("get_controls", { id }), [id], RENEW_MS);
+  const [trouble, onTrouble] = useState("");
+  const controls = loaded.data;
+  if (!controls) return loaded.trouble ? <p class="dim">{t("No controls: {0}", loaded.trouble)}</p> : null;
+  const turns = controls.pan_tilt || controls.zoom;
+  const recalls = controls.presets || controls.home;
+  if (!turns && !recalls && !controls.talk) return null;
+  return (
+    <section class="camera-controls" aria-label={t("Camera controls")}>
+      {turns && <PtzPad {...{ id, controls, onTrouble }} />}
+      {controls.talk && <TalkButton {...{ id, onTrouble }} />}
+      {recalls && <Presets {...{ id, controls, onTrouble }} />}
+      {isMasked && (turns || recalls) && (
+        <p class="dim">{t("Masks do not turn with the camera: viewers may then see what they hide now.")}</p>
+      )}
+      <Trouble text={trouble} />
+    </section>
+  );
+}
+
+const TALK_LABELS = { idle: t("Hold to talk"), connecting: t("Connecting…"), ready: t("Speak now") };
+
+function TalkButton({ id, onTrouble }: { id: string; onTrouble: (text: string) => void }) {
+  const [state, setState] = useState<keyof typeof TALK_LABELS>("idle");
+  const stop = useRef(() => {});
+  const start = () => {
+    stop.current();
+    onTrouble("");
+    setState("connecting");
+    stop.current = talk(id, {
+      onReady: () => setState("ready"),
+      onEnd: (trouble) => {
+        setState("idle");
+        onTrouble(trouble);
+      },
+    });
+  };
+  useRelease(() => stop.current());
+  return (
+    <HoldButton
+      class="talk"
+      pressed={state !== "idle"}
+      onPress={start}
+      onRelease={() => stop.current()}
+      onActivate={() => (state === "idle" ? start() : stop.current())}
+    >
+      {TALK_LABELS[state]}
+    </HoldButton>
+  );
+}
