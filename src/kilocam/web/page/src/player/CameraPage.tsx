@@ -1,6 +1,7 @@
 // The player: up to nine cameras, live or at a moment of the past, above their timeline.
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { Camera, clipUrl, iso, snapshotUrl, timelapseUrl } from "../api";
+import { CameraControls } from "../controls/CameraControls";
 import { AwayFootage } from "./AwayFootage";
 import { CameraFaults } from "./CameraFaults";
 import { FetchFromSite } from "./FetchFromSite";
@@ -220,6 +221,9 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
         {/* Rules are drawn on the main stream, and the sub stream may show another part. */}
         {!several && !sub && <RulesOverlay {...rules} />}
       </div>
+      {moment === null && !several && (
+        <CameraControls id={id} isMasked={rules.rules.some((rule) => rule.kind === "mask")} />
+      )}
       <FootageTimeline
         {...{ from, to, at: current, found: footage }}
         onScrub={setScrubbed}
