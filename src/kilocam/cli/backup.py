@@ -35,7 +35,7 @@ from kilocam.supervisor.status import DataLock
 
 FORMAT = 1
 _ABOUT = "backup.json"
-_FOLDERS = ("assignments", "films")
+_FOLDERS = ("assignments", "certificate-pins", "films")
 """Folders of the data directory that are copied, in addition to all files in it."""
 _EXCLUDED = ("keys.json", "storage.json", "clock.json")
 """The keys are copied separately; another machine has other disks and another clock."""

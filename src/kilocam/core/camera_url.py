@@ -4,7 +4,7 @@ import re
 from ipaddress import ip_address
 
 REMOTE_SCHEMES = frozenset({
-    "rtsp", "rtsps", "gst+rtsp", "rtmp", "rtmps", "srt", "udp", "rtp", "http", "https",
+    "rtsp", "rtsps", "gst+rtsp", "gst+rtsps", "rtmp", "rtmps", "srt", "udp", "rtp", "http", "https",
 })  # fmt: skip
 """Schemes of cameras on a network."""
 LOCAL_SCHEMES = frozenset({"file", "v4l2"})

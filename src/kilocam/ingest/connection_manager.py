@@ -103,6 +103,7 @@ class ConnectionManager:
         self._poll_wheel = PollWheel(clock)
         self._group: asyncio.TaskGroup | None = None
         self._last_session = 0
+        self._lost_in_ended_sessions = 0
         self.crashes = 0
         """Attempts that ended with an internal error; each is logged."""
 
@@ -153,6 +154,11 @@ class ConnectionManager:
         """Number of cameras that play."""
         return len(self._streams)
 
+    @property
+    def lost_packets(self) -> int:
+        """Packets that UDP has lost, of all cameras."""
+        return self._lost_in_ended_sessions + sum(stream.lost_packets for stream in self._streams)
+
     def status(self) -> list[CameraStatus]:
         """The current state of each camera."""
         return [self._status(camera) for camera in self._cameras.values()]
@@ -202,6 +208,7 @@ class ConnectionManager:
             self._poll_wheel.remove(camera.stream)
             self._streams.pop(camera.stream, None)
             camera.stream.close()
+            self._lost_in_ended_sessions += camera.stream.lost_packets
             camera.missing_since_us = camera.stream.end_us or camera.stream.session.started_us
             camera.cause = cause
         if camera.running is not None:
@@ -325,6 +332,7 @@ class ConnectionManager:
         camera.bytes += stream.bytes
         camera.frames += stream.frames
         camera.lost_packets += stream.lost_packets
+        self._lost_in_ended_sessions += stream.lost_packets
         camera.last_packet_us = stream.last_packet_us
         camera.missing_since_us = stream.end_us or stream.session.started_us
         if stream.frames:

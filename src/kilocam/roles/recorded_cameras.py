@@ -57,6 +57,11 @@ class RecordedCameras:
         """Delay of the last round of reads."""
         return self._ingest.lag_us
 
+    @property
+    def lost_packets(self) -> int:
+        """Packets that UDP has lost, of all streams."""
+        return self._ingest.lost_packets
+
     def status(self) -> list[CameraStatus]:
         """The state of each camera."""
         statuses = self._ingest.status()

@@ -28,6 +28,9 @@ def show_recorder_metrics(child: RoleProcess, ingest: RecordedCameras, writer: L
     metrics.watch_gauge(
         "lag_seconds", "Delay in reading the cameras' sockets.", lambda: max(0, ingest.lag_us) / 1e6
     )
+    metrics.watch_counter(
+        "lost_packets", "Packets of cameras that UDP has lost.", lambda: ingest.lost_packets
+    )
     metrics.watch_counters(
         "stored_bytes",
         "Bytes written; `disk` is the position in `storage.path`, from 0.",

@@ -109,7 +109,8 @@ export function CameraStateLabel({ camera, silentSince }: StateProps) {
   const { status } = camera;
   const place = isAtSite(camera) ? t("at its site · ") : "";
   const rates = status.bitrate_bps
-    ? t("{0}{1} · {2} fps", place, formatBitrate(status.bitrate_bps), Math.round(status.fps))
+    ? t("{0}{1} · {2} fps", place, formatBitrate(status.bitrate_bps), Math.round(status.fps)) +
+      (status.transport ? ` · ${status.transport.toUpperCase()}` : "")
     : place; // not measured yet
   // One that plays has a reason where its footage is not stored, for instance.
   const trouble = status.reason || faultNames(camera);
