@@ -29,7 +29,7 @@ _AUDIO_RATES = {"g722": 16_000, "g723_1": 8000, "pcm_s16be": 16_000, "aac": 44_1
 
 
 def write_film(file: Path, video: str, audio: str = "", *, seconds: int = 7) -> Path:
-    """Write numbered pictures, and a tone if `audio` names an encoder; the file ends in `.nut`."""
+    """Write numbered pictures, and a tone if `audio` names an encoder. `.nut` holds all codecs."""
     encoder, pixels, options = VIDEO_ENCODERS[video]
     with av.open(str(file), "w") as out:
         pictures = out.add_stream(encoder, rate=FPS, options=options)

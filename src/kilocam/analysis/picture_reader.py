@@ -23,8 +23,8 @@ from kilocam.media import (
     PictureFormat,
     Sample,
     decode_all,
+    rtp_picture_format,
 )
-from kilocam.media.codec_config import rtp_picture_format
 from kilocam.rtsp import AccessUnitReader, UnitKind
 
 _EncodedPicture: TypeAlias = tuple[Sample, PictureFormat]

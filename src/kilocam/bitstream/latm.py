@@ -10,6 +10,8 @@ from kilocam.bitstream.aac import AudioSpecificConfig, read_audio_config
 from kilocam.bitstream.bit_reader import BitReader, BitWriter
 from kilocam.bitstream.errors import BitstreamError
 
+_SYNC_EXTENSION = 0x2B7
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StreamMuxConfig:
@@ -26,7 +28,7 @@ def parse_stream_mux(data: bytes) -> StreamMuxConfig:
     Raises:
         BitstreamError: it is truncated, or has a form that no known camera sends.
     """
-    return _stream_mux(BitReader(data[:64]))
+    return _stream_mux(BitReader(data[:64]), in_sdp=True)
 
 
 def build_stream_mux(audio: AudioSpecificConfig) -> bytes:
@@ -38,7 +40,7 @@ def build_stream_mux(audio: AudioSpecificConfig) -> bytes:
     return bits.to_bytes()
 
 
-def _stream_mux(bits: BitReader) -> StreamMuxConfig:
+def _stream_mux(bits: BitReader, *, in_sdp: bool = False) -> StreamMuxConfig:
     if bits.flag():
         raise BitstreamError("audioMuxVersion 1 is not supported")
     bits.u(1)  # allStreamsSameTimeFraming
@@ -50,7 +52,12 @@ def _stream_mux(bits: BitReader) -> StreamMuxConfig:
         bits.u(14)
     if bits.flag():  # extensionFlag
         raise BitstreamError("LATM with an extended GASpecificConfig is not supported")
-    if bits.u(3):  # frameLengthType
+    # GStreamer ends the configuration here, or after the sync extension of its encoder.
+    is_short = in_sdp and bits.left < 8
+    length_type = 0 if is_short else bits.u(3)
+    if is_short or (in_sdp and length_type and length_type << 8 | bits.u(8) == _SYNC_EXTENSION):
+        return StreamMuxConfig(audio=audio, frame_count=frames)
+    if length_type:
         raise BitstreamError("LATM with frames of a fixed length is not supported")
     bits.u(8)  # latmBufferFullness
     if bits.flag():  # otherDataPresent

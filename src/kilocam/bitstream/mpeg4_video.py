@@ -1,6 +1,7 @@
 """Headers of MPEG-4 part 2 video (ISO/IEC 14496-2 section 6.2): the layer, and its pictures."""
 
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kilocam.bitstream.bit_reader import BitReader
@@ -15,7 +16,7 @@ _SIMPLE_OBJECT = 1
 _EXTENDED_ASPECT = 15
 _ASPECTS = {2: (12, 11), 3: (10, 11), 4: (16, 11), 5: (40, 33)}
 _VBV_BITS = 79
-_PREDICTED = 1
+_PREDICTED, _BIDIRECTIONAL = 1, 2
 _HEADER_BYTES = 32
 
 
@@ -28,20 +29,47 @@ class Mpeg4Layer:
     sar: tuple[int, int]
     low_delay: bool
     """There are no B-frames."""
-    time_bits: int
-    """Size of vop_time_increment."""
+    clock_rate: int
+    """Ticks a second of the times in the pictures' headers."""
     interlaced: bool
+
+    def read_time(self, bits: BitReader) -> tuple[int, int, int]:
+        """Read the start of a picture's header: its type, and its time in seconds and ticks.
+
+        The seconds count from the picture before. Raises `BitstreamError` if it is truncated.
+        """
+        kind, seconds = bits.u(2), 0
+        while bits.flag():  # modulo_time_base
+            seconds += 1
+        return kind, seconds, _marked(bits, _time_bits(self.clock_rate))
+
+    def offsets(self, pictures: Sequence[bytes], clock_rate: int) -> list[int]:
+        """Times of consecutive pictures after the first one, in ticks of `clock_rate`.
+
+        Raises:
+            BitstreamError: a header is truncated.
+        """
+        times: list[int] = []
+        reference = 0
+        for picture in pictures:
+            at = picture.find(VOP_START) + 4
+            kind, seconds, ticks = self.read_time(BitReader(picture[at : at + _HEADER_BYTES]))
+            if not times:
+                reference = ticks
+            elif kind == _BIDIRECTIONAL:  # shown shortly before the last reference picture
+                times.append(reference - (reference - ticks) % self.clock_rate)
+                continue
+            else:
+                step = seconds * self.clock_rate + ticks - reference % self.clock_rate
+                reference += step if step > 0 else step % self.clock_rate
+            times.append(reference)
+        return [round((time - times[0]) * clock_rate / self.clock_rate) for time in times]
 
     def quantiser(self, head: bytes) -> int:
         """The quantiser (1 to 31) of a P-frame, from the bytes after its start code; else 0."""
         bits = BitReader(head)
         try:
-            if bits.u(2) != _PREDICTED:
-                return 0
-            while bits.flag():  # modulo_time_base
-                pass
-            bits.u(self.time_bits + 2)
-            if not bits.flag():  # vop_coded
+            if self.read_time(bits)[0] != _PREDICTED or not _marked(bits, 1):  # vop_coded
                 return 0
             bits.u(6 if self.interlaced else 4)  # rounding, intra_dc_vlc_thr, field order
             return bits.u(5)
@@ -72,9 +100,9 @@ def parse_mpeg4_layer(config: bytes) -> Mpeg4Layer:
             bits.u(_VBV_BITS)
     if bits.u(2):
         raise BitstreamError("MPEG-4 video with shapes is not supported")
-    time_bits = max(1, (_marked(bits, 16) - 1).bit_length())
+    clock_rate = max(1, _marked(bits, 16))
     if _marked(bits, 1):  # fixed_vop_rate
-        bits.u(time_bits)
+        bits.u(_time_bits(clock_rate))
     width, height, interlaced = _marked(bits, 13), _marked(bits, 13), _marked(bits, 1)
     if not width or not height:
         raise BitstreamError("the MPEG-4 picture size is 0")
@@ -83,9 +111,13 @@ def parse_mpeg4_layer(config: bytes) -> Mpeg4Layer:
         height=height,
         sar=sar if all(sar) else (1, 1),
         low_delay=low_delay,
-        time_bits=time_bits,
+        clock_rate=clock_rate,
         interlaced=bool(interlaced),
     )
+
+
+def _time_bits(clock_rate: int) -> int:
+    return max(1, (clock_rate - 1).bit_length())
 
 
 def _marked(bits: BitReader, size: int) -> int:
@@ -105,3 +137,14 @@ def is_mpeg4_key(data: bytes) -> bool:
     """Whether the first picture in `data` is an I-frame."""
     at = data.find(VOP_START)
     return 0 <= at < len(data) - 4 and data[at + 4] < 0x40
+
+
+def split_mpeg4_pictures(data: bytes, max_count: int) -> list[bytes]:
+    """Cut data after each picture; headers stay with the picture that follows them."""
+    pictures: list[bytes] = []
+    start, at = 0, data.find(VOP_START)
+    while len(pictures) < max_count - 1 and (following := data.find(VOP_START, at + 4)) >= 0:
+        end = data.find(START_CODE, at + 4)
+        pictures.append(data[start:end])
+        start, at = end, following
+    return [*pictures, data[start:]]

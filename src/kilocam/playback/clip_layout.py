@@ -1,8 +1,10 @@
 """Formats and tracks of a clip, found before its first byte is written."""
 
 from dataclasses import dataclass, replace
+from itertools import takewhile
 
 from kilocam.media import Mp4AudioFormat, PcmFormat, PictureFormat, ViewOptions
+from kilocam.playback.access_units import TimedAccessUnitReader
 from kilocam.playback.audio_formats import AudioUse, audio_format_for, audio_transcoding_note
 from kilocam.playback.errors import PlaybackError
 from kilocam.playback.footage_cache import FootageCache, FootageRange
@@ -16,7 +18,10 @@ from kilocam.playback.keyframe_index import (
     played_format,
     transcoding_note,
 )
-from kilocam.playback.playable_tracks import decoding_delay, playable_tracks
+from kilocam.playback.playable_tracks import decoding_delay, keyframe_format, playable_tracks
+
+_ONCE_UNMARKED = frozenset({"jpeg", "mp4v-es"})
+"""Codecs that earlier releases recorded without marks for their key frames."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,6 +62,7 @@ def find_clip_layout(
         PlaybackError: the range has no playable footage.
     """
     keys, end_us = _keys(library.keys, wanted)
+    keys = keys or _unmarked_key(library.source, wanted)
     if not keys:
         check_playable(library.source, wanted)
         raise PlaybackError(
@@ -112,3 +118,18 @@ def _keys(index: KeyframeIndex, wanted: FootageRange) -> tuple[list[Keyframe], i
         found += [*connected, *(k for k in in_run if k.at_us > from_us)]
         end_us = max(end_us, run.end_us)
     return found, end_us
+
+
+def _unmarked_key(source: FootageSource, wanted: FootageRange) -> list[Keyframe]:
+    """The first key frame of a range whose pieces have no marks, found by reading them."""
+    pieces = takewhile(
+        lambda each: any(track.codec in _ONCE_UNMARKED for track in each[0].tracks),
+        source.pieces(wanted.key, wanted.from_us, wanted.to_us, exact=True),
+    )
+    for each in TimedAccessUnitReader(decodable_only=True, sound=False).read_all(pieces):
+        if each.wall_us < wanted.to_us and (entry := keyframe_format(each.session, each.unit)):
+            key = Keyframe(
+                session=each.session, at_us=each.wall_us, format=entry, sound=False, idr=True
+            )
+            return [key]
+    return []

@@ -25,11 +25,11 @@ from kilocam.media import (
     H265Format,
     MediaTrack,
     Mp4AudioFormat,
+    Mpeg4Format,
     PictureFormat,
     h264_format,
+    rtp_picture_format,
 )
-from kilocam.media.codec_config import rtp_picture_format
-from kilocam.media.samples import Mpeg4Format
 from kilocam.playback.audio_formats import AudioUse, audio_format_for, sent_audio_format
 from kilocam.playback.errors import NotPlayable
 from kilocam.rtsp import (

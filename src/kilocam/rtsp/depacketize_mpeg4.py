@@ -1,10 +1,23 @@
 """Depacketizer for MPEG-4 part 2 video (RFC 6416 section 5)."""
 
-from kilocam.bitstream.mpeg4_video import START_CODE, VOP_START, is_mpeg4_key, mpeg4_config
+from dataclasses import replace
+
+from kilocam.bitstream import BitstreamError
+from kilocam.bitstream.mpeg4_video import (
+    START_CODE,
+    VOP_START,
+    is_mpeg4_key,
+    mpeg4_config,
+    parse_mpeg4_layer,
+    split_mpeg4_pictures,
+)
 from kilocam.rtsp.depacketize import AccessUnit, UnitKind, format_parameters
 from kilocam.rtsp.depacketize_nal import MAX_ACCESS_UNIT
 
 _MAX_HEADER_BYTES = 4096
+_MAX_PICTURES = 256
+"""Pictures in one packet."""
+_CLOCK_RATE = 90_000
 
 
 def mpeg4_parameter_sets(fmtp: str) -> tuple[bytes, ...]:
@@ -27,7 +40,8 @@ class Mpeg4Depacketizer:
     """Creates one access unit per picture, with the headers that were sent before it.
 
     A picture ends at a marker bit, a new timestamp or the next start code. Headers belong to the
-    following picture, whatever their marker bit and timestamp.
+    following picture, whatever their marker bit and timestamp. Small pictures may share a packet,
+    as GStreamer sends them; their times then come from their own headers (section 5.1).
 
     Args:
         track: index of the track.
@@ -80,7 +94,19 @@ class Mpeg4Depacketizer:
         return out
 
     def _finish(self) -> list[AccessUnit]:
-        data = bytes(self._data)
+        pictures = split_mpeg4_pictures(bytes(self._data), _MAX_PICTURES)
+        units = [self._unit(picture) for picture in pictures]
+        self._data.clear()
+        self._has_picture = self._damaged = False
+        if len(units) == 1:
+            return units
+        try:
+            offsets = parse_mpeg4_layer(b"".join(self._sets)).offsets(pictures, _CLOCK_RATE)
+        except BitstreamError:
+            offsets = list(range(len(units)))
+        return [replace(unit, ts=unit.ts + by) for unit, by in zip(units, offsets, strict=True)]
+
+    def _unit(self, data: bytes) -> AccessUnit:
         key = is_mpeg4_key(data)
         if config := mpeg4_config(data[:_MAX_HEADER_BYTES]):
             self._sets = (config,)
@@ -89,6 +115,5 @@ class Mpeg4Depacketizer:
             damaged=self._damaged or (self._is_after_loss and not key),
             parameter_sets=self._sets if key else (),
         )  # fmt: skip
-        self._data.clear()
-        self._has_picture = self._damaged = self._is_after_loss = False
-        return [unit]
+        self._is_after_loss = False
+        return unit

@@ -162,6 +162,22 @@ async def test_snapshots_masks_and_timelapses(camera: Camera) -> None:
     assert numbers == {(at_us - T0) * FPS // S for at_us in camera.recording.keys_us}
 
 
+@pytest.mark.asyncio
+async def test_footage_of_earlier_releases_gives_clips_and_exports(
+    camera: Camera, tmp_path: Path
+) -> None:
+    old = recorded(tmp_path, camera.film, has_marks=False)
+    assert not old.recording.keys_us
+    assert samples_in(old.export(tmp_path / "a.mp4")) == samples_in(
+        camera.export(tmp_path / "b.mp4")
+    )
+    async with old.playback() as playback:
+        clip = await playback.clip(old.recording.key, T0 + 3 * S // 2, T0 + 3 * S)
+        found = list(shown(b"".join([c async for c in clip.chunks])))
+    check_pictures(found, FPS)
+    assert found[-1][1] == 3 * FPS - 1
+
+
 def test_thinning_leaves_one_picture_of_each_window(camera: Camera, tmp_path: Path) -> None:
     thinned = replace(camera, folder=shutil.copytree(camera.folder, tmp_path / "log"))
     policy = RetentionPolicy(
