@@ -1,6 +1,7 @@
 // Live pictures: fragmented MP4 over a WebSocket into a MediaSource. A JSON message begins a stream
 // of some MIME type, every other one is media; {"detail": …} says why there is no picture.
 import { formatMoment } from "../format";
+import { avoidH265, isH265, withH265 } from "../h265";
 import { t } from "../i18n";
 
 const KEEP_S = 15;
@@ -49,6 +50,7 @@ export class MsePlayer {
   private moved = 0; // when the picture last went on
   private jumped = -JUMP_MS;
   private hasPlayed = false;
+  private mime = "";
   private readonly looking: number;
   private readonly shownOrHidden = () => this.follow(!document.hidden);
 
@@ -60,6 +62,7 @@ export class MsePlayer {
     document.addEventListener("visibilitychange", this.shownOrHidden);
     video.addEventListener("waiting", this.catchUp);
     video.addEventListener("timeupdate", this.wentOn);
+    video.addEventListener("error", this.fallBack);
     video.disableRemotePlayback = true; // a ManagedMediaSource does not open without it
     this.looking = window.setInterval(() => this.look(), LOOK_MS);
     this.connect();
@@ -70,6 +73,7 @@ export class MsePlayer {
     document.removeEventListener("visibilitychange", this.shownOrHidden);
     this.video.removeEventListener("waiting", this.catchUp);
     this.video.removeEventListener("timeupdate", this.wentOn);
+    this.video.removeEventListener("error", this.fallBack);
     clearInterval(this.looking);
     clearTimeout(this.hidden);
     this.disconnect();
@@ -103,6 +107,14 @@ export class MsePlayer {
     this.connect();
   }
 
+  /** H.265 has failed: connect again for H.264. */
+  private readonly fallBack = (): void => {
+    if (!isH265(this.mime)) return;
+    this.mime = "";
+    avoidH265();
+    this.connect();
+  };
+
   private old(): string {
     const since = Date.now() - (performance.now() - this.moved);
     return t("No new picture since {0}", formatMoment(since));
@@ -117,7 +129,7 @@ export class MsePlayer {
 
   private connect(): void {
     this.disconnect(); // one socket at a time: a retry that waits would open a second
-    const socket = new WebSocket(this.url);
+    const socket = new WebSocket(withH265(this.url));
     let told = "";
     let begun = Infinity;
     socket.binaryType = "arraybuffer";
@@ -153,7 +165,9 @@ export class MsePlayer {
     this.wait = RETRY_MS;
     this.queue = [];
     this.buffer = null;
+    this.mime = mime;
     if (!Source?.isTypeSupported(mime)) {
+      if (isH265(mime)) return this.fallBack();
       this.say(t("This browser cannot play {0}", mime));
       this.disconnect();
       return;

@@ -4,6 +4,7 @@ import Hls, { Fragment, LevelDetails } from "hls.js/light";
 import { footage, playlistUrl } from "../api";
 import { localTimes } from "../format";
 import { growingPlaylist } from "./growingPlaylist";
+import { avoidH265, isH265, withH265 } from "../h265";
 import { t } from "../i18n";
 
 const BEFORE_MS = 12_000; // loaded before the moment, so that a step back needs no new playlist
@@ -36,6 +37,7 @@ export class HlsPlayer {
   ) {
     this.wanted = at;
     video.addEventListener("ended", this.goOn);
+    video.addEventListener("error", this.fallBack);
     video.requestVideoFrameCallback(this.appeared);
     this.load(at);
   }
@@ -74,6 +76,7 @@ export class HlsPlayer {
 
   close(): void {
     this.video.removeEventListener("ended", this.goOn);
+    this.video.removeEventListener("error", this.fallBack);
     this.gone.abort();
     clearTimeout(this.retry);
     this.hls?.destroy();
@@ -85,7 +88,7 @@ export class HlsPlayer {
     this.hls?.destroy();
     this.details = null;
     this.until = at + AFTER_MS;
-    const url = (to: number) => playlistUrl(this.camera, at - BEFORE_MS, to);
+    const url = (to: number) => withH265(playlistUrl(this.camera, at - BEFORE_MS, to));
     const isFast = this.video.playbackRate > 2; // a short playlist would be over at once
     const hls = new Hls({
       pLoader: isFast ? undefined : growingPlaylist(url, at, this.until),
@@ -110,6 +113,8 @@ export class HlsPlayer {
       this.report.trouble("");
     });
     hls.on(Hls.Events.ERROR, (_, data) => {
+      const isCodec = data.details === Hls.ErrorDetails.BUFFER_ADD_CODEC_ERROR;
+      if ((isCodec || (data.fatal && data.type === Hls.ErrorTypes.MEDIA_ERROR)) && this.fallBack()) return;
       if (!data.fatal) return;
       if (data.type === Hls.ErrorTypes.MEDIA_ERROR) return hls.recoverMediaError();
       // Links end when a part of the pictures is hidden, or not any more: there are new ones.
@@ -126,6 +131,14 @@ export class HlsPlayer {
     hls.attachMedia(this.video);
     void this.video.play().catch(() => undefined);
   }
+
+  /** If H.265 has failed, load the same moment as H.264. */
+  private readonly fallBack = (): boolean => {
+    if (!this.details?.fragments.some((each) => isH265(each.initSegment?.url))) return false;
+    avoidH265();
+    this.load(this.now);
+    return true;
+  };
 
   /** The server is away or busy: go on where it stopped; what is loaded plays meanwhile. */
   private tryAgain(hls: Hls): void {
