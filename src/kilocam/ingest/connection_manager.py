@@ -13,21 +13,27 @@ from pathlib import Path
 from random import Random
 
 from kilocam.core import CameraKey, CameraSession, Clock, Gap, GapCause, redact_camera_url
+from kilocam.ingest.any_camera import (
+    AnyConnection,
+    AnySession,
+    open_camera,
+    quirks_of,
+    start_session,
+)
 from kilocam.ingest.camera_status import CameraSpec, CameraState, CameraStatus
 from kilocam.ingest.certificate_pins import CertificatePins
 from kilocam.ingest.connect import (
     HANDSHAKE_S,
-    CameraConnection,
     Dialler,
     PipelineHandle,
     address_of,
 )
 from kilocam.ingest.errors import ConnectFailed
-from kilocam.ingest.gstreamer_source import PipelineRunner, connect_camera, explain_failure
+from kilocam.ingest.gstreamer_source import PipelineRunner, explain_failure
 from kilocam.ingest.media_clock import ArrivalClock
 from kilocam.ingest.piece_sink import PieceSink
 from kilocam.ingest.reconnect import ReconnectLimiter, backoff_s
-from kilocam.ingest.rtsp_session import PollWheel, RtspSession
+from kilocam.ingest.rtsp_session import PollWheel
 from kilocam.ingest.transport_choice import TransportChoice
 
 log = logging.getLogger(__name__)
@@ -50,7 +56,7 @@ class _Camera:
     cause: GapCause | None = None
     reason: str = ""
     failures: int = 0
-    stream: RtspSession | None = None
+    stream: AnySession | None = None
     running: PipelineHandle | None = None
     pipeline: str = ""
     attempt: asyncio.Task[None] | None = None
@@ -97,7 +103,7 @@ class ConnectionManager:
         self._epoch = epoch
         self._handshake_s = handshake_s
         self._cameras: dict[CameraKey, _Camera] = {}
-        self._streams: dict[RtspSession, _Camera] = {}
+        self._streams: dict[AnySession, _Camera] = {}
         self._reconnect_limiter = ReconnectLimiter(clock)
         self._arrival_clock = ArrivalClock(clock.wall_us(), clock.monotonic_us())
         self._poll_wheel = PollWheel(clock)
@@ -235,7 +241,7 @@ class ConnectionManager:
         try:
             async with self._reconnect_limiter.permit(camera.host):
                 self._set_state(camera, CameraState.CONNECTING)
-                connected = await connect_camera(
+                connected = await open_camera(
                     camera.spec.url,
                     self._dialler,
                     self._runner,
@@ -291,7 +297,7 @@ class ConnectionManager:
             self._sink.gap(camera.spec.tenant, camera.spec.camera, gap)
             camera.missing_since_us = until_us
 
-    def _play(self, camera: _Camera, connected: CameraConnection) -> None:
+    def _play(self, camera: _Camera, connected: AnyConnection) -> None:
         now_wall, now = self._clock.wall_us(), self._clock.monotonic_us()
         self._write_gap(camera, now_wall)
         self._last_session = max(self._last_session + 1, now_wall)
@@ -304,10 +310,10 @@ class ConnectionManager:
             source=connected.source,
             sdp=connected.sdp,
             tracks=connected.tracks,
-            quirks=() if connected.running else tuple(sorted(connected.handshake.quirks)),
+            quirks=() if connected.running else quirks_of(connected),
         )
         self._sink.open_session(session)
-        stream = RtspSession(
+        stream = start_session(
             session=session,
             connected=connected,
             sink=self._sink,
@@ -325,7 +331,7 @@ class ConnectionManager:
         if camera.stream is stream:  # the first packets may have ended the session
             self._poll_wheel.add(stream)
 
-    def _handle_end(self, stream: RtspSession, failure: ConnectFailed) -> None:
+    def _handle_end(self, stream: AnySession, failure: ConnectFailed) -> None:
         camera = self._streams.pop(stream)
         camera.stream = None
         camera.packets += stream.packets

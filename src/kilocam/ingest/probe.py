@@ -5,15 +5,29 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from kilocam.bitstream import BitstreamError, parse_h264_sps, parse_h265_sps
+from kilocam.bitstream import (
+    BitstreamError,
+    jpeg_size,
+    parse_h264_sps,
+    parse_h265_sps,
+    parse_mpeg4_layer,
+)
 from kilocam.core import CameraSession, Gap, GapCause, Piece, SystemClock
 from kilocam.core.camera_options import Transport
+from kilocam.core.streams import ANALYSED_CODECS
+from kilocam.ingest.any_camera import (
+    AnyConnection,
+    AnySession,
+    open_camera,
+    quirks_of,
+    start_session,
+)
 from kilocam.ingest.certificate_pins import CertificatePins
-from kilocam.ingest.connect import CameraConnection, TcpDialler
+from kilocam.ingest.connect import TcpDialler
 from kilocam.ingest.errors import ConnectFailed
-from kilocam.ingest.gstreamer_source import PipelineRunner, connect_camera
+from kilocam.ingest.gstreamer_source import PipelineRunner
 from kilocam.ingest.media_clock import ArrivalClock
-from kilocam.ingest.rtsp_session import PollWheel, RtspSession, reference_track
+from kilocam.ingest.rtsp_session import PollWheel, reference_track
 from kilocam.rtsp import AccessUnit, AccessUnitReader, UnitKind
 
 _PLAY_S = 6.0
@@ -81,7 +95,7 @@ class _MemorySink:
 class _Limit:
     """Starts the time limit when the first packet arrives."""
 
-    def __init__(self, stream: RtspSession, limit: asyncio.Timeout, seconds: float) -> None:
+    def __init__(self, stream: AnySession, limit: asyncio.Timeout, seconds: float) -> None:
         self._stream = stream
         self._limit = limit
         self._seconds = seconds
@@ -126,15 +140,13 @@ async def sample_camera(
     return await _sample(await _connect(url, runner, transport), seconds)
 
 
-async def _connect(
-    url: str, runner: PipelineRunner | None, transport: Transport
-) -> CameraConnection:
+async def _connect(url: str, runner: PipelineRunner | None, transport: Transport) -> AnyConnection:
     """A probe is a first use: it accepts a self-signed certificate, but stores no pin."""
     pins = CertificatePins()
-    return await connect_camera(url, TcpDialler(), runner, transport=transport, pins=pins)
+    return await open_camera(url, TcpDialler(), runner, transport=transport, pins=pins)
 
 
-async def _sample(connected: CameraConnection, seconds: float) -> tuple[CameraSession, list[Piece]]:
+async def _sample(connected: AnyConnection, seconds: float) -> tuple[CameraSession, list[Piece]]:
     sink, clock = _MemorySink(), SystemClock()
     session = CameraSession(
         tenant="probe",
@@ -145,11 +157,11 @@ async def _sample(connected: CameraConnection, seconds: float) -> tuple[CameraSe
         source=connected.source,
         sdp=connected.sdp,
         tracks=connected.tracks,
-        quirks=tuple(sorted(connected.handshake.quirks)),
+        quirks=quirks_of(connected),
     )
     failures: list[ConnectFailed] = []
     poll_wheel = PollWheel(clock)
-    stream = RtspSession(
+    stream = start_session(
         session=session,
         connected=connected,
         sink=sink,
@@ -229,7 +241,12 @@ def _size(units: Sequence[AccessUnit]) -> tuple[int, int]:
 
 
 def _parsed_size(kind: UnitKind, nal: bytes) -> tuple[int, int] | None:
+    if kind is UnitKind.JPEG:
+        return jpeg_size([nal])
     try:
+        if kind is UnitKind.MPEG4:
+            layer = parse_mpeg4_layer(nal)
+            return layer.width, layer.height
         sps = parse_h265_sps(nal) if kind is UnitKind.H265 else parse_h264_sps(nal)
     except BitstreamError:
         return None
@@ -240,16 +257,21 @@ def advise_on_track(track: TrackReport, seconds: float) -> str:
     """Settings to change on the camera for playback and analysis; empty if there are none."""
     if track.media != "video":
         return ""
-    if track.codec not in ("h264", "h265"):
+    if track.codec not in ANALYSED_CODECS:
         codec = track.codec or "this codec"
         return f"{codec} is recorded, but can be neither played nor analysed: set H.264"
     advice = []
     if track.codec == "h265":
         advice.append(
-            "h265 is converted to H.264 for viewers, which takes up to a processor core: H.264 is "
-            "played without conversion"
+            "h265 is converted to H.264 for browsers that cannot show it, which takes up to a "
+            "processor core: H.264 is played without conversion"
         )
-    if not track.key_frame_s:
+    elif track.codec != "h264":
+        advice.append(
+            f"{track.codec} needs more disk space than H.264, and is converted for each camera "
+            "that somebody watches: set H.264 if the camera has it"
+        )
+    if not track.key_frame_s and track.codec != "jpeg":
         advice.append(
             f"fewer than two key frames came in {seconds:g} s; all is recorded, but playback "
             "starts only at key frames: set their distance (GOP, I-frame interval) to 1 to 4 s"

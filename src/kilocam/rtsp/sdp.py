@@ -96,6 +96,7 @@ class _Section:
     fmtp: dict[int, str] = field(default_factory=dict)
     control: str = ""
     direction: str = ""
+    dimensions: str = ""
 
 
 def parse_sdp(data: bytes) -> Sdp:
@@ -134,6 +135,8 @@ def _attribute(section: _Section, text: str) -> None:
         section.direction = name
     elif name == "control":
         section.control = section.control or value.strip()
+    elif name == "x-dimensions":
+        section.dimensions = value.strip()
     elif name == "rtpmap":
         match = _RTPMAP.fullmatch(value)
         if match and int(match[1]) in section.payload_types:
@@ -152,6 +155,8 @@ def _of_type(
 ) -> SdpMedia:
     codec, clock_rate, channels = _format(section, payload_type)
     fmtp = _parameters(section, payload_type, sections)
+    if codec == "jpeg" and section.dimensions:  # packets cannot hold a size over 2040 pixels
+        fmtp = f"{fmtp};x-dimensions={section.dimensions}".removeprefix(";")
     return SdpMedia(
         media=section.media,
         payload_type=payload_type,

@@ -1,6 +1,7 @@
 // An event as a tile: its picture, which plays in place, and what was read, said or told of it.
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Box, EventFields, withQuality } from "../api";
+import { avoidH265, withH265 } from "../h265";
 import { formatMoment } from "../format";
 import { keepFootage } from "../evidence/KeepFootage";
 import { operates, useCameraName, useShared } from "../session";
@@ -75,12 +76,15 @@ export function EventCard({ card, playing, play, findLike, opened, open, reviewe
           <video
             ref={video}
             data-testid="clip"
-            src={withQuality(card.clip)}
+            src={withH265(withQuality(card.clip))}
             muted={card.box !== null}
             controls
             playsInline
             onEnded={() => play("")}
-            onError={() => play("")}
+            onError={() => {
+              avoidH265();
+              play("");
+            }}
           />
         ) : (
           <button
