@@ -10,8 +10,6 @@ from kilocam.bitstream.aac import AudioSpecificConfig, read_audio_config
 from kilocam.bitstream.bit_reader import BitReader, BitWriter
 from kilocam.bitstream.errors import BitstreamError
 
-_SYNC_EXTENSION = 0x2B7
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StreamMuxConfig:
@@ -28,7 +26,11 @@ def parse_stream_mux(data: bytes) -> StreamMuxConfig:
     Raises:
         BitstreamError: it is truncated, or has a form that no known camera sends.
     """
-    return _stream_mux(BitReader(data[:64]), in_sdp=True)
+    try:
+        return _stream_mux(BitReader(data[:64]))
+    except BitstreamError:
+        # GStreamer ends it after the AudioSpecificConfig, which may have an extension (quirk 33).
+        return _first_fields(BitReader(data[:64]))
 
 
 def build_stream_mux(audio: AudioSpecificConfig) -> bytes:
@@ -40,24 +42,23 @@ def build_stream_mux(audio: AudioSpecificConfig) -> bytes:
     return bits.to_bytes()
 
 
-def _stream_mux(bits: BitReader, *, in_sdp: bool = False) -> StreamMuxConfig:
+def _first_fields(bits: BitReader) -> StreamMuxConfig:
     if bits.flag():
         raise BitstreamError("audioMuxVersion 1 is not supported")
     bits.u(1)  # allStreamsSameTimeFraming
     frames = bits.u(6) + 1
     if bits.u(4) or bits.u(3):
         raise BitstreamError("LATM with several programmes or layers is not supported")
-    audio = read_audio_config(bits)
+    return StreamMuxConfig(audio=read_audio_config(bits), frame_count=frames)
+
+
+def _stream_mux(bits: BitReader) -> StreamMuxConfig:
+    config = _first_fields(bits)
     if bits.flag():  # dependsOnCoreCoder
         bits.u(14)
     if bits.flag():  # extensionFlag
         raise BitstreamError("LATM with an extended GASpecificConfig is not supported")
-    # GStreamer ends the configuration here, or after the sync extension of its encoder.
-    is_short = in_sdp and bits.left < 8
-    length_type = 0 if is_short else bits.u(3)
-    if is_short or (in_sdp and length_type and length_type << 8 | bits.u(8) == _SYNC_EXTENSION):
-        return StreamMuxConfig(audio=audio, frame_count=frames)
-    if length_type:
+    if bits.u(3):  # frameLengthType
         raise BitstreamError("LATM with frames of a fixed length is not supported")
     bits.u(8)  # latmBufferFullness
     if bits.flag():  # otherDataPresent
@@ -66,7 +67,7 @@ def _stream_mux(bits: BitReader, *, in_sdp: bool = False) -> StreamMuxConfig:
         bits.u(8)
     if bits.flag():  # crcCheckPresent
         bits.u(8)
-    return StreamMuxConfig(audio=audio, frame_count=frames)
+    return config
 
 
 def read_latm(

@@ -88,6 +88,11 @@ def test_unsupported_latm_is_refused(text: str) -> None:
         parse_stream_mux(bytes.fromhex(text))
 
 
+@pytest.mark.parametrize("text", ["40002310", "40002310adca00"])
+def test_quirk_33_latm_configuration_may_end_early(text: str) -> None:
+    assert parse_stream_mux(bytes.fromhex(text)).audio.sample_rate == 48_000
+
+
 def test_latm_audio_is_decodable() -> None:
     entry = rtp_audio_format(
         "mp4a-latm", rate=16_000, channels=1, config=latm_config(f"config={MUX}")
