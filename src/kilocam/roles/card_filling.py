@@ -13,6 +13,7 @@ from kilocam.bus import BusError
 from kilocam.core import CameraKey, GopRef, GopRefs
 from kilocam.core.card_fills import CardLedger, CardReport, FillState
 from kilocam.core.late_footage import LATE_EPOCH
+from kilocam.ingest import CertificatePins
 from kilocam.onvif.card.gap_filler import GapFiller, SharedFilling
 from kilocam.onvif.card.replay import ReplayOptions
 from kilocam.onvif.card.transfer import FootageLog
@@ -76,7 +77,12 @@ class CardFilling:
         stored = await asyncio.to_thread(load_ledger, file)
         ledger = copy.deepcopy(stored) or CardLedger(since_us=self._services.clock.wall_us())
         filler = GapFiller(
-            shared=shared, key=key, url=camera.assigned.url, device=camera.device, ledger=ledger
+            shared=shared,
+            key=key,
+            url=camera.assigned.url,
+            device=camera.device,
+            ledger=ledger,
+            pins=CertificatePins(self._installation.data.certificate_pins, key.tenant),
         )
         self._ledgers[key] = ledger
         try:

@@ -1,6 +1,7 @@
 """Gaps in a real log are filled from the card of a simulated camera."""
 
 import asyncio
+import io
 from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
@@ -20,14 +21,28 @@ from tests.fakes.card_camera import (
 from tests.fakes.footage_keys import record_cipher
 from tests.fakes.onvif_schema import check_answers
 
-from kilocam.core import GapCause
+from kilocam.core import GapCause, now_us
 from kilocam.core.card_fills import CardLedger, FillState
 from kilocam.core.late_footage import LATE_EPOCH
+from kilocam.core.retention_rule import RetentionRule
 from kilocam.onvif.card import transfer
 from kilocam.onvif.card.gap_filler import RETRY_US
 from kilocam.playback import FootageCache, FootageRange, export
-from kilocam.record import Archive, FileOk, late_writer, list_names, log_files, verify_files
+from kilocam.playback.segment_muxer import init_name, make_init
+from kilocam.record import (
+    Archive,
+    FileOk,
+    RetentionPolicy,
+    late_writer,
+    list_names,
+    log_files,
+    plan_rewrite,
+    read_contents,
+    rewrite_file,
+    verify_files,
+)
 from kilocam.record.maintain.footage_transfer import import_footage
+from kilocam.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.simulate.onvif.recording_services import add_cards, card_of
 
 pytestmark = pytest.mark.anyio
@@ -44,6 +59,18 @@ def exported_times_s(camera, from_s: float, to_s: float, file: Path) -> list[flo
     assert export(FootageCache(camera.archive), wanted, file).damaged == 0
     with av.open(file) as opened:
         return [picture.time for picture in opened.decode(video=0)]
+
+
+def played_pictures(camera, from_s: float, to_s: float) -> int:
+    """The pictures that a decoder gets from the segments of HLS."""
+    library, count = FootageCache(camera.archive), 0
+    for segment in library.segmenter.plan(
+        GATE, camera.at(from_s), camera.at(to_s), now_us()
+    ).segments:
+        data = make_init(init_name(segment)) + library.segments.make(GATE, segment.name)
+        with av.open(io.BytesIO(data)) as opened:
+            count += sum(1 for _ in opened.decode(video=0))
+    return count
 
 
 @pytest.mark.parametrize(
@@ -68,6 +95,7 @@ async def test_gap_is_filled_packet_for_packet(tmp_path, options, cut_s, back):
         times = exported_times_s(camera, 10.05, 47, tmp_path / "all.mp4")
         assert len(times) == 360
         assert all(0.05 < later - earlier < 0.19 for earlier, later in pairwise(times))
+        assert played_pictures(camera, 10.05, 47) == 360
         assert all(isinstance(each, FileOk) for each in verify_files(log_files([camera.path])))
         check_answers(camera.device)
 
@@ -78,6 +106,22 @@ async def test_key_frame_that_was_cut_off_comes_from_the_card(tmp_path):
         camera.record(20, 24)
         await camera.fill()
         assert camera.stored() == camera.produced(10, 24)
+
+
+async def test_late_footage_is_thinned_to_key_frames(tmp_path):
+    async with card_camera(tmp_path) as camera:
+        camera.record(10, 15)
+        camera.record(24, 30)
+        await camera.fill()
+    policy = RetentionPolicy({GATE: RetentionRule(keep_us=S, key_frames_us=KEEP_US)})
+    for name, file in zip(list_names(tmp_path), log_files([tmp_path]), strict=True):
+        rewrite_file(
+            file, plan_rewrite(name, read_contents(file), policy, now_us()), RtpFrameCutter()
+        )
+    assert camera.gaps_s() == []
+    assert camera.stored() == [
+        each for s in range(10, 30, 2) for each in camera.produced(s, s + 0.1)
+    ]
 
 
 async def test_late_footage_is_encrypted_and_travels_to_another_log(tmp_path):

@@ -8,11 +8,12 @@ import asyncio
 import logging
 from collections import Counter
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from kilocam.core import CameraKey, Span, format_duration, format_time
 from kilocam.core.card_fills import CardFill, CardLedger, FillState
+from kilocam.ingest import CertificatePins
 from kilocam.onvif.card.errors import ReplayFailed
 from kilocam.onvif.card.missing_footage import forget_old_fills, missing_in, note_gaps
 from kilocam.onvif.card.recordings import (
@@ -38,6 +39,11 @@ _NO_RECORDINGS = (
     "on recording in the camera"
 )
 _NOT_ON_CARD = "its card has no recording of this time; let the camera record all the time"
+_TOO_OLD = "it is older than the camera's retention"
+_OTHER_STREAM = (
+    "the pictures on its card are not those that were recorded here, so they fit only roughly; "
+    "let the camera record the same stream"
+)
 _log = logging.getLogger(__name__)
 
 
@@ -62,6 +68,7 @@ class GapFiller:
         url: its address, for the login.
         device: gives its connected device; waits while there is none.
         ledger: is changed in place.
+        pins: the certificates that its tenant trusts.
     """
 
     shared: SharedFilling
@@ -69,6 +76,7 @@ class GapFiller:
     url: str = field(repr=False)
     device: Callable[[], Awaitable[OnvifDevice]]
     ledger: CardLedger
+    pins: CertificatePins | None = None
 
     async def find_gaps(self, keep_us: int) -> None:
         """Note the new gaps within the camera's retention."""
@@ -119,11 +127,12 @@ class GapFiller:
         oldest_us = self.shared.options.clock.wall_us() - keep_us
         gap = await self._account(fill, max(fill.position_us, oldest_us))
         if gap is None:
-            self._finish(fill, "it is older than the camera's retention")
+            self._finish(fill, _TOO_OLD if fill.position_us < oldest_us else _NOT_ON_CARD)
             return
         problem, is_final = _NOT_ON_CARD, False
         try:
             is_final = await self._transfer(device, fill, gap, keep_us)
+            problem = _OTHER_STREAM if is_final and fill.is_by_clock else problem
         except OnvifUnreachableError:
             raise
         except (OnvifError, ReplayFailed, LogError) as error:
@@ -151,8 +160,9 @@ class GapFiller:
         addresses: list[ReplayAddress] = [
             partial(read_replay_url, device, each.token, self.url) for each in recordings
         ]
+        options = replace(self.shared.options, pins=self.pins)
         transfer = CardTransfer(
-            log=self.shared.log, key=self.key, gap=gap, keep_us=keep_us, options=self.shared.options
+            log=self.shared.log, key=self.key, gap=gap, keep_us=keep_us, options=options
         )
         plan = await transfer.plan(addresses, offset_us)
         self.ledger.recording = recordings[addresses.index(plan.address)].token

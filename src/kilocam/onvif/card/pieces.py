@@ -77,9 +77,8 @@ class LatePieceBuilder:
         pieces, last = self._cut(), self._held
         if last is None:
             return pieces
-        missing_us = self._end.wall_us - last.wall_us - last.duration_us
-        if missing_us < 0 or (self.has_reached_end and missing_us < _JUMP_US):
-            last = last._replace(duration_us=max(0, self._end.wall_us - last.wall_us))
+        if self.has_reached_end:
+            last = _extended(last, self._end.wall_us)
         self._held, self.end_us = None, last.wall_us + last.duration_us
         return [*pieces, last]
 
@@ -121,7 +120,8 @@ class LatePieceBuilder:
         for each in scanned:
             if each.media:
                 wall_us = self._wall_us(group[0].card_us) + self._us(each.first_ts - first_ts)
-                pieces.append(self._piece(each, wall_us))
+                piece = self._piece(each, wall_us)
+                pieces[-1:] = [*(_extended(last, piece.wall_us) for last in pieces[-1:]), piece]
         if pieces:
             self._held = pieces.pop()
         if pieces:
@@ -133,16 +133,21 @@ class LatePieceBuilder:
         if span_ts and scanned.frames > 1:
             self._frame_ts = span_ts // (scanned.frames - 1)
         flags, self._flags = scanned.flags | self._flags, PieceFlag.NONE
-        has_key = scanned.key_offset >= 0
+        # Late footage replaces other footage, so no timestamp may move it beyond the seams.
+        last_us = self._end.wall_us - 1
+        wall_us = max(self.first_us, min(wall_us, last_us))
+        key_us = max(
+            self.first_us, min(wall_us + self._us(scanned.key_ts - scanned.first_ts), last_us)
+        )
         return Piece(
             tenant=self.session.tenant,
             camera=self.session.camera,
             session=self.session.session,
             wall_us=wall_us,
-            duration_us=self._us(span_ts + self._frame_ts),
+            duration_us=min(self._us(span_ts + self._frame_ts), self._end.wall_us - wall_us),
             media_ts=scanned.first_ts,
             key_offset=scanned.key_offset,
-            key_us=wall_us + self._us(scanned.key_ts - scanned.first_ts) if has_key else 0,
+            key_us=key_us if scanned.key_offset >= 0 else 0,
             flags=flags,
             packets=scanned.packets,
             frames=scanned.frames,
@@ -160,3 +165,9 @@ class LatePieceBuilder:
         return (
             start.wall_us + (card_us - start.card_us) * (end.wall_us - start.wall_us) // length_us
         )
+
+
+def _extended(piece: Piece, until_us: int) -> Piece:
+    """Close the jitter after a piece; the stored gap would show through it."""
+    hole_us = until_us - piece.wall_us - piece.duration_us
+    return piece._replace(duration_us=until_us - piece.wall_us) if 0 < hole_us < _JUMP_US else piece

@@ -15,7 +15,14 @@ from datetime import UTC, datetime, timedelta
 
 from kilocam.core import Clock, SystemClock
 from kilocam.core.token_bucket import TokenBucket
-from kilocam.ingest import CameraConnection, ConnectFailed, Dialler, TcpDialler, connect
+from kilocam.ingest import (
+    CameraConnection,
+    CertificatePins,
+    ConnectFailed,
+    Dialler,
+    TcpDialler,
+    connect,
+)
 from kilocam.onvif.card.errors import ReplayFailed
 from kilocam.onvif.card.frames import ReplayFrame, ReplayFrameReader
 from kilocam.rtsp import Sdp, SdpMedia, SessionRequest
@@ -44,6 +51,8 @@ class ReplayOptions:
     sound_silence_s: float = 2.0
     """The same once the video is complete: a recording may have a track without sound."""
     dialler: Dialler = field(default_factory=TcpDialler)
+    pins: CertificatePins | None = None
+    """Those of the camera's tenant, for `rtsps://`."""
     clock: Clock = field(default_factory=SystemClock)
 
 
@@ -70,7 +79,9 @@ async def open_replay(
         choose_media=_video_and_sound,
     )
     try:
-        connection = await connect(url, _SameHost(options.dialler), request=request)
+        connection = await connect(
+            url, _SameHost(options.dialler), request=request, pins=options.pins
+        )
     except ConnectFailed as error:
         if error.status == INVALID_RANGE:
             raise NothingRecorded("its card has no recording of this time") from None

@@ -39,7 +39,7 @@ class PieceRef(NamedTuple):
     holding: CameraEntries
     entry: IndexEntry
     part: PiecePart | None = None
-    """At a seam of late footage only this part counts; `entry` has its times."""
+    """At a seam of late footage only this part counts."""
 
 
 def pieces_by_epoch(
@@ -103,8 +103,8 @@ def _part(piece: PieceRef, part: PiecePart) -> list[PieceRef]:
     """A part of a piece; nothing if it lies between two seams at the same key frame."""
     if piece.part not in (None, part):
         return []
-    entry = entry_part(piece.entry, part)
-    return [piece._replace(moment=max(piece.moment, entry.wall_us), entry=entry, part=part)]
+    moment = max(piece.moment, piece.entry.key_us) if part is PiecePart.FROM_KEY else piece.moment
+    return [piece._replace(moment=moment, entry=entry_part(piece.entry, part), part=part)]
 
 
 def _in_order(epoch: int, found: list[tuple[int, CameraEntries, IndexEntry]]) -> list[PieceRef]:

@@ -25,9 +25,9 @@ class PiecePart(Enum):
 
 
 def entry_part(entry: IndexEntry, part: PiecePart) -> IndexEntry:
-    """The entry of a piece with a key frame, with the times of one part."""
+    """The entry for one part. Its start stays, as the object store checks a record by it."""
     if part is PiecePart.FROM_KEY:
-        return entry._replace(wall_us=entry.key_us, duration_us=max(1, entry.end_us - entry.key_us))
+        return entry
     duration_us = max(0, entry.key_us - entry.wall_us)
     return entry._replace(
         duration_us=duration_us, key_us=0, flags=entry.flags & ~int(PieceFlag.KEY)
