@@ -228,7 +228,8 @@ def compare(
     times = f"from={format_time(from_us + S)}&to={format_time(until_us)}"
     clip.write_bytes(it.get(f"/v1/cameras/{name}/clip.mp4?{times}"))
     with av.open(clip) as opened:
-        stills = [b - a for a, b in pairwise(picture.time for picture in opened.decode(video=0))]
+        shown = [float(p.pts * p.time_base) for p in opened.demux(video=0) if p.size]
+    stills = [later - earlier for earlier, later in pairwise(sorted(shown))]
     errors = [abs(p.key_us - _nearest_key(camera, p.key_us)[1]) for _, p in late if p.key_us]
     return CameraResult(
         filled_s=round(sum(fill["filled_seconds"] for fill in it.fills(name)), 1),
