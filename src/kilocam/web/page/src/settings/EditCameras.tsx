@@ -14,6 +14,7 @@ import { announce, attempt } from "../ui/Dialog";
 import { Field, Form, Option, Values } from "../ui/Form";
 import { CameraOut, Operations } from "../operations";
 import { useShared } from "../session";
+import { CardFills } from "./CardFills";
 import { StreamCosts } from "./StreamCosts";
 import { t } from "../i18n";
 import { DeviceStatus } from "./DeviceStatus";
@@ -160,6 +161,7 @@ export function EditCameras({ cameras }: { cameras: CameraOut[] }) {
           <StreamCosts camera={cameras[0]!.id} />
         </details>
       )}
+      {single && cameras[0]!.onvif_url && <CardFills camera={cameras[0]!.id} />}
     </Form>
   );
 }
