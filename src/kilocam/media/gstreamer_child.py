@@ -105,6 +105,13 @@ _GRAPH = (
 """Details of a graph; without properties, which include addresses with passwords."""
 _ADDRESS = re.compile(r"\w+://[^\s\"\\]+")
 """Addresses to remove from texts; a camera's caps may contain its own address with the login."""
+_RESOURCE_ERRORS, _STREAM_ERRORS = Gst.ResourceError.quark(), Gst.StreamError.quark()
+_USED_IN_THREADS = (
+    Gst.MessageType, Gst.EventType, Gst.PadProbeType, Gst.PadProbeReturn, Gst.URIType,
+    Gst.Format, Gio.TlsCertificateFlags,
+)  # fmt: skip
+"""Looked up here: `gi` makes a class at its first use, and other threads can see it unfinished."""
+_SOUND_JITTER_NS = 200_000_000
 _KINDS = frozenset({"not-found", "not-authorized"})
 """GStreamer's names of errors that the parent process handles specially."""
 
@@ -180,6 +187,11 @@ class PipelineProcess:
         """All initial streams are known and announced to the client."""
         self._last_warning = ""
         """The source's last warning."""
+        self.media: Any = None
+        """The server's object for the pipeline."""
+        self._added: set[str] = set()
+        """Kinds of the elements that GStreamer added by itself."""
+        self._first_element: Any = None
         self._picture_ns = 0
         """Time of the last single picture."""
         self._reason = ""
@@ -225,6 +237,8 @@ class PipelineProcess:
             bin_.add(element)
             if last is not None:
                 last.link(element)
+            else:
+                self._first_element = element
             last = element
         bin_.connect("deep-element-added", self._configure_element)
         last.set_property("caps", _TAKEN)
@@ -239,21 +253,20 @@ class PipelineProcess:
         """Handle an error, or a warning, which may have the only hint at a later error's cause."""
         warning = message.type == Gst.MessageType.WARNING
         error, more = message.parse_warning() if warning else message.parse_error()
-        codes = Gst.ResourceError
-        known = error.domain == GLib.quark_to_string(codes.quark())
-        kind = codes(error.code).value_nick if known else ""
+        known = error.domain == GLib.quark_to_string(_RESOURCE_ERRORS)
+        kind = Gst.ResourceError(error.code).value_nick if known else ""
         kind = kind if kind in _KINDS else ""
         why, details = error.message, (more or "").strip().rpartition("\n")[2]
         if "Permission denied" in details:
             why = f"{why.rstrip('.')}: permission denied"
         elif details.startswith("Missing ") or (
-            known and not kind and why == Gst.error_get_message(codes.quark(), error.code)
+            known and not kind and why == Gst.error_get_message(_RESOURCE_ERRORS, error.code)
         ):
             why = details or why  # GStreamer's standard text does not say what is wrong
         if warning:
             self._last_warning = why if known else self._last_warning
             return
-        if error.matches(Gst.StreamError.quark(), Gst.StreamError.FAILED):
+        if error.matches(_STREAM_ERRORS, Gst.StreamError.FAILED):
             why = self._last_warning or why
             if why == error.message and not (self._has_new_data or self._active_checks):
                 also = ", certificate" if self._address.startswith("https:") else ""
@@ -306,6 +319,12 @@ class PipelineProcess:
         chosen = factory.get_name() if factory else ""
         for name, value in _CHOSEN.get(chosen, {}).items():
             element.set_property(name, value)
+        self._added.add(chosen)
+        if chosen == "tsdemux" and self._is_endless_http():
+            # HTTP delivers in bursts, which it would take for a wrong clock, and bend all times.
+            # So the camera's times stay, and the camera sets the pace.
+            element.set_property("ignore-pcr", True)
+            self.media.set_rate_control(False)
         if chosen == "rtspsrc" and self._address.startswith("rtsps:"):
             self._secure(element)
         if chosen == "rtspsrc":
@@ -314,6 +333,13 @@ class PipelineProcess:
         if chosen == "multipartdemux":
             kind = Gst.PadProbeType.BUFFER
             element.connect("pad-added", lambda _, pad: pad.add_probe(kind, self._stamp))
+
+    def _is_endless_http(self) -> bool:
+        """Whether the data is one answer by HTTP that goes on for ever: no file, no playlist."""
+        if self._elements[0][0] != "souphttpsrc" or "hlsdemux" in self._added:
+            return False
+        has_size, size = self._first_element.query_duration(Gst.Format.BYTES)
+        return not has_size or size <= 0
 
     def _secure(self, source: Any) -> None:
         """Use only the encrypted connection, and check the camera's certificate."""
@@ -378,7 +404,11 @@ class PipelineProcess:
             return
         if self._ready:  # other streams were announced to the client
             self.end("it sends something else than before", better=True)
-        chain.get_by_name("pay").set_property("pt", 96 + self._streams)
+        payloader, kind = chain.get_by_name("pay"), caps.get_structure(0).get_name()
+        payloader.set_property("pt", 96 + self._streams)
+        if "tsdemux" in self._added and kind in ("audio/mpeg", "audio/x-opus"):
+            times = _EvenSoundTimes(is_opus=kind == "audio/x-opus")
+            payloader.get_static_pad("sink").add_probe(Gst.PadProbeType.BUFFER, times.stamp)
         out = Gst.GhostPad.new(f"src_{self._streams}", chain.get_static_pad("src"))
         out.set_active(True)
         self._streams += 1
@@ -424,6 +454,35 @@ class PipelineProcess:
         return True
 
 
+class _EvenSoundTimes:
+    """Lets each frame of sound begin where the last one ended, unless its time is far from there.
+
+    In MPEG-TS only the first of several frames has a time, and GStreamer moves that by the delay of
+    the network. Frames that overlap would be left out of playback and exports.
+    """
+
+    def __init__(self, *, is_opus: bool) -> None:
+        self._is_opus = is_opus
+        self._end_ns = -1
+
+    def stamp(self, _: object, info: Any) -> Any:
+        frame = info.get_buffer()
+        is_unknown = frame.pts == Gst.CLOCK_TIME_NONE
+        if self._end_ns >= 0 and (is_unknown or abs(frame.pts - self._end_ns) < _SOUND_JITTER_NS):
+            frame.pts = self._end_ns
+        length_ns = _opus_ns(frame.extract_dup(0, 2)) if self._is_opus else frame.duration
+        if Gst.CLOCK_TIME_NONE not in (frame.pts, length_ns):
+            self._end_ns = frame.pts + length_ns
+        return Gst.PadProbeReturn.OK
+
+
+def _opus_ns(head: bytes) -> int:
+    """The length of an Opus packet, by its first two bytes (RFC 6716 section 3.1)."""
+    first, second = head.ljust(2, b"\0")
+    frame_ms = [*[10, 20, 40, 60] * 3, *[10, 20] * 2, *[2.5, 5, 10, 20] * 4][first >> 3]
+    return round(frame_ms * 1_000_000) * (1, 2, 2, second & 63)[first & 3]
+
+
 def _is_media(caps: Any) -> bool:
     """Whether an RTSP track has pictures or sound from the camera, by its SDP attributes.
 
@@ -452,6 +511,7 @@ class _Factory(GstRtspServer.RTSPMediaFactory):  # type: ignore[misc]  # gi has 
     def do_configure(self, media: Any) -> None:
         """Handle errors synchronously, as those on the bus are lost when the pipeline ends."""
         GstRtspServer.RTSPMediaFactory.do_configure(self, media)
+        self._run.media = media
         bus = media.get_element().get_parent().get_bus()
         bus.enable_sync_message_emission()
         for kind in ("error", "warning"):

@@ -1,0 +1,1 @@
+"""Servers, transports and codecs: see `__main__.py`."""
