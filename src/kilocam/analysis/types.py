@@ -30,7 +30,7 @@ _CONTEXT = "kilocam 2026 event id"
 
 
 AUDIO_CODECS = frozenset({
-    "mpeg4-generic", "mp4a-latm", "opus", "pcmu", "pcma", "l16", "g722", "g723",
+    "mpeg4-generic", "mp4a-latm", "opus", "pcmu", "pcma", "l16", "pcm", "g722", "g723",
     "g726-16", "g726-24", "g726-32", "g726-40",
 })  # fmt: skip
 """Audio codecs that can be decoded."""

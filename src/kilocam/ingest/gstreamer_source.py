@@ -6,6 +6,7 @@ From then on they are handled like all other cameras. This module only describes
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from ipaddress import ip_address
 from typing import Protocol
 from urllib.parse import parse_qs, quote, unquote_to_bytes, urlsplit
@@ -183,8 +184,24 @@ async def connect_camera(
         text = f"address {redact_camera_url(address)!r} {AMBIGUOUS_URL_HINT}"
         raise ConnectFailed(GapCause.NOT_CONNECTED, text)
     pipeline = gstreamer_pipeline_for(address)
-    if pipeline is None:
-        return await connect(address, dialler, within_s=within_s, transport=transport, pins=pins)
+    if pipeline is not None:
+        return await _connect_pipeline(pipeline, dialler, runner, within_s)
+    direct = partial(connect, address, dialler, within_s=within_s, transport=transport, pins=pins)
+    connected = await direct()
+    # MPEG-TS in RTP (quirk 24) plays only if GStreamer unpacks it; else it is stored as it comes.
+    is_packed = any(track.codec == "mp2t" for track in connected.tracks)
+    if not is_packed or (pipeline := gstreamer_pipeline_for(f"gst+{address}")) is None:
+        return connected
+    connected.close()
+    try:
+        return await _connect_pipeline(pipeline, dialler, runner, within_s)
+    except ConnectFailed:
+        return await direct()
+
+
+async def _connect_pipeline(
+    pipeline: GStreamerPipeline, dialler: Dialler, runner: PipelineRunner | None, within_s: float
+) -> CameraConnection:
     if runner is None:
         raise ConnectFailed(GapCause.NOT_CONNECTED, "GStreamer pipelines cannot run here")
     try:

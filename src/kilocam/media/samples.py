@@ -122,6 +122,7 @@ PCM_CODECS = {
     "pcmu": ("pcm_mulaw", 8), "pcma": ("pcm_alaw", 8),
     "g726-16": ("g726le", 2), "g726-24": ("g726le", 3), "g726-32": ("g726le", 4),
     "g726-40": ("g726le", 5), "l16": ("pcm_s16be", 16), "g722": ("g722", 8), "g723": ("g723_1", 0),
+    "pcm": ("pcm_s16le", 16),  # Hikvision, quirk 25
 }  # fmt: skip
 """G.711, G.726, L16, G.722 and G.723.1 (RFC 3551 section 4.5): FFmpeg's name, and the bits per code
 word."""

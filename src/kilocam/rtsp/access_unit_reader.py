@@ -46,6 +46,7 @@ _UNKNOWN_LOSS = 1 << 16
 _AUDIO_KINDS = {
     "pcmu": UnitKind.PCMU, "pcma": UnitKind.PCMA, "opus": UnitKind.OPUS, "l16": UnitKind.L16,
     "g722": UnitKind.G722, **{f"g726-{kbps}": UnitKind.G726 for kbps in (16, 24, 32, 40)},
+    "pcm": UnitKind.PCM,
 }  # fmt: skip
 """Audio codecs whose packets decode independently, by their SDP names."""
 _KEY_STARTS = {

@@ -41,6 +41,8 @@ class UnitKind(StrEnum):
     """G.726, 2 to 5 bits per sample depending on the track's codec."""
     L16 = "l16"
     """Uncompressed 16-bit samples, big-endian."""
+    PCM = "pcm"
+    """The same, but little-endian; no standard has it (quirk 25)."""
     OPUS = "opus"
     """One Opus packet."""
     RAW = "raw"
