@@ -63,7 +63,9 @@ def scenes(width: int, height: int, kbps: int) -> list[MediaFile]:
 
 
 @contextmanager
-def started(count: int, sub_size: str) -> Iterator[tuple[RunningKilocam, SimulatedCameras]]:
+def started(
+    count: int, sub_size: str, settings: str = ""
+) -> Iterator[tuple[RunningKilocam, SimulatedCameras]]:
     """Kilocam without cameras; simulated camera 2n is a main stream, 2n + 1 its sub stream."""
     width, height = map(int, sub_size.split("x"))
     mains, subs = scenes(*MAIN), scenes(width, height, SUB_KBPS)
@@ -79,7 +81,7 @@ def started(count: int, sub_size: str) -> Iterator[tuple[RunningKilocam, Simulat
             it = RunningKilocam(folder, played)
             it.names = []
             it.data.mkdir()
-            it.start()
+            it.start(extra=settings)
             try:
                 it.wait_ready(seconds=120)
                 yield it, played

@@ -12,10 +12,11 @@ from playwright.sync_api import Browser, expect
 from tests.fakes.running_kilocam import between
 
 pytestmark = pytest.mark.full
+SETTINGS = "[storage]\nencrypt = true\n[machine]\nrecorders = 2\n"
 
 
 def test_camera_with_a_squeezed_sub_stream(chromium: Browser, tmp_path: Path) -> None:
-    with started(1, "352x288") as (it, played):
+    with started(1, "352x288", SETTINGS) as (it, played):
         headers = {"Authorization": f"Bearer {it.token}"}
         camera = {"id": "gate", "url": played.url(0), "detect_url": played.url(1), "record": "both"}
         it.post_json("/v1/cameras", camera)
@@ -69,6 +70,14 @@ def test_camera_with_a_squeezed_sub_stream(chromium: Browser, tmp_path: Path) ->
         wait_until(sees_people, 90, "people in the main stream")
         page.goto(f"{it.url}/#/settings/cameras")
         page.get_by_role("button", name="Change gate").click()
+        page.get_by_text("What its streams cost").click()
+        page.get_by_test_id("streams").scroll_into_view_if_needed()
         expect(page.get_by_test_id("streams")).to_contain_text("the main stream is analysed")
         page.screenshot(path=tmp_path / "streams.png")
         context.close()
+
+        httpx.delete(
+            f"{it.url}/v1/cameras/gate", headers=headers, trust_env=False
+        ).raise_for_status()
+        wait_until(lambda: not it.get_json("/v1/status")["items"], 60, "the camera is gone")
+        assert it.figure("recorder-0", "cameras") + it.figure("recorder-1", "cameras") == 0
