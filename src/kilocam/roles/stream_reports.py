@@ -3,6 +3,7 @@
 import asyncio
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import asdict, replace
 
 from kilocam.analysis import StoredPieces
 from kilocam.analysis.picture_reader import PictureReader
@@ -14,6 +15,8 @@ from kilocam.core.streams import sub_stream_key
 from kilocam.record import Archive, PieceRef
 
 _RATE_US = 600_000_000
+_FPS_US = 8_000_000
+"""Only pieces tell their number of frames, and reading them costs more than their index."""
 _CACHE_S, _UNKNOWN_CACHE_S = 900.0, 20.0
 """How long a comparison holds: one with a result, and one without."""
 _MAX_CACHED = 4096
@@ -45,8 +48,26 @@ class StreamReports:
             alignment = StreamAlignment(main_aspect=found.main.aspect, area=found.area)
             fit = alignment.fit(found.sub.aspect)
         return StreamReport(
-            main=_figures(found.main, main), sub=_figures(found.sub, sub), fit=fit, area=found.area
+            main=await asyncio.to_thread(self._figures, found.main, main),
+            sub=await asyncio.to_thread(self._figures, found.sub, sub),
+            fit=fit,
+            area=found.area,
         )
+
+    def _figures(self, found: StreamFormat | None, marks: Sequence[PieceRef]) -> StreamFigures:
+        """The figures of the newest session."""
+        marks = [mark for mark in marks if mark.entry.session == _session(marks)]
+        duration_us = sum(mark.entry.duration_us for mark in marks)
+        if not duration_us:
+            return StreamFigures()
+        newest = [mark for mark in marks if mark.moment > marks[-1].moment - _FPS_US]
+        frames = sum(piece.frames for _, piece in self._archive.read(newest[:-1]))
+        elapsed_us = newest[-1].moment - newest[0].moment
+        figures = StreamFigures(
+            fps=frames * 1e6 / elapsed_us if elapsed_us else 0.0,
+            bytes_per_s=sum(mark.entry.length for mark in marks) * 1e6 / duration_us,
+        )
+        return replace(figures, **asdict(found)) if found else figures
 
     def _cached(self, sessions: _Sessions) -> StreamComparison | None:
         until_s, found = self._cache.get(sessions, (0.0, None))
@@ -70,19 +91,3 @@ class StreamReports:
 
 def _session(marks: Sequence[PieceRef]) -> int:
     return marks[-1].entry.session if marks else 0
-
-
-def _figures(found: StreamFormat | None, marks: Sequence[PieceRef]) -> StreamFigures:
-    entries = [mark.entry for mark in marks if mark.entry.session == _session(marks)]
-    duration_us = sum(entry.duration_us for entry in entries)
-    rate = sum(entry.length for entry in entries) * 1e6 / duration_us if duration_us else 0.0
-    if found is None:
-        return StreamFigures(bytes_per_s=rate)
-    return StreamFigures(
-        codec=found.codec,
-        width=found.width,
-        height=found.height,
-        has_audio=found.has_audio,
-        fps=found.fps,
-        bytes_per_s=rate,
-    )

@@ -34,7 +34,6 @@ class StreamFormat:
     """In square pixels."""
     height: int
     has_audio: bool
-    fps: float
 
     @property
     def aspect(self) -> float:
@@ -92,11 +91,10 @@ def _decode(
 
 
 def _format(footage: StoredPieces, picture: Picture) -> StreamFormat:
-    session, duration_us = footage[-1][0], sum(piece.duration_us for _, piece in footage)
+    session = footage[-1][0]
     return StreamFormat(
         codec=next((track.codec for track in session.tracks if track.media == "video"), ""),
         width=picture.width,
         height=picture.height,
         has_audio=has_supported_audio(session),
-        fps=sum(piece.frames for _, piece in footage) * 1e6 / duration_us if duration_us else 0.0,
     )
