@@ -84,4 +84,4 @@ def _search_here(network: str) -> dict[str, Any]:
     try:
         return {"items": [{**e, "added_as": []} for e in asyncio.run(discover_cameras(network))]}
     except InvalidField as error:
-        raise ConfigError(str(error)) from None
+        raise (error.__cause__ or error) from None  # its type decides the exit status

@@ -18,7 +18,7 @@ async def discover_cameras(network: str) -> list[dict[str, str]]:
         plan = plan_discovery(network, await asyncio.to_thread(own_interfaces))
         devices = await discover_devices(plan)
     except (ConfigError, OnvifUnreachableError) as error:
-        raise InvalidField("network", str(error)) from None
+        raise InvalidField("network", str(error)) from error
     cameras = []
     for each in devices:
         brand = identify_brand(onvif=f"{each.manufacturer} {each.name} {each.model}")

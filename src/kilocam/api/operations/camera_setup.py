@@ -174,8 +174,9 @@ class CameraSetupOperations:
             yield
 
     async def _cameras_with(self, caller: Caller, url: str) -> list[str]:
-        shown = redact_camera_url(url)
-        return [e.id for e in await self._fleet.all_cameras(caller.tenant) if e.url == shown]
+        shown = redact_camera_url(url).replace(":554/", "/", 1)
+        cameras = await self._fleet.all_cameras(caller.tenant)
+        return [each.id for each in cameras if each.url.replace(":554/", "/", 1) == shown]
 
     async def storage(self, _caller: Caller, _given: Nothing) -> StorageOut:
         """Settings and free space."""

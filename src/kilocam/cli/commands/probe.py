@@ -60,7 +60,8 @@ def _lines(found: FoundCamera) -> Iterator[str]:
         yield f"  {_line(track)}"
         if advice := advise_on_track(track, report.seconds):
             yield f"    {advice}"
-    yield f"  transport: {report.transport}"
+    if report.transport:  # only RTSP has one
+        yield f"  transport: {report.transport}"
     if report.fingerprint:
         yield f"  certificate: sha256={report.fingerprint}"
     yield f"  quirks met: {', '.join(report.quirks) or 'none'}"
