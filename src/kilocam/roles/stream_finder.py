@@ -14,6 +14,7 @@ from typing import Any
 
 from kilocam.core import GapCause, redact_camera_url
 from kilocam.core.camera_address import CameraHost, is_onvif_address, parse_camera_host
+from kilocam.core.camera_options import Transport
 from kilocam.fleet.camera_brands import (
     RTSP_PORT,
     CameraBrand,
@@ -76,13 +77,13 @@ class FoundCamera:
 
 
 @asynccontextmanager
-async def open_player() -> AsyncIterator[StreamPlayer]:
+async def open_player(transport: Transport = "auto") -> AsyncIterator[StreamPlayer]:
     """A player for all kinds of addresses."""
     # A temporary folder, so that films of a folder do not count as recorded.
     with TemporaryDirectory() as notes:
         pipelines = GStreamerPipelines(Path(notes))
         try:
-            yield lambda url, seconds: play_camera(url, seconds, pipelines)
+            yield lambda url, seconds: play_camera(url, seconds, pipelines, transport)
         finally:
             await pipelines.close()
 

@@ -4,12 +4,14 @@ import asyncio
 import dataclasses
 import json
 from collections.abc import Iterator
+from typing import get_args
 
 import click
 
 from kilocam.cli.login_prompt import brand_option, prompt_password, user_option
 from kilocam.cli.url_prompt import prompt_url
 from kilocam.core import redact_camera_url
+from kilocam.core.camera_options import Transport
 from kilocam.fleet.camera_logins import address_with_login
 from kilocam.ingest import TrackReport, advise_on_track
 from kilocam.roles.stream_finder import FoundCamera, StreamFinder, open_player
@@ -26,8 +28,17 @@ from kilocam.roles.stream_finder import FoundCamera, StreamFinder, open_player
     show_default=True,
     help="How long to receive.",
 )
+@click.option(
+    "--transport",
+    type=click.Choice(get_args(Transport)),
+    default="auto",
+    show_default=True,
+    help="How the packets travel.",
+)
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
-def probe(url: str, *, user: str, brand: str, seconds: float, as_json: bool) -> None:
+def probe(
+    url: str, *, user: str, brand: str, seconds: float, transport: Transport, as_json: bool
+) -> None:
     """Connect to the camera at URL and show codec, size, frame rate and bit rate.
 
     URL is the address of a stream, an ONVIF address or only a host. With the last two, the command
@@ -37,7 +48,7 @@ def probe(url: str, *, user: str, brand: str, seconds: float, as_json: bool) -> 
     --user, or write '-' as URL: the command asks for the address, or reads it from standard input.
     """
     address = address_with_login(prompt_url(url, "URL"), user, prompt_password(user))
-    found = asyncio.run(_find(address, brand, seconds))
+    found = asyncio.run(_find(address, brand, seconds, transport))
     if not as_json:
         click.echo("\n".join(_lines(found)))
         return
@@ -48,8 +59,8 @@ def probe(url: str, *, user: str, brand: str, seconds: float, as_json: bool) -> 
     click.echo(json.dumps(dataclasses.asdict(found.main.report) | sub | found.summary()))
 
 
-async def _find(address: str, brand: str, seconds: float) -> FoundCamera:
-    async with open_player() as play:
+async def _find(address: str, brand: str, seconds: float, transport: Transport) -> FoundCamera:
+    async with open_player(transport) as play:
         return await StreamFinder(play, seconds, brand).find(address)
 
 
