@@ -10,8 +10,8 @@ from tests.fakes.whole_api import GATE, T0, YARD, S, ok
 
 from kilocam.api.operations.cameras import ReportedCameraStatus
 from kilocam.core import CameraKey, format_time
-from kilocam.core.reported_events import FaultVerdict
-from kilocam.events import CameraFaultStore
+from kilocam.core.reported_events import EventSource, FaultVerdict, ReportedEvent
+from kilocam.events import CameraFaultStore, ReportedEventStore
 from kilocam.roles.camera_health import CameraHealthMonitor
 
 pytestmark = pytest.mark.asyncio
@@ -90,3 +90,14 @@ async def test_faults_notify_once_without_a_flood_and_are_no_objects(api):
     assert found[0]["title"] == "frozen (it stands) at gate"
     for question in ("What happened at gate in the last hour?", "Has anything moved at gate?"):
         assert not ok(await ann.post("/v1/ask", json={"question": question}))["citations"]
+    answer = ok(await ann.post("/v1/ask", json={"question": "Was gate frozen in the last hour?"}))
+    assert "gate has been frozen since" in answer["answer"]
+
+    await api.see(GATE, 1)
+    person = ReportedEvent(
+        key=GATE, source=EventSource.CAMERA, label="person", start_us=T0, end_us=T0 + S
+    )
+    later = replace(person, start_us=T0 + 90 * S, end_us=T0 + 91 * S)
+    await ReportedEventStore(api.stores.database).save([person, later])
+    answer = ok(await ann.post("/v1/ask", json={"question": "Show people in the last hour"}))
+    assert len(answer["citations"]) == 2

@@ -21,12 +21,14 @@ _MIN_CONTRAST = 14
 _MIN_BLOCKS = 16
 _FROZEN_SHARE, _DOUBTFUL_SHARE, _LIVE_SHARE = 0.15, 0.08, 0.025
 """Shares of equal blocks. A frozen picture has few at first, while the encoder's rate settles."""
-_FROZEN_US = 15_000_000
+_LOOP_SHARE = 0.9
+_FROZEN_US = 11_000_000
 _MIN_MATCHES = 2
 _MIN_MISSES = 4
 """Without a visible change, so many key frames in a row must differ to end the fault."""
-_VISIBLE_STEP = 8
-_MAX_CHANGED_CELLS = 2
+_VISIBLE_STEP = 14
+_MAX_CHANGED_CELLS = 3
+"""A coarse quantiser changes a few cells by nearly as many grey levels."""
 _MAX_OVERLAY_CELLS = 250
 
 
@@ -81,7 +83,7 @@ class FrozenPictureCheck:
 def _greatest_equal_share(new: PixelBlocks, earlier: Iterable[PixelBlocks]) -> float:
     """The share of the blocks with texture that one earlier picture has, too.
 
-    It is 0 if the last picture shares next to none: a film that is played in a loop is not frozen.
+    It is 0 for a film that is played in a loop: it repeats an earlier picture, but not the last.
     """
     contrasts = np.frombuffer(new.contrasts, np.uint8)
     textured = contrasts >= max(_MIN_CONTRAST, int(contrasts.sum()) // contrasts.size)
@@ -91,8 +93,9 @@ def _greatest_equal_share(new: PixelBlocks, earlier: Iterable[PixelBlocks]) -> f
         return 0.0
     digests = np.frombuffer(comparable, np.uint64).reshape(-1, contrasts.size)
     equal = (digests == np.frombuffer(new.digests, np.uint64)) & textured
-    counts = equal.sum(axis=1).tolist()
-    return float(max(counts) / count) if counts[-1] >= _LIVE_SHARE * count else 0.0
+    shares = [int(each) / count for each in equal.sum(axis=1)]
+    is_loop = max(shares) >= _LOOP_SHARE and shares[-1] < _DOUBTFUL_SHARE
+    return 0.0 if is_loop else max(shares)
 
 
 def _has_changed(before: Grey, now: Grey) -> bool:

@@ -166,7 +166,7 @@ class PermittedData:
                     access_filter=access_filter(self._caller, self._sources.cameras.redact_events),
                 )  # fmt: skip
                 summary.count(page.items, page.next_cursor)
-            found = countable_events([*found, *page.items], wanted.text)
+            found = countable_events([*found, *page.items], wanted.text, wanted.labels)
             cursor = page.next_cursor
             if cursor is None:
                 return found, True
@@ -202,7 +202,8 @@ class PermittedData:
                 access_filter=access_filter(self._caller, self._sources.cameras.redact_results),
             )  # fmt: skip
             summary.count(answer.found)
-        kept = {each.id for each in countable_events([m.event for m in answer.found], query)}
+        events = [each.event for each in answer.found]
+        kept = {each.id for each in countable_events(events, query, wanted.labels)}
         return [each for each in answer.found if each.event.id in kept]
 
     async def footage(self, camera: str, from_us: int, to_us: int) -> RecordedFootage:

@@ -18,9 +18,9 @@ _FAULT_WORDS = {
 """Words that ask for a fault. "Black" and "moved" are more often said of objects."""
 
 
-def countable_events(events: Sequence[Event], words: str) -> list[Event]:
-    """Without faults that `words` do not name, and without what both camera and Kilocam found."""
-    named = {_FAULT_WORDS.get(word) for word in re.findall("[a-z]+", words.lower())}
+def countable_events(events: Sequence[Event], words: str, labels: Sequence[str]) -> list[Event]:
+    """Without faults that are not asked for, and with one event for what two detectors found."""
+    named = {_FAULT_WORDS.get(word) for word in re.findall("[a-z]+", words.lower())} | {*labels}
     seen: dict[tuple[str, str], list[Event]] = defaultdict(list)
     for event in sorted(events, key=lambda each: each.start_us):
         if event.source is EventSource.ANALYSIS and not event.text:

@@ -48,6 +48,7 @@ from kilocam.events.ask.text_format import (
     format_clock_with_zone,
     format_count,
     format_period,
+    format_range,
     format_range_with_zone,
     join_words,
 )
@@ -62,6 +63,8 @@ _NOTHING_CHECKED = "Nothing was checked."
 _ONLY_STORED = "Only stored events were looked up."
 _ABOUT_ONE = frozenset({Intent.FIRST, Intent.LAST, Intent.WHEN, Intent.HOW_LONG})
 """For these intents, an answer about one person is wrong for another."""
+_BLINDING = ("frozen", "black", "covered")
+"""Faults with which a camera is recorded, but shows nothing."""
 _RECENT_US = 60_000_000
 """A question about a shorter time is about now."""
 
@@ -331,9 +334,12 @@ class QuestionPlanner:
             parts.append(f"{format_count(len(cameras) - len(found), 'more camera')} not checked.")
         if not cameras:
             parts.append("There is no camera.")
+        wanted = EventFilter(cameras=plan.cameras, labels=_BLINDING, from_us=from_us, to_us=to_us)
+        faults = (await self._data.events(wanted, newest_only=True))[0][:MAX_CITATIONS]
+        parts += map(_describe_fault, faults)
         when = f"From {format_range_with_zone(from_us, min(to_us, self._now_us))}:"
         answer = " ".join([when, *parts])
-        return self._reply(answer, [], found, len(cameras), (from_us, to_us))
+        return self._reply(answer, list(faults), found, len(cameras), (from_us, to_us))
 
     async def _answer_event(self, plan: QuestionPlan) -> Reply:
         try:
@@ -451,6 +457,12 @@ def _answer_camera_status(plan: QuestionPlan, cameras: Sequence[CameraState]) ->
     if states:
         answer += f": {'; '.join(states)}{more_text}"
     return Reply(answer=f"{answer}.", coverage="What recorders say of the cameras now.")
+
+
+def _describe_fault(fault: Event) -> str:
+    if fault.still:
+        return f"{fault.camera} has been {fault.label} since {format_clock(fault.start_us)}."
+    return f"{fault.camera} was {fault.label} from {format_range(fault.start_us, fault.end_us)}."
 
 
 def _describe_camera(camera: CameraState) -> str:
