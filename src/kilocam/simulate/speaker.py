@@ -1,6 +1,7 @@
 """The speaker of a simulated camera: an ONVIF back channel that keeps what it heard."""
 
 from collections import deque
+from dataclasses import replace
 
 from kilocam.rtsp import RTCP, Description, PlayRequested, RtpPacket, parse_rtp
 
@@ -27,12 +28,31 @@ class SimulatedSpeaker:
         medium = f"m=audio 0 RTP/AVP {self.formats}\r\na=sendonly\r\na=control:{_CONTROL}\r\n"
         return Description(sdp=stream.sdp + medium.encode(), controls=(*stream.controls, _CONTROL))
 
-    def channel_in(self, request: PlayRequested, stream: Description) -> int | None:
-        """The interleaved channel of the speaker, if the client has set it up."""
-        found = (each for each in request.tracks if each.index == len(stream.controls))
-        return next((track.rtp_channel for track in found), None)
-
     def hear(self, data: bytes) -> None:
         """Take a packet from the speaker's channel."""
         if (packet := parse_rtp(data)) is not None and data[1] not in RTCP:
             self.heard.append(packet)
+
+
+class BackChannel:
+    """The way from one client to the speaker of a camera, which may have none."""
+
+    def __init__(self, speaker: SimulatedSpeaker | None) -> None:
+        self.features = frozenset({FEATURE} if speaker else ())
+        self._speaker = speaker
+        self._channels: set[int] = set()
+
+    def describe(self, stream: Description) -> Description:
+        """The description for a client that requires the back channel."""
+        return self._speaker.describe(stream) if self._speaker else stream
+
+    def take_track(self, request: PlayRequested, stream: Description) -> PlayRequested:
+        """Begin to listen; gives the request with the tracks of `stream` alone."""
+        sent = tuple(each for each in request.tracks if each.index < len(stream.controls))
+        self._channels = {each.rtp_channel for each in request.tracks if each not in sent}
+        return replace(request, tracks=sent)
+
+    def receive(self, channel: int, packet: bytes) -> None:
+        """Take an interleaved frame from the client."""
+        if self._speaker and channel in self._channels:
+            self._speaker.hear(packet)
