@@ -12,6 +12,7 @@ from kilocam.simulate.fleet import CameraSpecification
 from kilocam.simulate.packet_loop import PacketLoop
 from kilocam.simulate.packetiser import describe_loop
 from kilocam.simulate.player import CameraBehaviour
+from kilocam.simulate.speaker import SimulatedSpeaker
 
 
 class CameraClient(Protocol):
@@ -47,6 +48,7 @@ class SimulatorCamera:
         )
         self.description: Description = describe_loop(plan.content)
         self.behaviour = CameraBehaviour(lose=plan.faults.lose)
+        self.speaker: SimulatedSpeaker | None = None
         self.random = rng
         self.clients: set[CameraClient] = set()
         self.is_away = False

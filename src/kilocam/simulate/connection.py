@@ -33,6 +33,7 @@ from kilocam.simulate.faults import OfflineMode
 from kilocam.simulate.layered_socket import LayeredSocket
 from kilocam.simulate.packet_loop import PacketLoop
 from kilocam.simulate.player import Player, SimulatorClock
+from kilocam.simulate.speaker import BackChannel
 from kilocam.simulate.timer_wheel import TimerWheel
 from kilocam.simulate.transports import SessionKeys, SimulatedTransports
 from kilocam.simulate.udp_sender import ServerPorts, UdpSender
@@ -105,6 +106,7 @@ class ClientConnection:
         self._rtsp: RtspServer | None = None
         self._is_silent = False
         self._player: Player | None = None
+        self._back_channel = BackChannel(None)
         self._is_open = True
         self._ending = ""
         server.loop.add_reader(self._fd, self._readable)
@@ -155,6 +157,7 @@ class ClientConnection:
         if faults and faults.other_password:
             credentials = Credentials(user="admin", password=secrets.token_hex(8))
         is_tunnel, udp = bool(self._layers and self._layers.is_tunnel), self._server.udp
+        self._back_channel = BackChannel(self._camera.speaker if self._camera else None)
         return RtspServer(
             self._resolve,
             session_id=secrets.token_hex(8),
@@ -162,6 +165,8 @@ class ClientConnection:
             credentials=credentials,
             digest=not (faults and faults.basic),
             quirks=faults.quirks if faults else frozenset(),
+            features=self._back_channel.features,
+            on_frame=self._back_channel.receive,
             transports=ServerTransports(
                 interleaved=is_tunnel or "tcp" in self._server.transports.offered,
                 udp_ports=udp.numbers if udp and not is_tunnel else None,
@@ -173,7 +178,8 @@ class ClientConnection:
         camera = self._server.camera(path)
         if camera is None:
             return None
-        return self._keys.describe(camera.description) if self._keys else camera.description
+        stream = self._keys.describe(camera.description) if self._keys else camera.description
+        return self._back_channel.describe(stream) if self._rtsp and self._rtsp.required else stream
 
     def _receive(self, rtsp: RtspServer, data: bytes) -> None:
         try:
@@ -205,6 +211,11 @@ class ClientConnection:
             rtsp.refuse(503)
             return
         self._camera = camera
+        event = self._back_channel.take_track(event, camera.description)
+        if not event.tracks:
+            rtsp.play()
+            self._setup_timer.cancel()
+            return
         record = self._open(camera, event)
         if self._layers is not None:
             self._route(self._layers, camera, record, event)

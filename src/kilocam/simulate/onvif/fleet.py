@@ -17,8 +17,10 @@ from kilocam.simulate.fleet import CameraGroup, SimulatedFleet
 from kilocam.simulate.onvif.device import SimulatedDevice
 from kilocam.simulate.onvif.discovery import answer_discovery
 from kilocam.simulate.onvif.media_service import DeviceProfile
+from kilocam.simulate.onvif.ptz import add_ptz
 from kilocam.simulate.onvif.recording_services import add_cards, card_of
 from kilocam.simulate.server import Simulator
+from kilocam.simulate.speaker import SimulatedSpeaker
 
 _SUB_WIDTH, _SUB_HEIGHT, _SUB_KBPS = 320, 180, 96
 
@@ -72,6 +74,8 @@ async def serve_devices(
             )
             card = card_of(device, simulator.cameras[number], login)
             add_cards(device, [await stack.enter_async_context(card)])
+            add_ptz(device)
+            simulator.cameras[number].speaker = SimulatedSpeaker()
             devices.append(await stack.enter_async_context(device))
         try:
             await stack.enter_async_context(answer_discovery(devices, host))
