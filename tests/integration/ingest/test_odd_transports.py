@@ -1,4 +1,4 @@
-"""Cameras whose UDP and tunnels are unusual or broken, written by hand for each test."""
+"""Cameras whose UDP and tunnels are unusual or broken, scripted for each test."""
 
 import asyncio
 import base64

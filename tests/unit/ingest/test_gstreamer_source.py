@@ -7,7 +7,9 @@ from kilocam.ingest import ConnectFailed
 from kilocam.ingest.gstreamer_source import gstreamer_pipeline_for
 
 
-@pytest.mark.parametrize("scheme", sorted((REMOTE_SCHEMES | LOCAL_SCHEMES) - {"rtsp", "v4l2"}))
+@pytest.mark.parametrize(
+    "scheme", sorted((REMOTE_SCHEMES | LOCAL_SCHEMES) - {"rtsp", "rtsps", "v4l2"})
+)
 def test_each_supported_scheme_has_a_pipeline(scheme: str) -> None:
     pipeline = gstreamer_pipeline_for(f"{scheme}://u:hunter2@cam:9000/live?key=hunter2")
     assert pipeline is not None
@@ -16,6 +18,7 @@ def test_each_supported_scheme_has_a_pipeline(scheme: str) -> None:
 
 def test_rtsp_needs_no_pipeline() -> None:
     assert gstreamer_pipeline_for("rtsp://cam/") is None
+    assert gstreamer_pipeline_for("rtsps://cam/") is None
 
 
 def test_launch_line_is_valid_for_gst_launch() -> None:
