@@ -244,6 +244,7 @@ class ResultOut(ApiModel):
     event_id: str
     snapshot_url: str
     clip_url: str
+    source: Annotated[str, Field(description="As in the event.")] = "analysis"
 
 
 class IncidentOut(ApiModel):
@@ -556,6 +557,7 @@ def _result(event: Event, score: float) -> ResultOut:
         described_by=event.described_by,
         box=_box(event.box),
         event_id=event.id,
+        source=event.source,
         snapshot_url=snapshot_url(event),
         clip_url=clip_url(event),
     )

@@ -153,6 +153,7 @@ export type EventFields = {
   text: string[]; // what was read or said; empty for an object
   description: string; // what a model says of its picture, and may be wrong about
   described_by: string; // that model
+  source?: string; // "camera" for a camera's own detection
   snapshot_url: string;
   clip_url: string;
 };

@@ -16,6 +16,7 @@ export type Card = {
   quote: string;
   description: string;
   author: string; // the model that wrote it
+  byCamera: boolean; // the camera's own detection
   picture: string;
   clip: string;
   likeness: number | null; // to the one that was asked about
@@ -31,6 +32,7 @@ export const card = (id: string, shown: EventFields, likeness: number | null = n
   quote: shown.text[0] ?? "",
   description: shown.description,
   author: shown.described_by,
+  byCamera: shown.source === "camera",
   picture: shown.snapshot_url,
   clip: shown.clip_url,
   likeness,
@@ -106,6 +108,7 @@ export function EventCard({ card, playing, play, findLike, opened, open, reviewe
         )}
       </div>
       <b class="title">{card.quote ? card.title.split(/ ["(]/)[0] : card.title}</b>
+      {card.byCamera && <small class="title dim">{t("Detected by the camera")}</small>}
       {card.quote && <Text text={card.quote} author="" />}
       {card.description && <Text text={card.description} author={card.author} />}
       <footer>
