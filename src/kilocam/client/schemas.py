@@ -579,6 +579,7 @@ class ResultOut(TypedDict):
     event_id: str
     snapshot_url: str
     clip_url: str
+    source: NotRequired[str]
 
 
 class IncidentOut(TypedDict):
