@@ -225,6 +225,8 @@ def own_profiles(settings: Assignment, profiles: Sequence[MediaProfile]) -> list
     """
     matching = [each for each in profiles if _is_same_stream(settings.url, each.url)]
     sources = {each.video_source for each in matching or profiles}
+    if matching and sources == {""}:  # the device does not say which profiles belong together
+        return matching
     if len(sources) <= 1:
         return [each for each in profiles if each.video_source in sources]
     if any(each.has_ptz or each.has_audio_output for each in profiles):

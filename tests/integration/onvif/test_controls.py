@@ -196,6 +196,8 @@ async def test_channel_of_a_recorder_gets_only_its_own_profiles():
     ]  # fmt: skip
     own = own_profiles(settings_for("rtsp://a:b@nvr/live?channel=2&subtype=1"), profiles)
     assert [each.token for each in own] == ["20", "21"]
+    unnamed = [replace(each, video_source="") for each in profiles]
+    assert own_profiles(settings_for("rtsp://nvr/live?channel=2"), unnamed) == unnamed[2:]
     for url in ("rtsp://nvr/live", "rtsp://nvr/other?channel=1", "rtsp://nvr/live?channel=3"):
         with pytest.raises(OnvifUnsupportedError, match="several"):
             own_profiles(settings_for(url), profiles)

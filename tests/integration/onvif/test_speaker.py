@@ -2,17 +2,23 @@
 
 import asyncio
 from itertools import pairwise
+from pathlib import Path
 
+import numpy as np
 import pytest
 import pytest_asyncio
 from tests.fakes.clock import FakeClock
 from tests.fakes.ptz_camera import PtzCamera, decode, pitch_of, tone, until
 
-from kilocam.ingest import TcpDialler, connect
+from kilocam.ingest import CertificatePins, TcpDialler, connect
+from kilocam.media import StillSpec
 from kilocam.onvif import OnvifError, OnvifUnreachableError
 from kilocam.onvif.speaker import CameraSpeaker, has_speaker, open_speaker
 from kilocam.rtsp import SessionRequest, signed_step
 from kilocam.rtsp.back_channel import BACK_CHANNEL, choose_back_channel
+from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
+from kilocam.simulate.speaker import SimulatedSpeaker
+from kilocam.simulate.transports import SimulatedTransports
 
 pytestmark = pytest.mark.asyncio
 AAC = (
@@ -27,8 +33,8 @@ async def camera():
         yield made
 
 
-def at(url):
-    return [lambda request: connect(url, TcpDialler(), request=request)]
+def at(url, **options):
+    return [lambda request: connect(url, TcpDialler(), request=request, **options)]
 
 
 async def speak(camera, *parts):
@@ -119,3 +125,38 @@ async def test_camera_that_hangs_up_ends_the_talk(camera):
         camera.hang_up()
         with pytest.raises(OnvifUnreachableError, match="no longer"):
             await speaker.play(tone(440, 30))
+
+
+@pytest.mark.parametrize(
+    ("tls", "transport"), [(True, "tcp"), (False, "http"), (True, "websocket")]
+)
+async def test_sound_takes_the_transport_of_the_camera(tls, transport):
+    fleet = SimulatedFleet(groups=[CameraGroup(source=StillSpec(width=96, height=48))])
+    transports = SimulatedTransports(offered=frozenset({transport}), tls=tls)
+    async with Simulator(fleet, transports=transports) as simulator:
+        addresses = at(simulator.url(0), transport="auto", pins=CertificatePins())
+        assert not await has_speaker(addresses)
+        listener = simulator.cameras[0].speaker = SimulatedSpeaker()
+        async with open_speaker("gate", addresses) as speaker:
+            await speaker.play(tone(400, 0.1))
+            await until(lambda: len(listener.heard) == 4)
+    assert pitch_of(decode(each.payload for each in listener.heard)) == 400
+
+
+async def test_gst_rtsp_server_hears_the_tone(tmp_path):
+    heard, script = tmp_path / "heard.raw", Path(__file__).with_name("gst_speaker.py")
+    server = await asyncio.create_subprocess_exec(
+        "/usr/bin/python3", script, heard, stdout=asyncio.subprocess.PIPE
+    )
+    try:
+        url = f"rtsp://127.0.0.1:{int(await server.stdout.readline())}/camera"
+        addresses = at(url, within_s=60)
+        assert await has_speaker(addresses)
+        async with open_speaker("gate", addresses) as speaker, asyncio.timeout(60):
+            while heard.stat().st_size < 8000:
+                await speaker.play(tone(440, 0.1))
+            samples = np.fromfile(heard, "<i2", 4000)
+    finally:
+        server.kill()
+        await server.communicate()
+    assert pitch_of(samples) == pytest.approx(440, abs=10)
