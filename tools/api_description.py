@@ -14,6 +14,7 @@ from kilocam.api import ApiServices, Catalogue, make_app, operations
 from kilocam.api.alert_notifications import AlertStreamRoute
 from kilocam.api.event_stream import EventStreamRoutes
 from kilocam.api.share_links import ShareLinkRoutes
+from kilocam.api.talk_websocket import TalkWebSocket
 from kilocam.api.user_sign_in import UserSignInRoutes
 
 
@@ -31,6 +32,7 @@ def describe_api() -> tuple[FastAPI, Catalogue]:
     app = make_app(services)
     EventStreamRoutes(Mock(), Mock(), Mock(), Mock()).mount(app)
     AlertStreamRoute(Mock(), Mock(), Mock(), Mock()).mount(app)
+    TalkWebSocket(Mock(), Mock(), Mock(), Mock()).mount(app)
     for routes in (UserSignInRoutes, ShareLinkRoutes):
         _empty(routes, identity=services.identity).mount(app)
     return app, catalogue

@@ -30,6 +30,7 @@ PAGES = ROOT / "docs/reference"
 COMMAND = "python -m tools.reference"
 _BEGIN, _END = f"<!-- Written by {COMMAND}: begin -->\n", "<!-- end -->\n"
 _ROLES = dict.fromkeys(OPEN_OPERATIONS, "none") | {"who_am_i": "any", "openapi": "any"}
+_ROLES["talk"] = "operator"
 """Of operations outside the catalogue; all others there need the role viewer."""
 _METRICS = {
     "counter": "counter", "watch_counter": "counter", "watch_counters": "counter",
