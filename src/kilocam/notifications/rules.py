@@ -8,12 +8,12 @@ from typing import Annotated, Literal
 from pydantic import BaseModel, ConfigDict, Field
 
 from kilocam.core import now_us
-from kilocam.core.reported_events import SIGNAL_LABELS, FaultLabel
+from kilocam.core.reported_events import FAULT_LABELS, SIGNAL_LABELS, FaultLabel
 from kilocam.core.rules import Hours, Schedule
 from kilocam.events import Event, EventFilter, matches_filter
 from kilocam.fleet import DisplayName, Document, OptionalName, Tags
 
-FaultKind = Literal[FaultLabel, "disk", "no_analysis"]
+FaultKind = Literal["offline", "disk", "no_analysis"]
 _Clock = Annotated[str, Field(pattern="^([01][0-9]|2[0-3]):[0-5][0-9]$")]
 
 
@@ -21,7 +21,7 @@ _Clock = Annotated[str, Field(pattern="^([01][0-9]|2[0-3]):[0-5][0-9]$")]
 class Occurrence:
     """An event, a match of a saved search, or a fault of a camera."""
 
-    kind: Literal["event", "search", "retention"] | FaultKind
+    kind: Literal["event", "search", "retention"] | FaultKind | FaultLabel
     camera: str
     at_us: int
     event: Event | None = None
@@ -62,10 +62,16 @@ class RuleConditions(BaseModel):
 
     name: DisplayName
     trigger: Literal["event", "search", "health"] = "event"
-    classes: Annotated[Tags, Field(description="For `event`. Default: all objects.")] = ()
+    classes: Annotated[
+        Tags,
+        Field(
+            description="For `event`. Default: all objects. For `health`: faults that are events, "
+            "such as `frozen`, in addition to `faults`."
+        ),
+    ] = ()
     zones: Tags = ()
     search: Annotated[OptionalName, Field(description="For `search`: a saved search.")] = ""
-    faults: Annotated[tuple[FaultKind, ...], Field(max_length=11, description="For `health`.")] = ()
+    faults: Annotated[tuple[FaultKind, ...], Field(max_length=3, description="For `health`.")] = ()
     cameras: Annotated[tuple[DisplayName, ...], Field(max_length=1000)] = ()
     groups: Tags = ()
     hours: ActiveHours = ActiveHours()
@@ -85,7 +91,8 @@ class RuleConditions(BaseModel):
         if event is None or occurrence.is_fault:
             # Rules name too little space as a fault of the disk: clients know only these kinds.
             fault = "disk" if occurrence.kind == "retention" else occurrence.kind
-            return self.trigger == "health" and (not self.faults or fault in self.faults)
+            chosen = {*self.faults, *(each for each in self.classes if each in FAULT_LABELS)}
+            return self.trigger == "health" and (not chosen or fault in chosen)
         if self.trigger != occurrence.kind or (self.zones and not {*self.zones} & {*event.zones}):
             return False
         if self.trigger == "search":

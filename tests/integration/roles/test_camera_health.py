@@ -63,7 +63,13 @@ async def test_offline_and_wrong_clock_are_one_event_each_across_a_restart(api):
 
 async def test_faults_notify_once_without_a_flood_and_are_no_objects(api):
     ann, service = await api.user("Ann", role="admin"), api.application.notifications
-    for name, rule in {"objects": {}, "faults": {"trigger": "health", "per_camera": True}}.items():
+    rules = {
+        "objects": {},
+        "faults": {"trigger": "health", "per_camera": True},
+        "disk": {"trigger": "health", "faults": ["disk"]},
+        "frozen": {"trigger": "health", "classes": ["frozen"]},
+    }
+    for name, rule in rules.items():
         given = {"name": name, "paused_until": format_time(T0), **rule}
         ok(await ann.put(f"/v1/notification-rules/{name}", json=given))
     frozen = FaultVerdict(
@@ -82,7 +88,7 @@ async def test_faults_notify_once_without_a_flood_and_are_no_objects(api):
         items = ok(await ann.get("/v1/notifications"))["items"]
         return sorted((each["rule_name"], each["kind"], each["count"]) for each in items)
 
-    expected = [("faults", "black", 12), ("faults", "frozen", 1)]
+    expected = [("faults", "black", 12), ("faults", "frozen", 1), ("frozen", "frozen", 1)]
     assert await inbox(frozen, replace(frozen, key=YARD, label="offline"), *many) == expected
     assert await inbox(replace(frozen, at_us=T0 + 400 * S)) == expected
 

@@ -6,7 +6,6 @@ blocks. It does not give only such blocks: the encoder varies its quantiser, and
 changes the prediction of the blocks after it.
 """
 
-from collections import deque
 from collections.abc import Iterable
 from typing import NamedTuple
 
@@ -15,17 +14,18 @@ import numpy as np
 from kilocam.analysis.detection.motion_detection import Grey
 from kilocam.analysis.detection.pixel_blocks import OVERLAY_ROWS, PixelBlocks
 
-_COMPARED = 4
-"""Earlier key frames; one of them probably had the same quantiser."""
+_COMPARED, _COMPARED_FROZEN = 4, 24
+"""Earlier key frames; one of them probably had the same quantiser. Only few cameras need many."""
 _MIN_CONTRAST = 14
 _MIN_BLOCKS = 16
-_FROZEN_SHARE, _DOUBTFUL_SHARE, _LIVE_SHARE = 0.15, 0.08, 0.025
-"""Shares of equal blocks. A frozen picture has few at first, while the encoder's rate settles."""
-_LOOP_SHARE = 0.9
+_FROZEN_SHARE, _HINT_SHARE = 0.15, 0.025
+"""Shares of equal blocks. A frozen picture needs one key frame with the first, and another with the
+second: it has few equal blocks while the quantiser changes."""
 _FROZEN_US = 11_000_000
-_MIN_MATCHES = 2
+_LIVE_SHARE = 0.1
 _MIN_MISSES = 4
-"""Without a visible change, so many key frames in a row must differ to end the fault."""
+"""Without a visible change, so many key frames in a row must look live to end the fault."""
+_LOOP_SHARE = 0.9
 _VISIBLE_STEP = 14
 _MAX_CHANGED_CELLS = 3
 """A coarse quantiser changes a few cells by nearly as many grey levels."""
@@ -41,12 +41,13 @@ class _KeyFrame(NamedTuple):
 class FrozenPictureCheck:
     """Follows one camera."""
 
-    __slots__ = ("_first_us", "_grey", "_key_frames", "_matches", "_misses")
+    __slots__ = ("_first_us", "_grey", "_has_match", "_hints", "_key_frames", "_misses")
 
     def __init__(self) -> None:
         self._grey: Grey | None = None
-        self._key_frames: deque[_KeyFrame] = deque(maxlen=_COMPARED)
-        self._first_us = self._matches = self._misses = 0
+        self._key_frames: list[_KeyFrame] = []
+        self._first_us = self._hints = self._misses = 0
+        self._has_match = False
 
     def observe(
         self, at_us: int, gop_us: int, grey: Grey, blocks: PixelBlocks
@@ -55,47 +56,46 @@ class FrozenPictureCheck:
         before, self._grey = self._grey, grey
         has_changed = before is not None and _has_changed(before, grey)
         if has_changed:
-            self._key_frames.clear()
-            self._matches = self._misses = 0
+            self._key_frames, self._has_match, self._misses = [], False, 0
         # Later pictures of a GOP may repeat its key frame, whatever the sensor gives.
         if not self._key_frames or self._key_frames[-1].gop_us != gop_us:
             self._add(_KeyFrame(at_us, gop_us, blocks))
         if has_changed:
             return False, at_us
         if self._misses >= _MIN_MISSES:
-            self._matches = 0
-            return False, self._key_frames[0].at_us
-        if self._matches >= _MIN_MATCHES and at_us - self._first_us >= _FROZEN_US:
+            self._has_match = False
+            return False, self._key_frames[-_MIN_MISSES].at_us
+        if self._has_match and self._hints > 1 and at_us - self._first_us >= _FROZEN_US:
             return True, self._first_us
         return None
 
     def _add(self, new: _KeyFrame) -> None:
-        share = _greatest_equal_share(new.blocks, (each.blocks for each in self._key_frames))
-        if not self._matches and share < _LIVE_SHARE:
-            self._first_us = new.at_us
-        elif not self._matches:
+        shares = _equal_shares(new.blocks, (each.blocks for each in self._key_frames))
+        share = max(shares)
+        if not self._has_match and share >= _LOOP_SHARE and shares[-1] < _LIVE_SHARE:
+            share = 0.0  # a film in a loop repeats an earlier picture, but not the last one
+        if not self._has_match and share < _HINT_SHARE:
+            self._first_us, self._hints = new.at_us, 0
+        elif not self._has_match:
             self._first_us = max(self._first_us, self._key_frames[0].at_us)
-        self._matches += share >= _FROZEN_SHARE
-        self._misses = self._misses + 1 if self._key_frames and share < _DOUBTFUL_SHARE else 0
+        self._has_match |= share >= _FROZEN_SHARE
+        self._hints += share >= _HINT_SHARE
+        self._misses = self._misses + 1 if self._key_frames and share < _LIVE_SHARE else 0
         self._key_frames.append(new)
+        del self._key_frames[: -(_COMPARED_FROZEN if self._has_match else _COMPARED)]
 
 
-def _greatest_equal_share(new: PixelBlocks, earlier: Iterable[PixelBlocks]) -> float:
-    """The share of the blocks with texture that one earlier picture has, too.
-
-    It is 0 for a film that is played in a loop: it repeats an earlier picture, but not the last.
-    """
+def _equal_shares(new: PixelBlocks, earlier: Iterable[PixelBlocks]) -> list[float]:
+    """For each earlier picture, the share of the blocks with texture that it has, too."""
     contrasts = np.frombuffer(new.contrasts, np.uint8)
     textured = contrasts >= max(_MIN_CONTRAST, int(contrasts.sum()) // contrasts.size)
     count = int(np.count_nonzero(textured))
     comparable = b"".join(each.digests for each in earlier if each.size == new.size)
     if count < _MIN_BLOCKS or not comparable:
-        return 0.0
+        return [0.0]
     digests = np.frombuffer(comparable, np.uint64).reshape(-1, contrasts.size)
     equal = (digests == np.frombuffer(new.digests, np.uint64)) & textured
-    shares = [int(each) / count for each in equal.sum(axis=1)]
-    is_loop = max(shares) >= _LOOP_SHARE and shares[-1] < _DOUBTFUL_SHARE
-    return 0.0 if is_loop else max(shares)
+    return [int(each) / count for each in equal.sum(axis=1)]
 
 
 def _has_changed(before: Grey, now: Grey) -> bool:

@@ -16,6 +16,8 @@ export const FAULTS: Option[] = [
   ["disk", t("Footage is not stored")],
   ["no_analysis", t("No analysis")],
 ];
+/** Rules name most faults as the classes of their events. */
+const isClass = (fault: string): boolean => fault in FAULT_NAMES && fault !== "offline";
 export const MODES: Option[] = [
   ["home", t("Home")],
   ["away", t("Away")],
@@ -47,10 +49,10 @@ function ruleOf({ text, all, list }: Values): Omit<Given, "id"> {
   return {
     name: text("name"),
     trigger: text("trigger") as Given["trigger"],
-    classes: all("classes"),
+    classes: [...all("classes"), ...all("faults").filter(isClass)],
     zones: list("zones").map(slug),
     search: text("search"),
-    faults: all("faults") as Given["faults"],
+    faults: all("faults").filter((fault) => !isClass(fault)) as Given["faults"],
     cameras: all("cameras"),
     groups: all("groups"),
     hours: { start: text("start") || "00:00", end: text("end") || "00:00", days: all("days").map(Number) },
@@ -131,7 +133,7 @@ export function RuleForm({
           name="faults"
           label={t("Faults (none chosen: all)")}
           options={FAULTS}
-          initial={rule.faults}
+          initial={[...(rule.faults ?? []), ...(rule.classes ?? [])]}
         />
       )}
       <Choices
