@@ -17,7 +17,8 @@ from kilocam.analysis.detection.pixel_blocks import OVERLAY_ROWS, PixelBlocks
 _COMPARED, _COMPARED_FROZEN = 4, 24
 """Earlier key frames; one of them probably had the same quantiser. Only few cameras need many."""
 _MIN_CONTRAST = 14
-_MIN_BLOCKS = 16
+_MIN_BLOCKS = 80
+"""Shares are of at least so many blocks, because a few may be equal by chance."""
 _FROZEN_SHARE, _HINT_SHARE = 0.15, 0.025
 """Shares of equal blocks. A frozen picture needs one key frame with the first, and another with the
 second: it has few equal blocks while the quantiser changes."""
@@ -41,13 +42,15 @@ class _KeyFrame(NamedTuple):
 class FrozenPictureCheck:
     """Follows one camera."""
 
-    __slots__ = ("_first_us", "_grey", "_has_match", "_hints", "_key_frames", "_misses")
+    __slots__ = ("_first_us", "_grey", "_has_match", "_hints", "_key_frames", "_misses", "_usual")
 
     def __init__(self) -> None:
         self._grey: Grey | None = None
         self._key_frames: list[_KeyFrame] = []
         self._first_us = self._hints = self._misses = 0
         self._has_match = False
+        self._usual = 0.0
+        """Share of equal blocks in live pictures: some, with little noise and a low bit rate."""
 
     def observe(
         self, at_us: int, gop_us: int, grey: Grey, blocks: PixelBlocks
@@ -78,9 +81,12 @@ class FrozenPictureCheck:
             self._first_us, self._hints = new.at_us, 0
         elif not self._has_match:
             self._first_us = max(self._first_us, self._key_frames[0].at_us)
-        self._has_match |= share >= _FROZEN_SHARE
+        self._has_match |= share >= max(_FROZEN_SHARE, 4 * self._usual)
+        if not self._has_match:
+            self._usual += 0.05 * (share - self._usual)
         self._hints += share >= _HINT_SHARE
-        self._misses = self._misses + 1 if self._key_frames and share < _LIVE_SHARE else 0
+        is_live = self._key_frames and share < max(_LIVE_SHARE, 2 * self._usual)
+        self._misses = self._misses + 1 if is_live else 0
         self._key_frames.append(new)
         del self._key_frames[: -(_COMPARED_FROZEN if self._has_match else _COMPARED)]
 
@@ -89,9 +95,9 @@ def _equal_shares(new: PixelBlocks, earlier: Iterable[PixelBlocks]) -> list[floa
     """For each earlier picture, the share of the blocks with texture that it has, too."""
     contrasts = np.frombuffer(new.contrasts, np.uint8)
     textured = contrasts >= max(_MIN_CONTRAST, int(contrasts.sum()) // contrasts.size)
-    count = int(np.count_nonzero(textured))
+    count = max(int(np.count_nonzero(textured)), _MIN_BLOCKS)
     comparable = b"".join(each.digests for each in earlier if each.size == new.size)
-    if count < _MIN_BLOCKS or not comparable:
+    if not comparable:
         return [0.0]
     digests = np.frombuffer(comparable, np.uint64).reshape(-1, contrasts.size)
     equal = (digests == np.frombuffer(new.digests, np.uint64)) & textured
