@@ -556,21 +556,7 @@ class ClientOperations:
         classes: list[str] = ...,
         zones: list[str] = ...,
         search: str = ...,
-        faults: list[
-            Literal[
-                "offline",
-                "frozen",
-                "black",
-                "covered",
-                "moved",
-                "out_of_focus",
-                "wrong_clock",
-                "low_frame_rate",
-                "low_bit_rate",
-                "disk",
-                "no_analysis",
-            ]
-        ] = ...,
+        faults: list[Literal["offline", "disk", "no_analysis"]] = ...,
         cameras: list[str] = ...,
         groups: list[str] = ...,
         hours: ActiveHours = ...,

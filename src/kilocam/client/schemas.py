@@ -770,23 +770,7 @@ class NotificationRuleOut(TypedDict):
     classes: NotRequired[list[str]]
     zones: NotRequired[list[str]]
     search: NotRequired[str]
-    faults: NotRequired[
-        list[
-            Literal[
-                "offline",
-                "frozen",
-                "black",
-                "covered",
-                "moved",
-                "out_of_focus",
-                "wrong_clock",
-                "low_frame_rate",
-                "low_bit_rate",
-                "disk",
-                "no_analysis",
-            ]
-        ]
-    ]
+    faults: NotRequired[list[Literal["offline", "disk", "no_analysis"]]]
     cameras: NotRequired[list[str]]
     groups: NotRequired[list[str]]
     hours: NotRequired[ActiveHours]

@@ -85,7 +85,7 @@ export type TrialOut = { beside: string; verdict: "undecided" | "promoted" | "ro
 export type ModelOut = { name: string; version: string; sha256: string; licence: string; source: string; runtime: string; input: Array<number>; classes: Array<string>; role: "current" | "canary" | "rolled back" | "promoted" | "replaced" | "reader" | "listener" | "likeness" | "idle"; trial: TrialOut | null; };
 export type ModelList = { items: Array<ModelOut>; next_cursor?: string | null; problem?: string; likeness_problem?: string; };
 export type ActiveHours = { start?: string; end?: string; days?: Array<number>; };
-export type NotificationRuleOut = { id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; search?: string; faults?: Array<"offline" | "frozen" | "black" | "covered" | "moved" | "out_of_focus" | "wrong_clock" | "low_frame_rate" | "low_bit_rate" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; user: string; paused_until: string | null; service_names: Array<string>; };
+export type NotificationRuleOut = { id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; user: string; paused_until: string | null; service_names: Array<string>; };
 export type NotificationRuleList = { mode: "home" | "away"; items: Array<NotificationRuleOut>; next_cursor?: null; };
 export type DeliveryOut = { reached: number; problem: string; };
 export type PresenceMode = { mode: "home" | "away"; };
@@ -209,7 +209,7 @@ export type Operations = {
   remove_machine: [{ name: string; }, null];
   list_models: [{ }, ModelList];
   list_notification_rules: [{ }, NotificationRuleList];
-  put_notification_rule: [{ id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; search?: string; faults?: Array<"offline" | "frozen" | "black" | "covered" | "moved" | "out_of_focus" | "wrong_clock" | "low_frame_rate" | "low_bit_rate" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; user?: string; paused_until?: string | null; services?: Array<string> | null; }, NotificationRuleOut];
+  put_notification_rule: [{ id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; user?: string; paused_until?: string | null; services?: Array<string> | null; }, NotificationRuleOut];
   remove_notification_rule: [{ id: string; }, null];
   send_test_notification: [{ id: string; }, DeliveryOut];
   set_mode: [{ mode: "home" | "away"; }, PresenceMode];
