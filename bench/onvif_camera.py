@@ -5,6 +5,7 @@
 The clock starts with `kilocam up`. In Chromium, the administrator is created, a /24 of the loopback
 is searched, and the simulated camera is tested and added. Nobody types, so a person needs longer.
 Then the camera detects something `--detections` times; an API client waits for each event.
+One more detection comes first and is shown apart: it may wait for the start of the ONVIF process.
 """
 
 import json
@@ -128,10 +129,11 @@ def main() -> int:
         browser.new_context(viewport=SIZES["desktop"]) as context,
     ):
         live_s = add_camera(Person(context, "desktop", []), it)
-        delays = measure_detections(it, options.detections)
+        first_s, *delays = measure_detections(it, 1 + options.detections)
     print(f"detections, s: {delays}; load average {load_average()}")
     return print_checks([
         within("from `kilocam up` to live video, s", live_s, 60),
+        within("first detection after adding to event, s", first_s, _EVENT_S),
         within("detection to event, median, s", round(statistics.median(delays), 3), 2),
         within("detection to event, worst, s", max(delays) if all(delays) else 0, 2),
     ])  # fmt: skip
