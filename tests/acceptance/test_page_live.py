@@ -134,6 +134,22 @@ def test_h265_and_g711_play_live_and_recorded(browser: Browser, watched: Running
     wait_for(lambda: browser.run(HEARD) > 0, "sound")
 
 
+@pytest.mark.parametrize("browser", ["chromium"], indirect=True)
+def test_browser_that_only_claims_h265_falls_back(
+    browser: Browser, watched: RunningKilocam
+) -> None:
+    browser.open(f"{watched.url}/?again#/settings")
+    browser.run("""
+        const supports = MediaSource.isTypeSupported;
+        window.asked = [];
+        MediaSource.isTypeSupported = (type) => asked.push(type) == 1 || supports(type);
+        location.hash = "#/";
+    """)
+    wait_for(lambda: browser.run(SHOWS % "live-h265"), "a picture")
+    # First the page's question, then the camera's stream, which this Chromium refuses.
+    assert len([each for each in browser.run("return asked") if "hvc1" in each]) == 2
+
+
 @pytest.fixture
 def relay(browser: Browser, watched: RunningKilocam) -> Iterator[TcpRelay]:
     """A network that can die; the page is loaded over it."""
