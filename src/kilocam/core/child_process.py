@@ -79,9 +79,13 @@ async def start_process(command: Sequence[str], *, stderr: int | None = None) ->
     )
     assert popen.stdin is not None
     assert popen.stdout is not None
+    writer = None
     try:
-        return ChildProcess(popen, await _writer(popen.stdin), *await _reader(popen.stdout))
+        writer = await _writer(popen.stdin)
+        return ChildProcess(popen, writer, *await _reader(popen.stdout))
     except BaseException:
+        if writer is not None:
+            writer.close()
         popen.kill()
         popen.wait()
         popen.stdin.close()

@@ -76,6 +76,8 @@ async def test_camera_has_the_status_of_its_recorder(living: GatewayFixture) -> 
         "last_packet_at": format_time(1_790_000_005_000_000),
         "faults": [],
         "sub_stream_problem": "",
+        "transport": "",
+        "lost_packets": 0,
         "pipeline": "",
     }
     assert items[1]["status"]["state"] == "unknown"

@@ -77,6 +77,7 @@ async def test_concurrent_control_processes_migrate_once(postgres: PostgresServe
         "fleet/0003_weight.sql",
         "fleet/0004_sites.sql",
         "fleet/0005_documents.sql",
+        "fleet/0006_camera_options.sql",
     ]
 
 

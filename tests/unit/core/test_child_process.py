@@ -1,5 +1,7 @@
 """Starting programs from an event loop."""
 
+import asyncio
+import gc
 import os
 import signal
 import sys
@@ -61,3 +63,18 @@ def test_missing_program_raises_an_error() -> None:
 
     with pytest.raises(FileNotFoundError):
         uvloop.run(story())
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("steps", range(1, 6))
+async def test_cancelled_start_leaves_no_pipe_open(steps: int) -> None:
+    starting = asyncio.create_task(start_process(["/bin/true"]))
+    for _ in range(steps):
+        await asyncio.sleep(0)
+    if not starting.cancel():
+        await starting.result().wait()
+    await asyncio.wait([starting])
+    assert starting.cancelled() or starting.result().returncode == 0
+    del starting
+    await asyncio.sleep(0)
+    gc.collect()  # an open pipe would cause a warning, which fails the test
