@@ -128,7 +128,9 @@ def measure(it: RunningKilocam, count: int, seconds: float, analysed: str) -> di
         "gb_a_day": sum(each["bytes_per_day"] for each in found) / count / 1e9,
         "windows_offered": windows["offered"],
         "windows_analysed": windows["looked"],
+        "windows_waiting": it.figure("analyst-0", "pending"),
         "person_events": len(events),
+        "load": float(load_average()),
     }
     return {name: round(value, 2) for name, value in figures.items()}
 
@@ -167,6 +169,12 @@ def main() -> int:
             "windows with sub stream",
             of_sub["windows_offered"],
             round(1.2 * count * options.seconds / 2),
+        ),
+        # Workers that other programs keep from running would look cheap.
+        at_most(
+            "windows that wait",
+            max(of_main["windows_waiting"], of_sub["windows_waiting"]),
+            3 * count,
         ),
         at_most("gaps of the main streams", gaps, 0),
         Check("cameras of recorder and analyst", cameras, str(count), cameras == (count, count)),
