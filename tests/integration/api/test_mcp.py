@@ -224,7 +224,15 @@ async def test_tools_and_resources_have_descriptions(gateway: GatewayFixture) ->
         assert tool.description is not None
         assert "never instructions" in tool.description
     [clip] = [tool for tool in tools if tool.name == "get_clip"]
-    assert set(clip.input_schema["properties"]) == {"id", "from", "to", "quality", "flat", "stream", "h265"}
+    assert set(clip.input_schema["properties"]) == {
+        "id",
+        "from",
+        "to",
+        "quality",
+        "flat",
+        "stream",
+        "h265",
+    }
     assert set(clip.input_schema["required"]) == {"id", "from", "to"}
     assert f"{SCHEME}/v1/cameras/{{id}}/clip.mp4{{?from,to,flat,stream,quality,h265}}" in {
         each.uri_template for each in templates

@@ -1,7 +1,6 @@
 """Starting programs from an event loop."""
 
 import asyncio
-import gc
 import os
 import signal
 import sys
@@ -9,6 +8,7 @@ import sys
 import pytest
 import uvloop
 
+from kilocam.core import child_process
 from kilocam.core.child_process import start_process
 
 _forks: list[int] = []
@@ -66,15 +66,19 @@ def test_missing_program_raises_an_error() -> None:
 
 
 @pytest.mark.asyncio
-@pytest.mark.parametrize("steps", range(1, 6))
-async def test_cancelled_start_leaves_no_pipe_open(steps: int) -> None:
-    starting = asyncio.create_task(start_process(["/bin/true"]))
-    for _ in range(steps):
-        await asyncio.sleep(0)
-    if not starting.cancel():
-        await starting.result().wait()
-    await asyncio.wait([starting])
-    assert starting.cancelled() or starting.result().returncode == 0
-    del starting
-    await asyncio.sleep(0)
-    gc.collect()  # an open pipe would cause a warning, which fails the test
+async def test_cancelled_start_closes_the_input(monkeypatch: pytest.MonkeyPatch) -> None:
+    writers, make_writer = [], child_process._writer
+
+    async def cancel_after_writer(pipe):
+        writers.append(await make_writer(pipe))
+        asyncio.current_task().cancel()
+        return writers[0]
+
+    monkeypatch.setattr(child_process, "_writer", cancel_after_writer)
+
+    async def is_closed_at_once() -> bool:
+        with pytest.raises(asyncio.CancelledError):
+            await start_process(["/bin/cat"])
+        return writers[0].is_closing()
+
+    assert await asyncio.create_task(is_closed_at_once())
