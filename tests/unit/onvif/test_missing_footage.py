@@ -52,6 +52,12 @@ def test_gap_is_open_until_footage_follows_and_is_noted_once(tmp_path):
         assert noted(tmp_path, ledger) == [(at(20), at(100), FillState.WAITING)]
 
 
+def test_restart_gap_with_a_pause_is_left_out_to_its_end(tmp_path):
+    store_live(tmp_path, range(20), range(100, 120), cause=GapCause.RECORDER_DIED)
+    ledger = CardLedger(since_us=at(50))
+    assert noted(tmp_path, ledger, last=60) == noted(tmp_path, ledger) == []
+
+
 def test_time_beyond_the_retention_is_left_out(tmp_path):
     store_live(tmp_path, range(20), range(100, 120))
     ledger = CardLedger(since_us=0, has_footage=True)

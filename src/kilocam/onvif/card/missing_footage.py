@@ -44,6 +44,9 @@ def _note(ledger: CardLedger, part: Span | Gap) -> bool:
     last = ledger.fills[-1] if ledger.fills else None
     if isinstance(part, Span):
         ledger.has_footage = True
+    elif part.cause in RESTART_CAUSES and part.start_us < ledger.since_us:
+        # The rest of this gap may come with the next call, and is left out as well.
+        ledger.since_us = max(ledger.since_us, part.end_us + 1)
     is_fillable = isinstance(part, Gap) and _is_fillable(ledger, part)
     if last is not None and last.state is FillState.OPEN:
         if is_fillable and part.start_us == last.end_us:
