@@ -28,6 +28,7 @@ from kilocam.ingest.certificate_pins import CertificatePins
 from kilocam.ingest.connect import HANDSHAKE_S, CameraConnection, Dialler, PipelineHandle, connect
 from kilocam.ingest.errors import ConnectFailed
 from kilocam.ingest.transport_choice import TransportChoice
+from kilocam.rtsp.access_unit_reader import is_known_codec
 
 _TIMEOUT_FACTOR = 2
 """A multiple of the handshake timeout: some cameras first wait for their next key frame."""
@@ -188,15 +189,25 @@ async def connect_camera(
         return await _connect_pipeline(pipeline, dialler, runner, within_s)
     direct = partial(connect, address, dialler, within_s=within_s, transport=transport, pins=pins)
     connected = await direct()
-    # MPEG-TS in RTP (quirk 24) plays only if GStreamer unpacks it; else it is stored as it comes.
-    is_packed = any(track.codec == "mp2t" for track in connected.tracks)
-    if not is_packed or (pipeline := gstreamer_pipeline_for(f"gst+{address}")) is None:
+    if (pipeline := _converting_pipeline(address, connected)) is None:
         return connected
     connected.close()
     try:
         return await _connect_pipeline(pipeline, dialler, runner, within_s)
     except ConnectFailed:
-        return await direct()
+        return await direct()  # stored as it comes
+
+
+def _converting_pipeline(address: str, connected: CameraConnection) -> GStreamerPipeline | None:
+    """For MPEG-TS in RTP (quirk 24), and for unknown codecs of `rtsps://`; else None."""
+    is_encrypted = url_scheme(address) == "rtsps"
+    is_packed = any(track.codec == "mp2t" for track in connected.tracks)
+    is_unknown = not all(is_known_codec(track.codec) for track in connected.tracks)
+    if not is_packed and not (is_encrypted and is_unknown):
+        return None
+    if is_encrypted:
+        address = f"{address.partition('#sha256=')[0]}#sha256={connected.fingerprint}"
+    return gstreamer_pipeline_for(f"gst+{address}")
 
 
 async def _connect_pipeline(

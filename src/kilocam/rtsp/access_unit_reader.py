@@ -114,6 +114,12 @@ def depacketizer_for(track: TrackLike) -> Depacketizer:
     return RawDepacketizer(track.index, key=track.media != "video", kind=kind)
 
 
+def is_known_codec(codec: str) -> bool:
+    """Whether `depacketizer_for` understands the packets of a codec."""
+    others = ("h265", "mpeg4-generic", "mp4a-latm", "g723")
+    return codec in _VIDEO_DEPACKETIZERS or codec in _AUDIO_KINDS or codec in others
+
+
 def packet_filter_for(track: TrackLike) -> TrackPacketFilter:
     """Create the filter that separates the track's packets from others on its channel."""
     begins = _KEY_STARTS.get(track.codec)

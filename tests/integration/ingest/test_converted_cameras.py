@@ -1,4 +1,4 @@
-"""Cameras that pack their video and sound into MPEG-TS."""
+"""Cameras whose packets GStreamer has to unpack or convert."""
 
 import asyncio
 import subprocess
@@ -8,10 +8,12 @@ from pathlib import Path
 
 import pytest
 from bench import camera_matrix
+from tests.integration.ingest.test_encrypted_cameras import certificate  # noqa: F401
 from tests.integration.ingest.test_gstreamer_source import free_port, program, recorded, sent
 
 from kilocam.rtsp import AccessUnit, AccessUnitReader, UnitKind
 
+SERVER = Path(camera_matrix.__file__).with_name("gst_server.py")
 pytestmark = pytest.mark.asyncio
 
 
@@ -30,13 +32,23 @@ async def record_until(url: str, is_enough: Callable[[list[AccessUnit]], bool]) 
 
 async def test_quirk_24_mpeg_ts_in_rtp_is_unpacked() -> None:
     port = free_port()
-    server = Path(camera_matrix.__file__).with_name("gst_server.py")
     pipeline = (
         "( videotestsrc is-live=true ! video/x-raw,width=160,height=96,framerate=15/1 ! x264enc "
         "tune=zerolatency key-int-max=5 ! mpegtsmux ! rtpmp2tpay name=pay0 )"
     )
-    with program("/usr/bin/python3", str(server), str(port), "", pipeline):
+    with program("/usr/bin/python3", str(SERVER), str(port), "", pipeline):
         units = await record_until(f"rtsp://127.0.0.1:{port}/0", lambda units: len(units) > 5)
+    assert {unit.kind for unit in units} == {UnitKind.H264}
+
+
+async def test_unknown_codec_of_an_encrypted_camera_is_converted(certificate: Path) -> None:  # noqa: F811
+    port = free_port()
+    pipeline = (
+        "( videotestsrc is-live=true ! video/x-raw,width=160,height=96,framerate=15/1 "
+        "! vp8enc deadline=1 keyframe-max-dist=5 ! rtpvp8pay name=pay0 )"
+    )
+    with program("/usr/bin/python3", str(SERVER), str(port), str(certificate), pipeline):
+        units = await record_until(f"rtsps://127.0.0.1:{port}/0", lambda units: len(units) > 5)
     assert {unit.kind for unit in units} == {UnitKind.H264}
 
 
