@@ -133,7 +133,7 @@ def main() -> int:
     print(f"detections, s: {delays}; load average {load_average()}")
     return print_checks([
         within("from `kilocam up` to live video, s", live_s, 60),
-        within("first detection after adding to event, s", first_s, _EVENT_S),
+        within("first detection after adding to event, s", first_s, 2),
         within("detection to event, median, s", round(statistics.median(delays), 3), 2),
         within("detection to event, worst, s", max(delays) if all(delays) else 0, 2),
     ])  # fmt: skip
