@@ -159,7 +159,7 @@ _systems: list[RunningSystem] = []
 
 @pytest.fixture(scope="module")
 def system() -> RunningSystem:
-    """A whole Kilocam; successive files share one."""
+    """A Kilocam that successive files share. It has no analyst: the tests write their events."""
     if not _systems:
         _systems.append(_shared.enter_context(_running_system()))
     return _systems[0]
@@ -197,7 +197,7 @@ def _running_system() -> Iterator[RunningSystem]:
             )
             kilocam = KilocamProcess(
                 ["up", "--config", str(config), "--data", str(folder / "data"), "--http",
-                 "127.0.0.1:0"],
+                 "127.0.0.1:0", "--roles", "recorder,control,api"],
                 folder / "up.log",
             )  # fmt: skip
             try:
