@@ -111,13 +111,26 @@ class _Chromium:
 
     def open(self, url: str) -> None:
         # A change of the fragment alone loads nothing.
-        self._socket.call("Page.navigate", url="about:blank")
-        self._socket.call("Page.navigate", url=url)
-        _wait(
-            lambda: self.run(
-                "return location.href !== 'about:blank' && document.readyState === 'complete'"
-            )
-        )
+        self._navigate("about:blank")
+        self._navigate(url)
+
+    def _navigate(self, url: str) -> None:
+        """Wait for the new document: a navigation that ends late would cancel the next one."""
+        loader = _wait(lambda: self._start_navigation(url))
+
+        def is_loaded() -> bool:
+            with suppress(RuntimeError):  # between two documents
+                frame = self._socket.call("Page.getFrameTree")["frameTree"]["frame"]
+                is_new = frame["loaderId"] == loader
+                return is_new and self.run("return document.readyState === 'complete'")
+            return False
+
+        _wait(is_loaded)
+
+    def _start_navigation(self, url: str) -> str:
+        """The id of its loader; empty if the browser's own first navigation has cancelled it."""
+        answer = self._socket.call("Page.navigate", url=url)
+        return "" if answer.get("errorText") == "net::ERR_ABORTED" else answer["loaderId"]
 
     def run(self, script: str) -> Any:
         answer = self._socket.call(
