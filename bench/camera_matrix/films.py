@@ -1,6 +1,7 @@
 """Films in each codec, and their comparison with what was recorded and exported."""
 
 import hashlib
+import os
 import subprocess
 from collections.abc import Sequence
 from functools import cache
@@ -59,7 +60,7 @@ def make_films(folder: Path) -> list[Film]:
 def compare_pictures(film: Film, exported: Path, at_least: int) -> str:
     """Empty if the export has a run of the film's pictures, equal in every pixel; else why not."""
     # The last ones may lack the B-frames that were sent after them.
-    kept, sent = _pictures(exported)[:-4], _pictures(film.file)
+    kept, sent = _pictures(exported)[:-4], _pictures(film.file) * 2  # the simulator repeats it
     if len(kept) < at_least:
         return f"only {len(kept)} pictures"
     if kept[0] not in sent:
@@ -82,7 +83,15 @@ def compare_sound(
     if film.sound not in _UNCHANGED_IN_MP4:
         reader = AccessUnitReader([track for track in session.tracks if track.media == "audio"])
         kept = b"".join(unit.data for piece in pieces for unit in reader.feed(piece.payload))
-    return "" if kept and kept in _sound(film.file)[0] else "the sound differs"
+    return "" if _is_run_of(kept, _sound(film.file)[0]) else "the sound differs"
+
+
+def _is_run_of(kept: bytes, sent: bytes) -> bool:
+    """The simulator repeats the film, and may leave out its last 1 % then, to fit the pictures."""
+    start = sent.find(kept[:32])
+    same = len(os.path.commonprefix([kept, sent[start:]]))
+    is_at_end = start + same >= 0.99 * len(sent)
+    return bool(kept) and (kept in sent or (is_at_end and sent.startswith(kept[same:])))
 
 
 @cache

@@ -11,6 +11,7 @@ from kilocam.core import Piece, PieceFlag
 
 _Unit = TypeVar("_Unit")
 _Unit_co = TypeVar("_Unit_co", covariant=True)
+_NO_TIMESTAMP = -1
 _RECENT_PIECES = 4
 """A picture may have begun a few pieces ago."""
 _STILL = int(PieceFlag.STILL)
@@ -78,7 +79,8 @@ class FootageReader(Generic[_Unit]):
         """Wall time of a picture, by the newest piece that begins at or before its timestamp."""
         piece = self._recent[0]
         for later in self._recent:
-            if later.media_ts <= ts:
+            # A session may begin with pieces that have only sound, and so no timestamp.
+            if later.media_ts <= ts or piece.media_ts == _NO_TIMESTAMP:
                 piece = later
         return piece.wall_us + (ts - piece.media_ts) * 1_000_000 // self._clock_rate
 

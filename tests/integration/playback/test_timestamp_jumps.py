@@ -68,6 +68,19 @@ def test_quirk_21_decoding_time_grows_through_a_small_reversal(tmp_path: Path) -
     assert all(later > earlier for (earlier, _), (later, _) in pairwise(times))
 
 
+def test_session_that_begins_with_sound_and_reordered_frames_is_exported(tmp_path: Path) -> None:
+    spec = FootageSpec(b_frames=2, sound=True)
+    samples = loop_of(spec).video.samples
+    first = next(n for n, (a, b) in enumerate(pairwise(samples)) if b.pts < a.pts)
+    session, camera = SessionOnFakeSocket(tracks=session_of(spec, 1, 0).tracks), RtpSender()
+    session.poll(RtpSender(channel=2).frame(bytes(20)))
+    for sample in samples[first:]:
+        camera.ts = 2_000_000_000 + sample.pts
+        session.poll(camera.frame(*packetize_h264(sample.units)), after_us=SECOND // FPS)
+    session.stream.close()
+    assert len(exported_times(session, tmp_path)) >= len(samples) - 2 * FPS
+
+
 def test_reordered_frames_are_no_reversal() -> None:
     pieces = record(0, 16).sink.pieces
     assert not any(piece.flags & PieceFlag.DISCONTINUITY for piece in pieces)
