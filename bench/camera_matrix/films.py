@@ -1,10 +1,10 @@
 """Films in each codec, and their comparison with what was recorded and exported."""
 
 import hashlib
-import os
 import subprocess
 from collections.abc import Sequence
 from functools import cache
+from itertools import takewhile
 from pathlib import Path
 from typing import NamedTuple
 
@@ -89,7 +89,8 @@ def compare_sound(
 def _is_run_of(kept: bytes, sent: bytes) -> bool:
     """The simulator repeats the film, and may leave out its last 1 % then, to fit the pictures."""
     start = sent.find(kept[:32])
-    same = len(os.path.commonprefix([kept, sent[start:]]))
+    pairs = zip(kept, sent[start:], strict=False)
+    same = sum(1 for _ in takewhile(lambda pair: pair[0] == pair[1], pairs))
     is_at_end = start + same >= 0.99 * len(sent)
     return bool(kept) and (kept in sent or (is_at_end and sent.startswith(kept[same:])))
 

@@ -73,7 +73,7 @@ def test_session_that_begins_with_sound_and_reordered_frames_is_exported(tmp_pat
     samples = loop_of(spec).video.samples
     first = next(n for n, (a, b) in enumerate(pairwise(samples)) if b.pts < a.pts)
     session, camera = SessionOnFakeSocket(tracks=session_of(spec, 1, 0).tracks), RtpSender()
-    session.poll(RtpSender(channel=2).frame(bytes(20)))
+    session.poll(RtpSender(channel=2).frame(bytes(20)), after_us=SECOND // FPS)
     for sample in samples[first:]:
         camera.ts = 2_000_000_000 + sample.pts
         session.poll(camera.frame(*packetize_h264(sample.units)), after_us=SECOND // FPS)
