@@ -74,9 +74,12 @@ def test_session_that_begins_with_sound_and_reordered_frames_is_exported(tmp_pat
     first = next(n for n, (a, b) in enumerate(pairwise(samples)) if b.pts < a.pts)
     session, camera = SessionOnFakeSocket(tracks=session_of(spec, 1, 0).tracks), RtpSender()
     session.poll(RtpSender(channel=2).frame(bytes(20)), after_us=SECOND // FPS)
+    frames = []
     for sample in samples[first:]:
         camera.ts = 2_000_000_000 + sample.pts
-        session.poll(camera.frame(*packetize_h264(sample.units)), after_us=SECOND // FPS)
+        frames.append(camera.frame(*packetize_h264(sample.units)))
+    for at in range(0, len(frames), 2):  # a piece has the timestamp of its first frame
+        session.poll(b"".join(frames[at : at + 2]), after_us=2 * SECOND // FPS)
     session.stream.close()
     assert len(exported_times(session, tmp_path)) >= len(samples) - 2 * FPS
 
