@@ -12,6 +12,7 @@ def test_each_window_is_analysed_or_skipped_once_and_people_become_events() -> N
     assert result.reported > 0
 
 
+@pytest.mark.full
 @pytest.mark.timeout(900)
 def test_overload_loses_no_window_and_all_cameras_are_analysed() -> None:
     result = overload.prove(12, 30, settling_s=10, patience_s=300)
