@@ -3,8 +3,10 @@
 # `python -m bench.image` runs these steps without a container engine.
 
 FROM debian:bookworm-slim AS build
+# The compiler builds the packet scanner, and stays in this stage.
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends ca-certificates python3 python3-venv \
+      gcc libc6-dev libpython3-dev \
  && python3 -m venv /opt/kilocam
 ENV PATH=/opt/kilocam/bin:/usr/sbin:/usr/bin:/sbin:/bin PIP_NO_CACHE_DIR=1
 WORKDIR /build

@@ -6,8 +6,8 @@ setup() {
   set -eu
   lock="requirements/$1.txt"
   stamp=".venv/.kilocam-$1"
-  # The page is built when Kilocam is installed: a newer page is a reason to install it again.
-  want=$( (cat "$lock" pyproject.toml hatch_build.py tools/setup.sh
+  # The page and the packet loop are built when Kilocam is installed: newer ones are a reason to install it again.
+  want=$( (cat "$lock" pyproject.toml hatch_build.py tools/setup.sh src/kilocam/ingest/_packet_loop.c
     find src/kilocam/web/page src/kilocam/cli/setup -name node_modules -prune -o -name __pycache__ -prune -o -type f -print |
       sort | xargs cat) | sha256sum)
   [ "$(cat "$stamp" 2>/dev/null || true)" = "$want" ] && return 0
@@ -24,6 +24,9 @@ setup() {
   echo "setting up .venv (first time: a few minutes)" >&2
   .venv/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r "$lock" >&2
   .venv/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation -e . >&2
+  # pip hides the notice of the build.
+  [ -e src/kilocam/ingest/_packet_loop.abi3.so ] ||
+    echo "Kilocam uses its slower packet scanner in Python; see docs/how-to/install.md" >&2
   .venv/bin/kilocam setup
   echo "$want" > "$stamp"
 }

@@ -22,6 +22,7 @@ from kilocam.bench.cpu_usage import UsageMeter, busy_percent
 from kilocam.bench.lost_packets import count_lost
 from kilocam.bench.recorder_process import process, recorder
 from kilocam.core import ConfigError, KilocamError
+from kilocam.ingest import scanner_name
 from kilocam.simulate import Ledger
 
 FFMPEGS = 20
@@ -38,6 +39,8 @@ class RecordFigures:
     """Result of a measurement; `per_camera` values are in percent of one core, or in megabytes."""
 
     cameras: int
+    scanner: str
+    """The packet scanner in use: `compiled`, or `Python` with the reason."""
     seconds: float
     """Duration of each round."""
     machine_busy_percent_before: float
@@ -103,6 +106,7 @@ def measure_record(cameras: int, seconds: float, rounds: int) -> RecordFigures:
     middle = _Round(*map(statistics.median, zip(*found, strict=True)))
     return RecordFigures(
         cameras=cameras,
+        scanner=scanner_name(),
         seconds=round(middle.wall_s, 2),
         machine_busy_percent_before=round(busy, 1),
         cpu_percent_of_core=round(middle.cpu_percent_of_core, 2),

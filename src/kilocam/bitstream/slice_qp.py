@@ -24,6 +24,7 @@ from kilocam.bitstream.h265_sps import parse_h265_slice_context
 _ESCAPE = b"\x00\x00\x03"
 _LAYOUT_BYTES = 16
 _LAYOUT_BITS = 8 * _LAYOUT_BYTES
+_PACKED_BYTES = 2 * _LAYOUT_BYTES + 1
 _H264_LAYOUTS = 4
 """Number of cached layouts. An encoder has one or two, which differ in the number of reference
 pictures."""
@@ -54,11 +55,13 @@ class SliceHeaderCache:
         max_layouts: maximum number of layouts.
     """
 
-    __slots__ = ("_layouts", "_max_layouts")
+    __slots__ = ("_layouts", "_max_layouts", "packed")
 
     def __init__(self, max_layouts: int) -> None:
         self._max_layouts = max_layouts
         self._layouts: list[_HeaderLayout] = []
+        self.packed = b""
+        """The layouts for compiled code: mask, pattern, and one byte with the QP's position."""
 
     def code(self, head: bytes) -> int | None:
         """The Exp-Golomb code of a header's QP; None if the layout is unknown."""
@@ -93,6 +96,8 @@ class SliceHeaderCache:
             _HeaderLayout(mask, pattern, width, rest),
             *self._layouts[: self._max_layouts - 1],
         ]
+        packed = ((mask << _LAYOUT_BITS | pattern) << 8 | end).to_bytes(_PACKED_BYTES, "big")
+        self.packed = packed + self.packed[: _PACKED_BYTES * (self._max_layouts - 1)]
 
 
 class H264QpReader:
@@ -133,6 +138,11 @@ class H264QpReader:
         self._chroma = sequence.chroma_array_type != 0
         self._cabac = picture.cabac
         self._init_qp = picture.init_qp
+
+    @property
+    def known_layouts(self) -> tuple[int, bytes]:
+        """The QP to which slices add theirs, and `SliceHeaderCache.packed`."""
+        return (self._init_qp, self._layouts.packed) if self._plain else (0, b"")
 
     def qp(self, head: bytes) -> int | None:
         """The QP of a slice, or None; `head` holds at least its first 40 bytes."""
@@ -266,6 +276,11 @@ class H265QpReader:
             return
         if picture.sps_id == context.sps_id:
             self._context, self._pps = context, picture
+
+    @property
+    def known_layouts(self) -> tuple[int, bytes]:
+        """The QP to which slices add theirs, and `SliceHeaderCache.packed`."""
+        return (self._pps.init_qp, self._layouts.packed) if self._pps is not None else (0, b"")
 
     def qp(self, head: bytes) -> int | None:
         """The QP of a slice, or None; `head` holds at least its first 64 bytes."""

@@ -27,6 +27,7 @@ from kilocam.cli.startup import check_cameras, choose_address, listen_address
 from kilocam.core import ConfigError, url_scheme
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import LlmSettings, Settings
+from kilocam.ingest import scanner_name
 from kilocam.media.gstreamer_process import INSTALL_COMMAND, is_installed
 from kilocam.media.hwaccel import DeviceTrial, try_devices
 from kilocam.outputs import check_outputs
@@ -63,6 +64,7 @@ def run_checks(installation: Installation) -> Iterator[CheckResult]:
     yield examine_answers(installation.settings.llm)
     yield from examine_model(installation.settings.llm)
     yield examine_gstreamer(installation.settings)
+    yield CheckResult(name="packet scanner", ok=True, text=scanner_name())
     yield examine_decoders(asyncio.run(try_devices()))
     yield _program("ffmpeg", "only `kilocam bench record` needs it", "apt-get install ffmpeg")
 

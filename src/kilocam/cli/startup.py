@@ -24,6 +24,7 @@ from kilocam.fleet import (
     SessionManager,
     check_camera_url,
 )
+from kilocam.ingest import SCANNER_VARIABLE
 from kilocam.record import DiskIdentities, prepare_paths
 from kilocam.roles.installation import RECORDER_NAME, Installation
 from kilocam.roles.local_assignments import LocalAssignments
@@ -47,8 +48,8 @@ _READY_TIMEOUT_S = 60.0
 view work without queue and database."""
 _MACHINE_STOP_S = 15.0
 """Enough for the process `machine` to hand the cameras over."""
-_CACHE = "KILOCAM_CACHE"
-"""The folder with the models; children get no other `KILOCAM_*` variable."""
+_PASSED_ON = ("KILOCAM_CACHE", SCANNER_VARIABLE)
+"""The folder with the models and the choice of the scanner; children get no other `KILOCAM_*`."""
 
 _HTTP_ADVICE = {
     errno.EADDRINUSE: "stop the program that uses it or choose another with --http",
@@ -321,7 +322,7 @@ def _role(name: str, role: str, config: dict[str, object]) -> RoleChild:
         role=role,
         entry=f"kilocam.roles.{_MODULES.get(role, role)}:main",
         config=config,
-        env={_CACHE: os.environ[_CACHE]} if os.environ.get(_CACHE) else {},
+        env={name: os.environ[name] for name in _PASSED_ON if os.environ.get(name)},
         limits=ChildTimeouts(boot_wait_s=boot_wait_s, stop_s=35.0 if role == "api" else 10.0),
     )
 

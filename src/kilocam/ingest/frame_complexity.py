@@ -92,7 +92,11 @@ class SliceQpReader(Protocol):
 
 
 class ComplexitySampler:
-    """Counts the frames of a track and samples some of those between key frames."""
+    """Counts the frames of a track and samples some of those between key frames.
+
+    `_packet_loop.c` repeats `add_frame_size`, `take` and `_slice`, with these attributes. For
+    codecs with `SkippablePackets` it also reads the `known_layouts` of the reader.
+    """
 
     __slots__ = (
         "_bits", "_frames", "_onset", "_qp", "_reader", "_skip_total", "_stride", "pending",

@@ -6,12 +6,17 @@ recognises key frames with the codec's activity meter, which also samples the qu
 other frames. `rtsp.resync` handles everything else: RTSP messages, garbage, unknown channels.
 Packets on the video's channel that do not belong to it (`rtsp.TrackPacketFilter`) are stored but
 not counted.
+
+`_packet_loop.c` is the same loop in C, used where it is built. The loop here is its reference.
 """
 
 import struct
+from collections.abc import Callable
+from functools import partial
 from typing import NamedTuple
 
 from kilocam.core import PieceFlag, Track
+from kilocam.ingest.compiled_loop import byte_kinds, choose_loop
 from kilocam.ingest.frame_complexity import (
     BEGIN,
     NO_COMPLEXITY,
@@ -19,6 +24,7 @@ from kilocam.ingest.frame_complexity import (
     OTHER,
     UNDECIDED,
     ActivityMeter,
+    ComplexitySampler,
 )
 from kilocam.ingest.h264_activity import H264ActivityMeter
 from kilocam.ingest.h265_activity import H265ActivityMeter
@@ -54,6 +60,7 @@ _HALF = 0x80000000
 
 _NONE, _KEY = PieceFlag.NONE, PieceFlag.KEY
 """Enum members are slow to access, and flags are slow to combine."""
+_FLAG_VALUES = tuple(PieceFlag(value) for value in range(16))
 _NEED_MORE, _FULL, _OTHER = range(3)
 # The access unit's first slice was seen; is expected; is expected and belongs to a key frame.
 _SLICE_SEEN, _SLICE_EXPECTED, _KEY_EXPECTED = range(3)
@@ -98,8 +105,8 @@ class PieceScanner:
         "_activity_meter", "_au_bytes", "_back", "_bye_prefix", "_channels", "_expected",
         "_extended", "_flags", "_frame_starts", "_gop_frames", "_gop_ts", "_jump", "_key_spacing",
         "_last_key", "_last_ts", "_last_type", "_limit", "_packet_filter", "_reference", "_reports",
-        "_slice_search", "_tail", "_types", "_usual_step", "bye_received", "messages", "rtcp",
-        "skipped",
+        "_scan", "_slice_search", "_tail", "_types", "_usual_step", "bye_received", "messages",
+        "rtcp", "skipped",
     )  # fmt: skip
 
     def __init__(
@@ -150,6 +157,23 @@ class PieceScanner:
         """The last RTCP packet of the reference track; the caller empties it."""
         self.skipped = 0
         """Number of skipped garbage bytes."""
+        self._scan = self._choose_scan(reference)
+
+    def _choose_scan(self, reference: int) -> Callable[..., tuple[int, int]]:
+        """The function `_piece`, or its compiled version if that can handle the session."""
+        scan_piece, meter = choose_loop().scan_piece, self._activity_meter
+        if (
+            scan_piece is None
+            or not isinstance(meter, ComplexitySampler | None)
+            # A camera may state any numbers, but those of C are limited.
+            or not all(0 <= ticks <= _MASK for ticks in (self._limit, self._jump))
+            or not all(0 <= channel <= 0xFF for channel in self._channels)
+            or reference not in self._channels
+        ):
+            return PieceScanner._piece
+        skippable = meter.skippable if meter is not None else NO_SKIPPABLE_PACKETS
+        kinds = byte_kinds(self._channels, skippable)
+        return partial(scan_piece, ScannedPiece, _FLAG_VALUES, kinds, skippable.header)
 
     def feed(self, chunk: bytes) -> list[ScannedPiece]:
         """Return the pieces that end in `chunk`; an incomplete packet waits for the next call."""
@@ -157,8 +181,9 @@ class PieceScanner:
         size = len(data)
         pos = 0
         pieces: list[ScannedPiece] = []
+        scan = self._scan
         while True:
-            pos, stop = self._piece(data, pos, size, pieces)
+            pos, stop = scan(self, data, pos, size, pieces)
             if stop == _NEED_MORE:
                 break
             if stop == _OTHER:
@@ -217,8 +242,7 @@ class PieceScanner:
                     if following > size:
                         break
                     if start_of_frame == reports:
-                        self.rtcp = data[pos + 4 : following]
-                        self.bye_received = self.bye_received or has_rtcp_bye(self.rtcp)
+                        self._read_report(data, pos + 4, following)
                     packets += 1
                     pos = following
                     continue
@@ -333,8 +357,7 @@ class PieceScanner:
             self._gop_frames += frames
             if key_offset >= 0:
                 key = first + signed_step(first_ts, key_ts)
-                self._limit_reversal(newest, is_first=before < 0)
-                if self._key_spacing and not self._is_key_due(key, newest):
+                if not self._end_gop(key, newest, before):
                     key_offset, key, flags = -1, 0, flags & ~_KEY
             self._extended = newest
         pieces.append(
@@ -352,6 +375,17 @@ class PieceScanner:
             )
         )
         return pos, stop
+
+    def _read_report(self, data: bytes, pos: int, end: int) -> bool:
+        """Keep an RTCP packet of the reference track; returns whether the track has ended."""
+        self.rtcp = data[pos:end]
+        self.bye_received = self.bye_received or has_rtcp_bye(self.rtcp)
+        return self.bye_received
+
+    def _end_gop(self, key: int, newest: int, before: int) -> bool:
+        """Note a piece with a key frame; returns whether to mark the key frame."""
+        self._limit_reversal(newest, is_first=before < 0)
+        return not self._key_spacing or self._is_key_due(key, newest)
 
     def _limit_reversal(self, newest: int, *, is_first: bool) -> None:
         """Take the longest step back that is no jump from the last GOP's frame rate (quirk 21)."""

@@ -3,12 +3,14 @@
 import struct
 from collections.abc import Callable
 from fractions import Fraction
+from functools import cache
 
 import av
 import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from tests.fakes.packet_loops import each_loop  # noqa: F401 - a fixture
 from tests.unit.ingest.rtp_frames import IDR, PPS, RATE, SPS, P, RtpSender, split
 
 from kilocam.bitstream import split_annex_b
@@ -231,6 +233,7 @@ def test_other_tracks_are_stored_but_not_counted_as_frames() -> None:
     assert not alone.media
 
 
+@cache
 def encoded(codec: str, qp: int, frames: int) -> list[list[bytes]]:
     """NAL units of moving noise with a constant quantiser, encoded by x264 or x265."""
     encoder = av.CodecContext.create(f"lib{codec}", "w")

@@ -1,0 +1,20 @@
+from typing import TypeVar
+
+from kilocam.core import PieceFlag
+
+_Piece = TypeVar("_Piece", bound=tuple[object, ...])
+
+SOURCE_CRC: int
+
+def scan_piece(
+    piece_type: type[_Piece],  # ScannedPiece
+    flag_values: tuple[PieceFlag, ...],  # the flags with the values 0 to 15
+    kinds: bytes,  # see `byte_kinds`
+    header: int,  # see `SkippablePackets`
+    scanner: object,  # this and the following are the arguments of `PieceScanner._piece`
+    data: bytes,
+    pos: int,
+    size: int,
+    pieces: list[_Piece],
+    /,
+) -> tuple[int, int]: ...

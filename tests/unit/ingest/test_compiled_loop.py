@@ -1,0 +1,63 @@
+"""When the compiled packet loop is used, and what it does with errors."""
+
+import sys
+
+import pytest
+from tests.fakes.packet_loops import needs_compiled_loop
+from tests.unit.ingest.rtp_frames import RATE, RtpSender
+
+from kilocam.core.settings import Settings
+from kilocam.ingest import SCANNER_VARIABLE, compiled_loop
+from kilocam.ingest.h264_activity import H264ActivityMeter
+from kilocam.ingest.packet_scanner import PieceScanner
+
+choose_again = compiled_loop.choose_loop.__wrapped__
+
+
+def scanner(meter: H264ActivityMeter, clock_rate: int = RATE) -> PieceScanner:
+    return PieceScanner(
+        reference=0, channels=frozenset({0, 1}), clock_rate=clock_rate, activity_meter=meter
+    )
+
+
+def test_variable_switches_the_compiled_loop_off(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv(SCANNER_VARIABLE, "python")
+    assert choose_again().scan_piece is None
+    assert SCANNER_VARIABLE in choose_again().name
+    Settings()  # accepts the name, although it is no setting
+
+
+def test_missing_module_is_no_error(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv(SCANNER_VARIABLE, raising=False)
+    monkeypatch.setitem(sys.modules, "kilocam.ingest._packet_loop", None)
+    assert choose_again().scan_piece is None
+    assert "not built" in choose_again().name
+
+
+@needs_compiled_loop
+def test_module_of_other_source_is_not_used(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("kilocam.ingest._packet_loop.SOURCE_CRC", -1)
+    assert choose_again().scan_piece is None
+    assert "out of date" in choose_again().name
+
+
+def test_clock_rate_beyond_64_bits_loses_no_packet() -> None:
+    data = RtpSender().gop()
+    assert b"".join(each.payload for each in scanner(H264ActivityMeter(), 2**70).feed(data)) == data
+
+
+def test_error_of_the_meter_reaches_the_caller() -> None:
+    class BrokenMeter(H264ActivityMeter):
+        def classify(self, data: bytes, body: int, end: int, *, packed: bool = False) -> int:
+            raise LookupError
+
+    with pytest.raises(LookupError):
+        scanner(BrokenMeter()).feed(RtpSender().gop())
+
+
+@needs_compiled_loop
+@pytest.mark.parametrize(("pos", "size"), [(-1, 20), (0, 21), (21, 20)])
+def test_range_outside_of_the_data_is_refused(pos: int, size: int) -> None:
+    compiled = scanner(H264ActivityMeter())
+    with pytest.raises(ValueError, match="range"):
+        compiled._scan(compiled, bytes(20), pos, size, [])
