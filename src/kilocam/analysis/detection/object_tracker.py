@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
+from kilocam.analysis.detection.assignment import assign_pairs
 from kilocam.analysis.detection.colours import NEUTRAL_COLOURS, main_colours
 from kilocam.analysis.detection.detector import KIND_OF, THRESHOLD
 from kilocam.analysis.types import event_id
@@ -226,14 +227,7 @@ class Tracker:
         for (row, track), (column, each) in itertools.product(enumerate(tracks), enumerate(found)):
             if track.kind == KIND_OF[each.label]:
                 costs[row, column] = cost(track, each)
-        # Importing this takes half a second, so processes that do not track avoid it.
-        from scipy.optimize import linear_sum_assignment
-
-        pairs = [
-            (int(row), int(column))
-            for row, column in zip(*linear_sum_assignment(costs), strict=True)
-            if costs[row, column] < _NO_MATCH
-        ]
+        pairs = [pair for pair in assign_pairs(costs) if costs[pair] < _NO_MATCH]
         for row, column in pairs:
             tracks[row].update(found[column])
         rows, columns = {row for row, _ in pairs}, {column for _, column in pairs}

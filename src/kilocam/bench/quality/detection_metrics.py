@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
-from scipy.optimize import linear_sum_assignment
 
+from kilocam.analysis.detection.assignment import assign_pairs
 from kilocam.bench.quality.labels import Box, LabelledObject, LabelledPicture
 from kilocam.core.geometry import intersection, iou
 
@@ -167,8 +167,7 @@ def count_identities(
     matched = 0
     if objects and tracks:
         both = np.array([[together[one, each] for each in tracks] for one in objects])
-        rows, columns = linear_sum_assignment(both, maximize=True)
-        matched = int(both[rows, columns].sum())
+        matched = sum(int(both[pair]) for pair in assign_pairs(-both.astype(np.float64)))
     return IdentityCounts(
         labelled=labelled.total(),
         given=given.total(),
