@@ -116,7 +116,12 @@ class DecodedPicture:
     def _pixels(self, form: str, width: int | None, height: int | None) -> Pixels:
         shown = self.display_size
         frame = _scalers.by_format[form].reformat(
-            self._frame, width or shown[0], height or shown[1], form, interpolation="AREA"
+            self._frame,
+            width or shown[0],
+            height or shown[1],
+            form,
+            interpolation="AREA",
+            threads=1,  # more threads must be woken for each picture, and started for each size
         )
         return np.asarray(frame.to_ndarray(), dtype=np.uint8)
 
