@@ -49,8 +49,8 @@ Floats = NDArray[np.float32]
 
 def is_monochrome(pixels: Pixels) -> bool:
     """Whether a picture (RGB, height x width x 3) has no colours."""
-    some = pixels[::8, ::8].astype(np.int16)
-    return float((some.max(2) - some.min(2)).mean()) < _MONOCHROME
+    channels = pixels[::8, ::8].transpose(2, 0, 1).copy()  # reducing a short last axis is slow
+    return float((channels.max(0) - channels.min(0)).mean()) < _MONOCHROME
 
 
 def measure_colours(pixels: Pixels, box: Box) -> Mapping[str, float]:

@@ -6,6 +6,7 @@ two known errors of the model.
 """
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
@@ -47,10 +48,14 @@ class SsdliteDetector:
     """
 
     def __init__(self, model: Model) -> None:
-        self._network = OnnxSession(model)
+        # Processes that only need this module's constants save the import of `onnx`.
+        from kilocam.analysis.detection.network_rewrite import rewrite_network
+
         _, self.height, self.width, _ = model.manifest.input
         classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in KIND_OF}
-        self._columns = np.array(list(classes))
+        faster = rewrite_network(model.network, list(classes))
+        self._network = OnnxSession(replace(model, network=faster or model.network))
+        self._columns = np.arange(len(classes)) if faster else np.array(list(classes))
         self._labels = tuple(classes.values())
         self._check(model.manifest)
 
@@ -95,11 +100,12 @@ def select_detections(
     boxes: Floats, scores: Floats, labels: Sequence[str], aspect: float, at_us: int
 ) -> list[Detection]:
     """Convert raw boxes (ymin, xmin, ymax, xmax) and scores to detections, best first."""
-    rows, columns = np.nonzero(scores >= MIN_SCORE)
+    # Searching one dimension is several times faster than searching two.
+    rows, columns = np.unravel_index(np.flatnonzero(scores >= MIN_SCORE), scores.shape)
     order = np.argsort(-scores[rows, columns], kind="stable")[:MAX_BOXES]
     selected: list[Detection] = []
-    for row, column in zip(rows[order], columns[order], strict=True):
-        box = _as_fractions(boxes[row])
+    for row, column in zip(rows[order].tolist(), columns[order].tolist(), strict=True):
+        box = _as_fractions(boxes[row].tolist())
         label = labels[column]
         if box is None or (label == "person" and is_oversized_person(box, aspect)):
             continue
@@ -111,9 +117,9 @@ def select_detections(
     return selected
 
 
-def _as_fractions(corners: Floats) -> Box | None:
+def _as_fractions(corners: Sequence[float]) -> Box | None:
     """The box clipped to the picture; None if it is empty or not a number."""
-    top, left, bottom, right = (min(max(float(value), 0.0), 1.0) for value in corners)
+    top, left, bottom, right = (min(max(value, 0.0), 1.0) for value in corners)
     if not (right - left > 1e-4 and bottom - top > 1e-4):
         return None
     return (left, top, right - left, bottom - top)
