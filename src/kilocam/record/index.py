@@ -5,7 +5,7 @@ each piece. `IndexHead` finds a camera in a stored index.
 """
 
 import struct
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from blake3 import blake3
@@ -24,6 +24,8 @@ JITTER_TOLERANCE_US = 2_000_000
 """Up to this length, time without footage and without a stored gap is jitter (record.md, C3)."""
 
 _ENTRY = struct.Struct("<QQqQqQIHBx")
+_SPAN = struct.Struct("<16xqQ20xHBx")
+"""Of an entry only start, duration, flags and kind."""
 _PIECE, _SESSION = (
     int(RecordKind.PIECE),
     int(RecordKind.SESSION),
@@ -225,35 +227,39 @@ def entry_of(offset: int, header: RecordHeader) -> IndexEntry:
 
 
 def _row(digest: bytes, key: CameraKey, start: int, name_at: int, data: bytes) -> bytes:
-    """The row of a camera with the entries `data`.
-
-    Uses plain tuples: a file of 20,000 entries is sealed while others are written.
-    """
-    # A still counts as another kind of record: timelines need its entry.
-    spans = [(e[2], e[2] + e[3], e[8] | e[7] & _STILL) for e in _ENTRY.iter_unpack(data)]
-    timed = [span for span in spans if span[2] != _SESSION] or spans
+    """The row of a camera with the entries `data`."""
+    first_us, last_us, is_whole = _summarise(data)
     return _ROW.pack(
         digest,
-        min(span[0] for span in timed),
-        max(span[1] for span in timed),
+        first_us,
+        last_us,
         start,
-        len(spans),
+        len(data) // _ENTRY.size,
         name_at,
         len(key.tenant),
         len(key.camera),
-        ROW_HAS_NO_GAP if _is_whole(timed) else 0,
+        ROW_HAS_NO_GAP if is_whole else 0,
     )
 
 
-def _is_whole(spans: Iterable[tuple[int, int, int]]) -> bool:
-    """Whether (start, end, kind) are only pieces, without a hole above the tolerance."""
-    last: int | None = None
-    for start, end, kind in spans:
-        if kind != _PIECE or (last is not None and start - last > JITTER_TOLERANCE_US):
-            return False
-        if last is None or end > last:
-            last = end
-    return True
+def _summarise(data: bytes) -> tuple[int, int, bool]:
+    """Start and end of entries, and whether they are only pieces without a hole.
+
+    One pass over plain tuples: a file of 20,000 entries is sealed while others are written.
+    """
+    spans = list(_SPAN.iter_unpack(data))
+    timed = [span for span in spans if span[3] != _SESSION] or spans
+    first = last = timed[0][0]
+    is_whole = True
+    for start, duration, flags, kind in timed:
+        # Timelines need the entry of a still, like that of a gap.
+        if kind != _PIECE or flags & _STILL or start - last > JITTER_TOLERANCE_US:
+            is_whole = False
+        if start < first:  # noqa: PLR1730 - cheaper than `min`
+            first = start
+        if start + duration > last:  # noqa: PLR1730
+            last = start + duration
+    return first, last, is_whole
 
 
 def footer_of(payload: bytes) -> FileFooter:

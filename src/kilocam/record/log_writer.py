@@ -105,6 +105,8 @@ class LogWriter:
         self._disk_identities = marks
         self._disk_writers = DiskWriterPool(self._options.hang_us / 1e6)
         self._cameras: dict[tuple[str, str], CameraWriterState] = {}
+        self._camera_count = 0
+        """Without sub streams."""
         self._classes = {self._options.keep_us}
         self._retentions: dict[CameraKey, int] = {}
         self._recorded_sub_streams: set[CameraKey] = set()
@@ -189,7 +191,7 @@ class LogWriter:
             ValueError: this session was not opened.
         """
         state = self._cameras.get((piece.tenant, piece.camera))
-        packed = state.session if state else None
+        packed = None if state is None else state.session
         if state is None or packed is None or packed.session.session != piece.session:
             raise ValueError(
                 f"camera {piece.tenant}/{piece.camera}: session {piece.session} is not open; "
@@ -332,7 +334,7 @@ class LogWriter:
         return LogStatus(
             recorder=self.recorder,
             epoch=self.epoch,
-            cameras=sum(not is_sub_stream(state.key) for state in list(self._cameras.values())),
+            cameras=self._camera_count,
             accepted=self._sequence,
             durable=self.durable(),
             disks=tuple(
@@ -357,13 +359,13 @@ class LogWriter:
                 key, self._disk_writers.writer_for(key), self._retention_class(key), self.epoch
             )
             self._cameras[tenant, camera] = state
+            self._camera_count += not is_sub_stream(key)
         return state
 
     def _next_sequence(self) -> int:
         """A hybrid logical clock: close to the wall clock, but it never goes back (I9)."""
-        sequence = self._sequence + 1
         now = self._clock.wall_us()
-        self._sequence = sequence = max(now, sequence)
+        self._sequence = sequence = now if now > self._sequence else self._sequence + 1
         return sequence
 
     def _push(self, state: CameraWriterState, record: PendingRecord) -> None:

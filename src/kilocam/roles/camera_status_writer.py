@@ -54,10 +54,10 @@ class CameraStatusWriter:
                 "clock_offset_s": status.clock_offset_s,
                 "transport": status.transport,
                 "lost_packets": status.lost_packets,
-                "pipeline": status.pipeline,
-                "graph": status.graph,
             })  # fmt: skip
+            if status.pipeline or status.graph:
+                lines[-1] |= {"pipeline": status.pipeline, "graph": status.graph}
             if sub_streams and (sub := sub_streams.get(key)):
                 lines[-1] |= {"sub_state": sub.connection.state, "sub_problem": sub.problem}
         self._before, self._before_us = current, now_us
-        self._file.write(json.dumps(lines))
+        self._file.write(json.dumps(lines, check_circular=False))

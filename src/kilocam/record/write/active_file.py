@@ -10,6 +10,7 @@ import struct
 import threading
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 
 from kilocam.core import Clock, Gap, GapCause
@@ -115,7 +116,8 @@ class ActiveFile:
 
     def _add(self, batch: WriteBatch, record: PendingRecord, offset: int) -> int:
         # Pack first: if this fails, the batch is unchanged.
-        camera, packed, sequence, content = record
+        camera, packed = record.camera, record.packed
+        sequence, content = record.sequence, record.value
         if isinstance(content, Gap):
             payload = gap_payload(content)
             wall, duration = content.start_us, content.end_us - content.start_us
@@ -130,13 +132,15 @@ class ActiveFile:
             entry = (offset, sequence, wall, duration, 0, number, length, 0, _GAP)
         else:
             assert packed is not None
-            (_, _, number, wall, duration, _, _, key_us, flags, _, _, _, _, payload, _) = content
+            number, payload = content.session, content.payload
+            wall, duration = content.wall_us, content.duration_us
+            key_us, flags = content.key_us, content.flags
             if self._encrypt is None:
                 header = pack_piece(packed.header_template, sequence, content)
             else:  # only the encrypted payload is hashed
                 header = pack_piece(packed.header_template, sequence, content._replace(payload=b""))
                 header, payload = self._encrypt(header, payload)
-            if batch.sessions.get(camera, self._sessions.get(camera)) != content.session:
+            if batch.sessions.get(camera, self._sessions.get(camera)) != number:
                 offset = self._add_session(batch, camera, packed, sequence, offset)
             length = len(header) + len(payload)
             entry = (offset, sequence, wall, duration, key_us, number, length, flags, _PIECE)
@@ -159,7 +163,7 @@ class ActiveFile:
         end = start + max(0, record.value.duration_us)
         gap = Gap(start_us=start, end_us=end, cause=GapCause.DAMAGED, detail="cannot be stored")
         try:
-            return self._add(batch, record._replace(value=gap), offset)
+            return self._add(batch, replace(record, value=gap), offset)
         except struct.error:
             return offset  # its time does not fit into a record either
 

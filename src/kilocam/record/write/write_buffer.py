@@ -6,7 +6,7 @@ durable position, because both move to another disk at the same moment if this o
 
 import threading
 from collections import deque
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from kilocam.core import CameraKey, Gap, GapCause, Piece
@@ -31,8 +31,12 @@ class BufferedCamera:
         """End of the newest written footage or gap."""
 
 
-class PendingRecord(NamedTuple):
-    """A piece or gap to store. `packed` is None for a gap outside of a session."""
+@dataclass(slots=True)
+class PendingRecord:
+    """A piece or gap to store. `packed` is None for a gap outside of a session.
+
+    Neither frozen nor a named tuple: both are slower, and each piece has one.
+    """
 
     camera: BufferedCamera
     packed: PackedSession | None
