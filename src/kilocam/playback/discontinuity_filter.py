@@ -170,34 +170,29 @@ def _packets(track: Track, payload: bytes) -> list[_Packet]:
     return found
 
 
-def _without(track: Track, payload: bytes) -> bytes:
-    """The payload without the packets on the track's channel."""
-    others, pos = [], 0
+def _frames(payload: bytes) -> Iterator[bytes]:
+    """The packets of all channels, each with its framing."""
+    pos = 0
     while pos + 4 <= len(payload):
         end = pos + 4 + (payload[pos + 2] << 8 | payload[pos + 3])
-        if payload[pos + 1] != track.rtp_channel:
-            others.append(payload[pos:end])
+        yield payload[pos:end]
         pos = end
-    return b"".join(others)
+
+
+def _without(track: Track, payload: bytes) -> bytes:
+    """The payload without the packets on the track's channel."""
+    return b"".join(each for each in _frames(payload) if each[1] != track.rtp_channel)
 
 
 def _is_alone(track: Track, pieces: Iterable[Piece]) -> bool:
     """Whether the video's channel has only packets of the video's type, from one source."""
     sources = set[int]()
     for piece in pieces:
-        if len(own := _packets(track, piece.payload)) != _count(track, piece.payload):
+        own = _packets(track, piece.payload)
+        if len(own) != sum(each[1] == track.rtp_channel for each in _frames(piece.payload)):
             return False
         sources.update(packet.ssrc for packet in own)
     return len(sources) == 1
-
-
-def _count(track: Track, payload: bytes) -> int:
-    """The number of all packets on the track's channel."""
-    count = pos = 0
-    while pos + 4 <= len(payload):
-        count += payload[pos + 1] == track.rtp_channel
-        pos += 4 + (payload[pos + 2] << 8 | payload[pos + 3])
-    return count
 
 
 def _continues(track: Track, before: _Packet, after: _Packet, *, is_alone: bool) -> bool:
