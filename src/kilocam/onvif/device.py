@@ -10,11 +10,11 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
-from urllib.parse import SplitResult, unquote
+from urllib.parse import SplitResult
 from xml.etree.ElementTree import Element
 
 from kilocam.core import Clock, SystemClock
-from kilocam.core.camera_url import url_login
+from kilocam.fleet.camera_logins import split_login
 from kilocam.ingest import CertificatePins, ConnectFailed
 from kilocam.onvif.addresses import (
     MAX_ADDRESS_LENGTH,
@@ -127,8 +127,8 @@ class OnvifDevice:
     @classmethod
     def for_camera(cls, url: str, camera_url: str, **options: Any) -> "OnvifDevice":
         """The device at `url` with the login of the camera's address."""
-        user, _, password = url_login(camera_url).partition(":")
-        return cls(url, unquote(user), unquote(password, errors="surrogateescape"), **options)
+        _, user, password = split_login(camera_url)
+        return cls(url, user, password, **options)
 
     def __str__(self) -> str:
         return f"ONVIF device {self._url.netloc}"
