@@ -62,7 +62,7 @@ class CameraOptions(BaseModel):
 
     def as_json(self) -> dict[str, Any]:
         """The options that differ from the defaults, for storing."""
-        return self.options.model_dump(exclude_defaults=True)
+        return self.model_dump(include=set(CameraOptions.model_fields), exclude_defaults=True)
 
     def problem_with(self, url: str, detect_url: str) -> tuple[str, str] | None:
         """The key that does not fit the camera's addresses, and why; None if all fit."""
