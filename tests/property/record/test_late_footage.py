@@ -3,7 +3,7 @@
 import tempfile
 from pathlib import Path
 
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from tests.fakes.late_footage import GOP, at, pictures_in, read_pictures, store_late, store_live
 from tests.fakes.pieces import GATE
@@ -18,6 +18,7 @@ from kilocam.record import Archive
     broken_after=st.integers(0, 30),
     asked=st.integers(0, 150),
 )
+@example(cut=11, lengths=(1, 10, 11), broken_after=0, asked=31)
 def test_each_picture_is_read_once(cut, lengths, broken_after, asked):
     back, second_cut, second_back = cut + lengths[0], cut + sum(lengths[:2]), cut + sum(lengths)
     with tempfile.TemporaryDirectory() as folder:

@@ -17,7 +17,7 @@ from kilocam.record.read.entry_finder import CopyFinder, EntryFinder
 from kilocam.record.read.file_cache import FileCache
 from kilocam.record.read.file_listing import LogFile
 from kilocam.record.read.merge import SEAM_US, PieceRef, may_overlap, merge_epochs, pieces_by_epoch
-from kilocam.record.read.piece_parts import piece_part, record_part
+from kilocam.record.read.piece_parts import PiecePart, piece_part, record_part
 from kilocam.record.read.record_reader import RecordReader
 from kilocam.record.read.sources import RecordSource
 from kilocam.record.read.stills import mark_stills
@@ -183,7 +183,13 @@ class Archive:
         # Playlists and their segments ask for different ranges, and must get the same pieces.
         low, high = from_us - SEAM_US, to_us + SEAM_US
         merged = merge_epochs(pieces_by_epoch(self._finder.find(key, low, high).files, low, high))
-        return [mark for mark in merged if mark.entry.overlaps(from_us, to_us)]
+        return [
+            mark
+            for mark in merged
+            if mark.entry.overlaps(from_us, to_us)
+            # This part begins later than its entry.
+            and not (mark.part is PiecePart.FROM_KEY and mark.entry.key_us >= to_us)
+        ]
 
     def _newest(self) -> list[LogFile]:
         """The newest sealed file of each recorder and retention, and all active files."""
