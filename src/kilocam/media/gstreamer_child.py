@@ -29,6 +29,7 @@ import signal
 import socket
 import struct
 import sys
+import threading
 import time
 from pathlib import Path
 from typing import Any
@@ -181,6 +182,8 @@ class PipelineProcess:
         self._loop = GLib.MainLoop()
         self._no_viewer_timer = 0
         self._streams = 0
+        self._numbering = threading.Lock()
+        """Each stream arrives in a thread of its own, and needs a number of its own."""
         self._ended_streams: set[str] = set()
         """Streams that have ended."""
         self._ready = False
@@ -405,13 +408,15 @@ class PipelineProcess:
         if self._ready:  # other streams were announced to the client
             self.end("it sends something else than before", better=True)
         payloader, kind = chain.get_by_name("pay"), caps.get_structure(0).get_name()
-        payloader.set_property("pt", 96 + self._streams)
+        with self._numbering:
+            number = self._streams
+            self._streams += 1
+        payloader.set_property("pt", 96 + number)
         if "tsdemux" in self._added and kind in ("audio/mpeg", "audio/x-opus"):
             times = _EvenSoundTimes(is_opus=kind == "audio/x-opus")
             payloader.get_static_pad("sink").add_probe(Gst.PadProbeType.BUFFER, times.stamp)
-        out = Gst.GhostPad.new(f"src_{self._streams}", chain.get_static_pad("src"))
+        out = Gst.GhostPad.new(f"src_{number}", chain.get_static_pad("src"))
         out.set_active(True)
-        self._streams += 1
         pad.add_probe(Gst.PadProbeType.BUFFER, self._data_arrived)
         out.add_probe(Gst.PadProbeType.EVENT_DOWNSTREAM, self._event_passed)
         bin_.add_pad(out)
