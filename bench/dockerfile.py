@@ -118,7 +118,12 @@ def _copy_from_context(context: Path, source: str, target: Path) -> None:
 
     def ignored(folder: str, names: list[str]) -> list[str]:
         inside = Path(folder).relative_to(context)
-        return [name for name in names if {f"**/{name}", str(inside / name)} & {*patterns}]
+        anywhere = [each.removeprefix("**/") for each in patterns if each.startswith("**/")]
+        return [
+            name
+            for name in names
+            if str(inside / name) in patterns or any(Path(name).match(each) for each in anywhere)
+        ]
 
     if (context / source).is_dir():
         shutil.copytree(context / source, target, ignore=ignored, dirs_exist_ok=True)
