@@ -1,0 +1,44 @@
+"""Loads the optional compiled modules.
+
+`hatch_build.py` builds each `_name.c` of the package into `_name.abi3.so`, if it can. The module
+contains the checksum of its source as `SOURCE_CRC`. Its user has the same code in Python.
+"""
+
+import importlib
+import os
+import zlib
+from pathlib import Path
+from types import ModuleType
+from typing import NamedTuple
+
+COMPILED_VARIABLE = "KILOCAM_COMPILED"
+"""With the value `off`, this environment variable switches all compiled modules off."""
+
+
+class CompiledModule(NamedTuple):
+    """Result of loading a compiled module."""
+
+    module: ModuleType | None
+    """None if the code in Python must be used."""
+    name: str
+    """`compiled`, or `Python` with the reason."""
+
+
+def load_compiled(name: str) -> CompiledModule:
+    """Import a compiled module, unless it is switched off, missing, or built from other source.
+
+    Each call reads the source, so keep the result.
+
+    Args:
+        name: the full name, such as `kilocam.ingest._packet_loop`.
+    """
+    if os.environ.get(COMPILED_VARIABLE) == "off":
+        return CompiledModule(None, f"Python ({COMPILED_VARIABLE} is off)")
+    try:
+        module = importlib.import_module(name)
+        source = Path(module.__file__ or "").with_name(f"{name.rpartition('.')[2]}.c").read_bytes()
+    except (ImportError, OSError):
+        return CompiledModule(None, "Python (the compiled one is not built)")
+    if zlib.crc32(source) != module.SOURCE_CRC:
+        return CompiledModule(None, "Python (the compiled one is out of date)")
+    return CompiledModule(module, "compiled")
