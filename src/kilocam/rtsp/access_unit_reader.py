@@ -25,6 +25,7 @@ from kilocam.rtsp.depacketize_h265 import (
 from kilocam.rtsp.depacketize_jpeg import JpegDepacketizer, is_jpeg_start
 from kilocam.rtsp.depacketize_latm import LatmDepacketizer, latm_config
 from kilocam.rtsp.depacketize_mpeg4 import Mpeg4Depacketizer, is_mpeg4_key_start
+from kilocam.rtsp.depacketize_nal import NalDepacketizer
 from kilocam.rtsp.packet_filter import RTCP, TrackPacketFilter
 from kilocam.rtsp.rtcp import parse_sender_reports
 from kilocam.rtsp.rtp import (
@@ -38,6 +39,11 @@ from kilocam.rtsp.rtp import (
 
 _FRAME_HEADER = 4
 _RTP_HEADER = struct.Struct(">xBHII")
+_PLAIN_RTP = 0x80
+"""First byte of a packet without padding, extension or further sources."""
+_PAYLOAD_AT = _FRAME_HEADER + _RTP_HEADER.size
+_FRAGMENT_HEADS = {size: struct.Struct(f">6sH{size - 8}s") for size in (18, 19)}
+"""All headers of a fragment of H.264 or H.265, before and after its sequence number."""
 _MASK = 0xFFFFFFFF
 _JUMP_S = 10
 """A larger step in media time between two packets is a discontinuity."""
@@ -136,7 +142,7 @@ def aac_config_of_track(track: TrackLike) -> bytes:
 class _TrackState:
     """The state of one track while it is read."""
 
-    __slots__ = ("depacketizer", "order", "own", "report", "skipping", "times", "track")
+    __slots__ = ("depacketizer", "order", "own", "report", "room", "skipping", "times", "track")
 
     def __init__(self, track: TrackLike, depacketizer: Depacketizer, *, skipping: bool) -> None:
         self.track = track
@@ -147,6 +153,8 @@ class _TrackState:
         self.report: SenderClock | None = None
         self.skipping = skipping
         """Whether units are dropped until the next key frame."""
+        self.room = 0
+        """After a packet from the middle of a NAL unit: how many like it may follow."""
 
     def accepts(self, packet: RtpPacket) -> bool:
         """Whether a packet on the track's channel belongs to the track."""
@@ -164,6 +172,26 @@ class _TrackState:
             expected=order.highest + 1 if order.highest >= 0 else -1,
             newest=self.times.last or 0,
         )
+
+    def take_like_fragments(self, payload: bytes, start: int, stop: int) -> int:
+        """Take the packets after `payload[start:stop]` that differ from it only in number and data.
+
+        Most of a key frame consists of these. Returns the position after them.
+        """
+        assert isinstance(self.depacketizer, NalDepacketizer)
+        size, data_at = stop - start, _PAYLOAD_AT + self.depacketizer.header_bytes + 1
+        unpack = _FRAGMENT_HEADS[data_at].unpack_from
+        before, sequence, after = unpack(payload, start)
+        parts = []
+        for pos in range(stop, len(payload) - size + 1, size)[: self.room]:
+            sequence = (sequence + 1) & 0xFFFF
+            if unpack(payload, pos) != (before, sequence, after):
+                break
+            parts.append(payload[pos + data_at : pos + size])
+        self.depacketizer.extend(parts)
+        self.order.push_next(len(parts))
+        self.room = 0
+        return stop + len(parts) * size
 
     def find_first_packet(self, payload: bytes, media_ts: int) -> bool | None:
         """Find the track's first packet in a payload by its timestamp, and follow its SSRC.
@@ -282,7 +310,10 @@ class AccessUnitReader:
                 continue
             channel = payload[pos + 1]
             if channel in rtp:
-                yield from self._take_rtp(rtp[channel], payload[start:stop])
+                state = rtp[channel]
+                yield from self._take_rtp(state, payload[start:stop])
+                if state.room:
+                    stop = state.take_like_fragments(payload, pos, stop)
             elif channel in self._rtcp:
                 self._take_rtcp(self._rtcp[channel], payload[start:stop])
             else:
@@ -339,7 +370,12 @@ class AccessUnitReader:
         if data[0] & 0x10 and isinstance(state.depacketizer, JpegDepacketizer):
             state.depacketizer.set_extension(rtp_extension(data))
         units = state.depacketizer.push(packet.payload, ts, marker=packet.marker, lost=lost)
-        return self._decodable(state, units) if units else ()
+        if units:
+            return self._decodable(state, units)
+        is_usual = data[0] == _PLAIN_RTP and data[1] == state.own.payload_type and not lost
+        if is_usual and isinstance(state.depacketizer, NalDepacketizer):
+            state.room = state.depacketizer.room_after(packet.payload)
+        return ()
 
     def _take_rtcp(self, state: _TrackState, data: bytes) -> None:
         """Store the newest sender report.

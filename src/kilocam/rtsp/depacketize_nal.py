@@ -119,6 +119,19 @@ class NalDepacketizer(ABC):
             self._overflow(out)
         return out
 
+    def room_after(self, payload: bytes) -> int:
+        """How many packets like the one just pushed, without marker, `extend` can take."""
+        at = self.header_bytes
+        is_middle = len(payload) > at + 1 and not payload[at] & 0xC0
+        if not (self._fragment and is_middle and self.kind(payload) == self.fragment):
+            return 0
+        return (self._max_bytes - self._bytes) // (len(payload) + _OVERHEAD)
+
+    def extend(self, parts: list[bytes]) -> None:
+        """Like `push` for such packets, but many at once; `parts` are without their headers."""
+        self._fragment += parts
+        self._bytes += sum(map(len, parts)) + len(parts) * (self.header_bytes + 1 + _OVERHEAD)
+
     def settle(self) -> list[AccessUnit]:
         """See `Depacketizer`."""
         return [self._finish()] if self._is_closed else []

@@ -122,6 +122,12 @@ class SequenceTracker:
         self.received += 1
         return self.RESTART
 
+    def push_next(self, count: int) -> None:
+        """Add the next `count` sequence numbers, after at least one `push`."""
+        self._next += count
+        self._seen = ((self._seen + 1 << count) - 1) & _SEEN
+        self.received += count
+
     def _advance(self, step: int) -> None:
         self._next += step + 1
         self._seen = (self._seen << (step + 1) | 1) & _SEEN
