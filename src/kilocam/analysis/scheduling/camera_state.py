@@ -64,6 +64,8 @@ class CameraQueueState:
     queue_state: LiveQueueState = LiveQueueState.NOT
     overdue_since_us: int = 0
     """Time from which the live queue counts the wait."""
+    due_since_us: int = 0
+    """When the quiet camera became due."""
     token: int = 0
     """Token of its current entry in the live queue; entries with other tokens are stale."""
     in_backlog_queue: bool = False

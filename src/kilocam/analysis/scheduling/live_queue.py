@@ -13,7 +13,7 @@ from typing import TypeAlias
 from kilocam.analysis.scheduling.camera_state import CameraQueueState, LiveQueueState
 from kilocam.core import CameraKey
 
-QUIET_PENALTY_US = 4_000_000
+QUIET_PENALTY_US = 6_000_000
 """A quiet camera that is due counts as if it had been analysed so much later ..."""
 ONSET_BONUS_US = 4_000_000
 """... and a camera in which activity begins as if so much earlier. The bonus grows when a round
@@ -90,6 +90,11 @@ class LiveQueue:
                     best = (overdue, first[2])
         return best[1] if best else None
 
+    def quiet_delay_us(self, now_us: int) -> int:
+        """For how long the next quiet camera has been due; 0 if none is."""
+        first = _first_valid(self._overdue_quiet)
+        return max(0, now_us - first[2].due_since_us) if first else 0
+
     def next_due_us(self) -> int | None:
         """Time at which the next quiet camera becomes due, or None."""
         held = _first_valid(self._held)
@@ -98,6 +103,7 @@ class LiveQueue:
     def _add_due_cameras(self, now_us: int) -> None:
         while (held := _first_valid(self._held)) and held[0] <= now_us:
             camera = heapq.heappop(self._held)[2]
+            camera.due_since_us = now_us
             self._enqueue(camera, LiveQueueState.DUE, camera.last_look_us + QUIET_PENALTY_US)
             heapq.heappush(self._overdue_quiet, (camera.last_look_us, camera.token, camera))
 

@@ -1,4 +1,8 @@
-"""Sets the level of the activity thresholds: higher under load, else by the target miss rate."""
+"""Sets the level of the activity thresholds: higher under load, else by the target miss rate.
+
+Load has two signs. Quiet cameras wait beyond their time first; if that is not enough, busy windows
+pass without analysis. Saving begins with the first sign, so that it costs no busy window.
+"""
 
 from dataclasses import dataclass, field
 
@@ -10,7 +14,13 @@ MAX_MISSED_SHARE = 0.2
 counts as busy; at half of it only key frames are analysed."""
 LOW_MISSED_SHARE = 0.02
 """Above this share of missed windows, quiet ones say nothing about the thresholds."""
+MAX_QUIET_DELAY_US = 1_000_000
+"""Wait of quiet cameras that are due. At this delay only the strongest activity counts as busy; at
+twice as much only key frames are analysed."""
+LOW_QUIET_DELAY_US = 100_000
+"""Shorter waits happen by chance, and are no sign of load."""
 _WEIGHT = 0.004
+_DELAY_SMOOTHING_US = 1_000_000
 
 
 @dataclass(slots=True)
@@ -19,17 +29,27 @@ class LoadControl:
 
     miss_rate_control: MissRateControl = field(default_factory=MissRateControl)
     _missed: float = 0.0
+    _delay_us: float = 0.0
+    _delay_at_us: int = 0
 
     @property
     def level(self) -> float:
         """Share of quiet windows that lie below the thresholds."""
         min_level = self.miss_rate_control.level
-        return min_level + (MAX_LEVEL - min_level) * min(1.0, self._missed / MAX_MISSED_SHARE)
+        by_delay = (self._delay_us - LOW_QUIET_DELAY_US) / (MAX_QUIET_DELAY_US - LOW_QUIET_DELAY_US)
+        load = max(self._missed / MAX_MISSED_SHARE, by_delay)
+        return min_level + (MAX_LEVEL - min_level) * min(1.0, load)
 
     @property
     def key_frames_only(self) -> bool:
-        """Whether too many busy windows are missed, so that only key frames are analysed."""
-        return self._missed > MAX_MISSED_SHARE / 2
+        """Whether time is so short that only key frames are analysed."""
+        return self._missed > MAX_MISSED_SHARE / 2 or self._delay_us > 2 * MAX_QUIET_DELAY_US
+
+    def record_quiet_delay(self, delay_us: int, now_us: int) -> None:
+        """Record for how long the next quiet camera has been due."""
+        weight = min(1.0, abs(now_us - self._delay_at_us) / _DELAY_SMOOTHING_US)
+        self._delay_us += weight * (delay_us - self._delay_us)
+        self._delay_at_us = now_us
 
     def record_busy(self, *, missed: bool) -> None:
         """Record whether a busy window was analysed while it was the newest one of its camera."""
@@ -51,4 +71,4 @@ class LoadControl:
 
     @property
     def _has_time(self) -> bool:
-        return self._missed < LOW_MISSED_SHARE
+        return self._missed < LOW_MISSED_SHARE and self._delay_us < LOW_QUIET_DELAY_US

@@ -252,6 +252,7 @@ class Scheduler:
         """
         self._note_time(now_us)
         live, backlog = self._live_queue.next_camera(now_us), self._next_backlog_camera(now_us)
+        self._load_control.record_quiet_delay(self._live_queue.quiet_delay_us(now_us), now_us)
         if live is None and backlog is None:
             return None
         if backlog is None or (live is not None and not self._shares.backlog_is_due(self._share)):

@@ -4,6 +4,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from types import MappingProxyType
 
+import pytest
+
 from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL, MIN_LEVEL
 from kilocam.analysis.scheduling.scheduler import MIN_BACKLOG, Scheduler, SchedulerOptions
 from kilocam.analysis.scheduling.types import ActivityBaseline, ScheduledWindow, WindowQueue
@@ -610,7 +612,7 @@ def test_usual_onset_has_no_effect() -> None:
 
 
 def busy_and_due_quiet_camera(late: float) -> SchedulerWithClock:
-    """A busy camera, analysed 4 s ago, and a quiet one, analysed `late` seconds ago."""
+    """A busy camera, analysed 2 s ago, and a quiet one, analysed `late` seconds ago."""
     harness = SchedulerWithClock()
     harness.learn_quiet_scene("news", 30)
     harness.learn_quiet_scene("quiet", 60)
@@ -619,7 +621,7 @@ def busy_and_due_quiet_camera(late: float) -> SchedulerWithClock:
     harness.complete(harness.must_take())
     harness.now = 68
     harness.offer("quiet", 68, complexity=100.0)
-    harness.now = 66 + late - 4
+    harness.now = 66 + late - 2
     harness.offer("busy", harness.now)
     assert harness.analyse_next(found=True)[0] == "busy"
     harness.now = 66 + late
@@ -650,10 +652,10 @@ def test_camera_with_an_onset_is_first() -> None:
 
 def test_active_camera_with_an_onset_is_first() -> None:
     harness = busy_and_due_quiet_camera(8.5)
-    harness.now -= 3
+    harness.now -= 2.25
     harness.offer("news", harness.now, complexity=100.0)
     assert harness.analyse_next(found=True)[0] == "news"
-    harness.now += 3
+    harness.now += 2.25
     harness.offer("news", harness.now, complexity=100.0)  # busy, as the last analysis found motion
     assert harness.analyse_next()[0] == "quiet"
     harness.offer("news", harness.now, complexity=100.0, onset=500.0)
@@ -677,6 +679,32 @@ def test_camera_with_an_onset_is_first_under_load() -> None:
     harness.offer("news", harness.now, complexity=100.0)
     harness.offer("news", harness.now, complexity=100.0, onset=500.0)
     assert harness.analyse_next()[0] == "news"
+
+
+def test_waiting_quiet_cameras_raise_the_level_before_busy_windows_are_missed() -> None:
+    teacher = SchedulerWithClock()
+    teacher.learn_quiet_scene("any", 60)
+    usual = teacher.scheduler.baselines()[_key("any")]
+
+    def after_a_minute(cameras: int) -> tuple[float, bool, int]:
+        names = [f"quiet-{number}" for number in range(cameras)]
+        harness = SchedulerWithClock(learnt={_key(name): usual for name in names})
+        busy_windows = 0
+        for tick in range(240):  # four analyses a second
+            harness.now = tick / 4
+            for name in names[tick % 8 :: 8]:
+                harness.offer(name, harness.now, complexity=100.0)
+            if tick % 8 == 0:
+                harness.offer("busy", harness.now)
+            if job := harness.take():
+                harness.complete(job, found=job.key.camera == "busy")
+                is_busy = job.key.camera == "busy" and job.queue is WindowQueue.LIVE
+                busy_windows += is_busy and harness.now >= 20  # at first all are due at once
+        return harness.scheduler.gate_level, harness.scheduler.key_frames_only, busy_windows
+
+    assert after_a_minute(8) == (0.85, False, 20)
+    assert after_a_minute(25) == (pytest.approx(0.99, abs=0.02), False, 20)
+    assert after_a_minute(30) == (pytest.approx(0.99), True, 20)
 
 
 def test_replaced_window_stays_in_the_backlog_if_motion_is_found() -> None:
