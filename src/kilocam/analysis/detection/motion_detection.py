@@ -16,6 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis.pictures import box_slices
+from kilocam.core.compiled import load_compiled
 from kilocam.core.geometry import Box
 
 WIDTH, HEIGHT = 96, 54
@@ -35,6 +36,7 @@ NEW_SCENE = 0.6
 """If a larger share differs, the camera has turned or switched to infra-red. The background is then
 replaced."""
 _FIXED = np.float32(256)
+PIXEL_LOOPS = load_compiled("kilocam.analysis.detection._pixel_loops").module
 
 Grey = NDArray[np.uint8]
 Cells = NDArray[np.float32]
@@ -75,25 +77,36 @@ def detect_motion(
     shows no change; the first of a new scene is a change of the whole picture.
     """
     if background is None:
-        return NO_CHANGE, _new_background(grey.astype(np.float32), at_us)
-    now, fitted, noise = _match_light(background, grey)
+        return NO_CHANGE, _new_background(grey, at_us)
+    elapsed = at_us - background.at_us
+    compare = PIXEL_LOOPS.compare_cells if PIXEL_LOOPS else compare_cells
+    changed, cells = compare(background.cells, grey.tobytes(), *_learning_rates(max(0, elapsed)))
+    mask = np.frombuffer(changed, np.bool_).reshape(HEIGHT, WIDTH)
+    count = changed.count(1)
+    share = count / mask.size
+    if share > NEW_SCENE:
+        return WHOLE_SCENE_CHANGED, _new_background(grey, max(at_us, background.at_us))
+    box = _bounding_box(mask) if count else None
+    change = SceneChange(changed=count >= MIN_CELLS, share=share, box=box, changed_cells=mask)
+    return change, Background(at_us, cells) if elapsed > 0 else background
+
+
+def compare_cells(
+    cells: bytes, grey: bytes, slow_rate: float, normal_rate: float, /
+) -> tuple[bytes, bytes]:
+    """The changed cells of a picture, a byte for each, and the next cells of the background.
+
+    This is the reference for `_pixel_loops.c`.
+    """
+    picture = np.frombuffer(grey, np.uint8).reshape(HEIGHT, WIDTH)
+    now, fitted, noise = _match_light(cells, picture)
     step = now - fitted
     deviation = np.abs(step)
     mask = _without_speckles(deviation > np.maximum(SIGMAS * noise, MIN_STEP))
-    count = int(np.count_nonzero(mask))
-    share = count / mask.size
-    if share > NEW_SCENE:
-        return WHOLE_SCENE_CHANGED, _new_background(now, max(at_us, background.at_us))
-    change = SceneChange(
-        changed=count >= MIN_CELLS, share=share, box=_bounding_box(mask), changed_cells=mask
-    )
-    elapsed = at_us - background.at_us
-    if elapsed <= 0:
-        return change, background
-    slow_rate, normal_rate = _learning_rates(elapsed)
-    next_mean = fitted + np.where(mask, slow_rate, normal_rate) * step
-    next_noise = noise + np.where(mask, np.float32(0), normal_rate) * (deviation - noise)
-    return change, _pack_background(next_mean, next_noise, at_us)
+    slow, normal = np.float32(slow_rate), np.float32(normal_rate)
+    next_mean = fitted + np.where(mask, slow, normal) * step
+    next_noise = noise + np.where(mask, np.float32(0), normal) * (deviation - noise)
+    return mask.tobytes(), _pack_cells(next_mean, next_noise)
 
 
 def absorb_change(
@@ -106,24 +119,23 @@ def absorb_change(
     elapsed = at_us - background.at_us
     if elapsed <= 0:
         return background
-    now, fitted, noise = _match_light(background, grey)
+    now, fitted, noise = _match_light(background.cells, grey)
     object_cells = differs & _cells_under(objects)
-    slow_rate, normal_rate = _learning_rates(elapsed)
+    slow_rate, normal_rate = map(np.float32, _learning_rates(elapsed))
     next_mean = fitted + np.where(object_cells, slow_rate, normal_rate) * (now - fitted)
     next_noise = np.where(differs, noise, noise + normal_rate * (np.abs(now - fitted) - noise))
-    return _pack_background(next_mean, next_noise, at_us)
+    return Background(at_us, _pack_cells(next_mean, next_noise))
 
 
-def _learning_rates(elapsed: int) -> tuple[np.float32, np.float32]:
+def _learning_rates(elapsed: int) -> tuple[float, float]:
     """Share of a difference that is learnt in a time: in changed cells, and in others."""
-    slow_rate, normal_rate = (1 - math.exp(-elapsed / each) for each in (ABSORB_US, LEARN_US))
-    return np.float32(slow_rate), np.float32(normal_rate)
+    return 1 - math.exp(-elapsed / ABSORB_US), 1 - math.exp(-elapsed / LEARN_US)
 
 
-def _match_light(background: Background, grey: Grey) -> tuple[Cells, Cells, Cells]:
+def _match_light(cells: bytes, grey: Grey) -> tuple[Cells, Cells, Cells]:
     """Picture, background adjusted to its brightness, and noise; as floats."""
     now = grey.astype(np.float32)
-    stored = np.frombuffer(background.cells, np.uint16).reshape(2, HEIGHT, WIDTH)
+    stored = np.frombuffer(cells, np.uint16).reshape(2, HEIGHT, WIDTH)
     mean, noise = stored.astype(np.float32) / _FIXED
     return now, _fit_light(mean, now), noise
 
@@ -136,14 +148,15 @@ def _cells_under(boxes: Iterable[Box]) -> Mask:
     return covered
 
 
-def _new_background(now: Cells, at_us: int) -> Background:
-    return _pack_background(now, np.full_like(now, NOISE_FLOOR), at_us)
+def _new_background(grey: Grey, at_us: int) -> Background:
+    now = grey.astype(np.float32)
+    return Background(at_us, _pack_cells(now, np.full_like(now, NOISE_FLOOR)))
 
 
-def _pack_background(mean: Cells, noise: Cells, at_us: int) -> Background:
+def _pack_cells(mean: Cells, noise: Cells) -> bytes:
     cells = np.stack((mean, np.maximum(noise, NOISE_FLOOR)))
     scaled = np.clip(cells * _FIXED + np.float32(0.5), 0, 65535)
-    return Background(at_us, scaled.astype(np.uint16).tobytes())
+    return scaled.astype(np.uint16).tobytes()
 
 
 def _fit_light(mean: Cells, now: Cells) -> Cells:
@@ -151,15 +164,17 @@ def _fit_light(mean: Cells, now: Cells) -> Cells:
     middle = _median(mean)
     x, y = mean - middle, now - middle
     fitted: Cells = x + _median(y)
+    # With 64 bits the sums are exact, and so do not depend on their order.
+    wide_x, wide_y = x.astype(np.float64), y.astype(np.float64)
     for _ in range(2):
         deviation = np.abs(y - fitted)
-        inside = (deviation <= max(_median(deviation) * 3, 2.0)).astype(np.float32)
+        inside = (deviation <= max(_median(deviation) * 3, 2.0)).astype(np.float64)
         # Inner products take a tenth of the time of selecting cells.
         count = float(inside.sum())
-        chosen = x * inside
-        x_mean, y_mean = float(chosen.sum()) / count, float(np.vdot(inside, y)) / count
-        spread = float(np.vdot(chosen, x)) / count - x_mean * x_mean
-        gain = float(np.vdot(chosen, y)) / count - x_mean * y_mean
+        chosen = wide_x * inside
+        x_mean, y_mean = float(chosen.sum()) / count, float(np.vdot(inside, wide_y)) / count
+        spread = float(np.vdot(chosen, wide_x)) / count - x_mean * x_mean
+        gain = float(np.vdot(chosen, wide_y)) / count - x_mean * y_mean
         gain = min(max(gain / spread, 0.4), 2.5) if spread > 4 else 1.0
         fitted = x * np.float32(gain) + np.float32(y_mean - gain * x_mean)
     return fitted + np.float32(middle)
@@ -183,9 +198,7 @@ def _without_speckles(mask: Mask) -> Mask:
     return mask & (around >= NEIGHBOURS)
 
 
-def _bounding_box(mask: Mask) -> Box | None:
-    if not mask.any():
-        return None
+def _bounding_box(mask: Mask) -> Box:
     rows, columns = np.flatnonzero(mask.any(axis=1)), np.flatnonzero(mask.any(axis=0))
     height, width = mask.shape
     top, left = int(rows[0]), int(columns[0])

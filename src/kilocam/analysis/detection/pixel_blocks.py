@@ -1,11 +1,11 @@
 """Samples unscaled pixels of a key frame in the worker, for the checks in `analysis.health`."""
 
-from typing import NamedTuple, Protocol, runtime_checkable
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.motion_detection import HEIGHT
+from kilocam.analysis.detection.motion_detection import HEIGHT, PIXEL_LOOPS
 from kilocam.analysis.pictures import Picture
 from kilocam.analysis.streams.alignment import AlignedPicture
 
@@ -15,11 +15,6 @@ and name there, even if the sensor gives nothing."""
 _BLOCK = 8
 _BLOCK_ROWS, _BLOCK_COLUMNS = 12, 24
 _MIXER = np.arange(1, 2 * _BLOCK, 2, dtype=np.uint64) * np.uint64(0x9E37_79B9_7F4A_7C15)
-
-
-@runtime_checkable
-class _UnscaledPicture(Protocol):
-    def luma(self) -> NDArray[np.uint8]: ...
 
 
 class PixelBlocks(NamedTuple):
@@ -36,7 +31,7 @@ class PixelBlocks(NamedTuple):
 def sample_blocks(picture: Picture) -> PixelBlocks | None:
     """Blocks in a grid over the picture; None if it is tiny or has no unscaled pixels."""
     coded = picture.picture if isinstance(picture, AlignedPicture) else picture
-    return blocks_of(coded.luma()) if isinstance(coded, _UnscaledPicture) else None
+    return blocks_of(coded.luma()) if hasattr(coded, "luma") else None
 
 
 def blocks_of(luma: NDArray[np.uint8]) -> PixelBlocks | None:
@@ -46,11 +41,16 @@ def blocks_of(luma: NDArray[np.uint8]) -> PixelBlocks | None:
         return None
     margin = -(-rows * OVERLAY_ROWS // HEIGHT)
     inner = luma[margin * _BLOCK : (rows - margin) * _BLOCK, : columns * _BLOCK]
-    lines = inner.view(np.uint64).reshape(-1, _BLOCK, columns)  # a line of a block is one number
-    down, across = max(1, len(lines) // _BLOCK_ROWS), max(1, columns // _BLOCK_COLUMNS)
+    down, across = max(1, (rows - 2 * margin) // _BLOCK_ROWS), max(1, columns // _BLOCK_COLUMNS)
+    measure = PIXEL_LOOPS.measure_blocks if PIXEL_LOOPS else measure_blocks
+    return PixelBlocks(luma.shape, *measure(inner, down, across))
+
+
+def measure_blocks(luma: NDArray[np.uint8], down: int, across: int, /) -> tuple[bytes, bytes]:
+    """Digests and contrasts of one block in `down` x `across`; the reference for `_pixel_loops.c`."""
+    # A line of a block is one number.
+    lines = luma.view(np.uint64).reshape(-1, _BLOCK, luma.shape[1] // _BLOCK)
     chosen = np.ascontiguousarray(lines[::down, :, ::across].transpose(1, 0, 2)).reshape(_BLOCK, -1)
-    pixels = chosen.view(np.uint8)
-    # Reducing along the long axis first takes a third of the time.
-    brightest = pixels.max(axis=0).reshape(-1, _BLOCK).T.copy().max(axis=0)
-    darkest = pixels.min(axis=0).reshape(-1, _BLOCK).T.copy().min(axis=0)
-    return PixelBlocks(luma.shape, (_MIXER @ chosen).tobytes(), (brightest - darkest).tobytes())
+    pixels = chosen.view(np.uint8).reshape(_BLOCK, -1, _BLOCK)
+    contrasts = pixels.max(axis=0).max(axis=1) - pixels.min(axis=0).min(axis=1)
+    return (_MIXER @ chosen).tobytes(), contrasts.tobytes()
