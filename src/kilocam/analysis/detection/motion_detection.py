@@ -155,7 +155,7 @@ def _new_background(grey: Grey, at_us: int) -> Background:
 
 def _pack_cells(mean: Cells, noise: Cells) -> bytes:
     cells = np.stack((mean, np.maximum(noise, NOISE_FLOOR)))
-    scaled = np.clip(cells * _FIXED + np.float32(0.5), 0, 65535)
+    scaled: Cells = np.clip(cells * _FIXED + np.float32(0.5), 0, 65535)
     return scaled.astype(np.uint16).tobytes()
 
 

@@ -47,7 +47,7 @@ def blocks_of(luma: NDArray[np.uint8]) -> PixelBlocks | None:
 
 
 def measure_blocks(luma: NDArray[np.uint8], down: int, across: int, /) -> tuple[bytes, bytes]:
-    """Digests and contrasts of one block in `down` x `across`; the reference for `_pixel_loops.c`."""
+    """Digests and contrasts of every `down` x `across` block; `_pixel_loops.c` does the same."""
     # A line of a block is one number.
     lines = luma.view(np.uint64).reshape(-1, _BLOCK, luma.shape[1] // _BLOCK)
     chosen = np.ascontiguousarray(lines[::down, :, ::across].transpose(1, 0, 2)).reshape(_BLOCK, -1)

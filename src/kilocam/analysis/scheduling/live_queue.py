@@ -13,7 +13,7 @@ from typing import TypeAlias
 from kilocam.analysis.scheduling.camera_state import CameraQueueState, LiveQueueState
 from kilocam.core import CameraKey
 
-QUIET_PENALTY_US = 6_000_000
+QUIET_PENALTY_US = 6_500_000
 """A quiet camera that is due counts as if it had been analysed so much later ..."""
 ONSET_BONUS_US = 4_000_000
 """... and a camera in which activity begins as if so much earlier. The bonus grows when a round

@@ -630,17 +630,17 @@ def busy_and_due_quiet_camera(late: float) -> SchedulerWithClock:
 
 
 def test_busy_camera_goes_before_a_quiet_one() -> None:
-    harness = busy_and_due_quiet_camera(7.5)
+    harness = busy_and_due_quiet_camera(8.25)
     assert [harness.analyse_next()[0], harness.analyse_next()[0]] == ["busy", "quiet"]
 
 
 def test_quiet_camera_goes_first_after_a_long_wait() -> None:
-    harness = busy_and_due_quiet_camera(8.5)
+    harness = busy_and_due_quiet_camera(8.875)
     assert [harness.analyse_next()[0], harness.analyse_next()[0]] == ["quiet", "busy"]
 
 
 def test_camera_with_an_onset_is_first() -> None:
-    harness = busy_and_due_quiet_camera(8.5)
+    harness = busy_and_due_quiet_camera(8.875)
     harness.now -= 3
     harness.offer("news", harness.now, complexity=100.0)
     assert harness.analyse_next()[0] == "news"
@@ -651,7 +651,7 @@ def test_camera_with_an_onset_is_first() -> None:
 
 
 def test_active_camera_with_an_onset_is_first() -> None:
-    harness = busy_and_due_quiet_camera(8.5)
+    harness = busy_and_due_quiet_camera(8.875)
     harness.now -= 2.25
     harness.offer("news", harness.now, complexity=100.0)
     assert harness.analyse_next(found=True)[0] == "news"
@@ -704,7 +704,7 @@ def test_waiting_quiet_cameras_raise_the_level_before_busy_windows_are_missed() 
 
     assert after_a_minute(8) == (0.85, False, 20)
     assert after_a_minute(25) == (pytest.approx(0.99, abs=0.02), False, 20)
-    assert after_a_minute(30) == (pytest.approx(0.99), True, 20)
+    assert after_a_minute(29) == (pytest.approx(0.99), True, 20)
 
 
 def test_replaced_window_stays_in_the_backlog_if_motion_is_found() -> None:
