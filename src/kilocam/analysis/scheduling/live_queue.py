@@ -13,8 +13,10 @@ from typing import TypeAlias
 from kilocam.analysis.scheduling.camera_state import CameraQueueState, LiveQueueState
 from kilocam.core import CameraKey
 
-QUIET_PENALTY_US = 6_500_000
-"""A quiet camera that is due counts as if it had been analysed so much later ..."""
+QUIET_PATIENCE_US = 8_500_000
+"""Up to this wait, a quiet camera that is due gets only the time that busy ones leave."""
+QUIET_PENALTY_US = 4_000_000
+"""After that it counts as if it had been analysed so much later ..."""
 ONSET_BONUS_US = 4_000_000
 """... and a camera in which activity begins as if so much earlier. The bonus grows when a round
 through all cameras takes longer than both values together."""
@@ -43,8 +45,10 @@ class LiveQueue:
         """By weight, the longest wait first."""
         self._held: list[_Entry] = []
         """Quiet cameras by the time they become due."""
+        self._patient: list[_Entry] = []
+        """Quiet cameras that are due, by their last analysis ..."""
         self._overdue_quiet: list[_Entry] = []
-        """Quiet cameras that are due, by their last analysis."""
+        """... and those that have lost patience, which are also in `_waiting`."""
         self._mean_wait_us = 0.0
         """Average time between the analyses of a quiet camera."""
 
@@ -88,11 +92,14 @@ class LiveQueue:
                 overdue = (now_us - first[0]) * weight
                 if best is None or overdue > best[0]:
                     best = (overdue, first[2])
-        return best[1] if best else None
+        if best:
+            return best[1]
+        patient = _first_valid(self._patient)
+        return patient[2] if patient else None
 
     def quiet_delay_us(self, now_us: int) -> int:
         """For how long the next quiet camera has been due; 0 if none is."""
-        first = _first_valid(self._overdue_quiet)
+        first = _first_valid(self._overdue_quiet) or _first_valid(self._patient)
         return max(0, now_us - first[2].due_since_us) if first else 0
 
     def next_due_us(self) -> int | None:
@@ -104,6 +111,9 @@ class LiveQueue:
         while (held := _first_valid(self._held)) and held[0] <= now_us:
             camera = heapq.heappop(self._held)[2]
             camera.due_since_us = now_us
+            self._push(self._patient, camera, LiveQueueState.DUE, camera.last_look_us)
+        while (first := _first_valid(self._patient)) and now_us - first[0] >= QUIET_PATIENCE_US:
+            camera = heapq.heappop(self._patient)[2]
             self._enqueue(camera, LiveQueueState.DUE, camera.last_look_us + QUIET_PENALTY_US)
             heapq.heappush(self._overdue_quiet, (camera.last_look_us, camera.token, camera))
 

@@ -25,6 +25,7 @@ from kilocam.analysis.scheduling.camera_state import CameraQueueState
 from kilocam.analysis.scheduling.live_queue import LiveQueue
 from kilocam.analysis.scheduling.load_control import LoadControl
 from kilocam.analysis.scheduling.miss_rate import is_sampled
+from kilocam.analysis.scheduling.queue_shares import QueueShares
 from kilocam.analysis.scheduling.types import (
     ActivityBaseline,
     PendingWindow,
@@ -55,32 +56,6 @@ MIN_BACKLOG = 4
 MAX_BACKLOG = 200_000
 FIRST_COST_US = 50_000
 COST_WEIGHT = 0.05
-
-
-class QueueShares:
-    """Divides the workers' time between live queue and backlog; an empty one saves up no time."""
-
-    def __init__(self) -> None:
-        self._spent = dict.fromkeys(WindowQueue, 0.0)
-
-    def spend(self, queue: WindowQueue, cost_us: float) -> None:
-        """Add to the time of a queue; a negative value corrects an estimate."""
-        self._spent[queue] += cost_us
-
-    def backlog_is_due(self, share: float) -> bool:
-        """Whether the backlog has used less than its share."""
-        return (
-            self._spent[WindowQueue.BACKLOG] * (1 - share) < self._spent[WindowQueue.LIVE] * share
-        )
-
-    def even_out(self, busy: WindowQueue, share: float) -> None:
-        """Raise the other queue's time to its share, because that queue is empty."""
-        if busy is WindowQueue.LIVE:
-            share_us = self._spent[busy] * share / (1 - share)
-            self._spent[WindowQueue.BACKLOG] = max(self._spent[WindowQueue.BACKLOG], share_us)
-        else:
-            share_us = self._spent[busy] * (1 - share) / share
-            self._spent[WindowQueue.LIVE] = max(self._spent[WindowQueue.LIVE], share_us)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -255,7 +230,7 @@ class Scheduler:
         self._load_control.record_quiet_delay(self._live_queue.quiet_delay_us(now_us), now_us)
         if live is None and backlog is None:
             return None
-        if backlog is None or (live is not None and not self._shares.backlog_is_due(self._share)):
+        if backlog is None or (live is not None and not self._shares.backlog_is_due):
             assert live is not None
             return self._take_live(live, now_us, other_is_empty=backlog is None)
         return self._take_backlog(backlog, now_us, other_is_empty=live is None)
@@ -541,7 +516,7 @@ class Scheduler:
             camera, WindowQueue.LIVE, pending, previous if include_previous else None
         )
         if other_is_empty:
-            self._shares.even_out(WindowQueue.LIVE, self._share)
+            self._shares.even_out(WindowQueue.LIVE)
         return job
 
     def _take_backlog(
@@ -553,7 +528,7 @@ class Scheduler:
         pending = camera.backlog.pop(_next_in_backlog(camera.backlog))
         job = self._start_analysis(camera, WindowQueue.BACKLOG, pending, None)
         if other_is_empty:
-            self._shares.even_out(WindowQueue.BACKLOG, self._share)
+            self._shares.even_out(WindowQueue.BACKLOG)
         return job
 
     def _start_analysis(
@@ -565,7 +540,7 @@ class Scheduler:
     ) -> ScheduledWindow:
         self._live_queue.remove(camera)
         estimated_us = int(self._cost_us)
-        self._shares.spend(queue, estimated_us)
+        self._shares.spend(queue, estimated_us, self._share)
         camera.in_flight = ScheduledWindow(
             key=camera.key,
             partition=camera.partition,
@@ -579,7 +554,7 @@ class Scheduler:
     def _finish_analysis(self, job: ScheduledWindow, cost_us: int) -> CameraQueueState | None:
         """Release the camera of an analysis; None if its lease has ended."""
         self._cost_us += COST_WEIGHT * (cost_us - self._cost_us)
-        self._shares.spend(job.queue, cost_us - job.estimated_cost_us)
+        self._shares.spend(job.queue, cost_us - job.estimated_cost_us, self._share)
         camera = self._cameras.get(job.key)
         if camera is None or camera.in_flight is not job:
             return None

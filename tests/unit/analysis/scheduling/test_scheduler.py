@@ -7,6 +7,7 @@ from types import MappingProxyType
 import pytest
 
 from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL, MIN_LEVEL
+from kilocam.analysis.scheduling.queue_shares import QueueShares
 from kilocam.analysis.scheduling.scheduler import MIN_BACKLOG, Scheduler, SchedulerOptions
 from kilocam.analysis.scheduling.types import ActivityBaseline, ScheduledWindow, WindowQueue
 from kilocam.bus import StreamPosition
@@ -370,6 +371,16 @@ def test_overload_limits_analysis_to_key_frames_and_reduces_the_backlog_share() 
     assert harness.scheduler.gate_level < MAX_LEVEL
 
 
+def test_backlog_does_not_make_up_for_its_smaller_share_in_an_overload() -> None:
+    shares = QueueShares()
+    shares.spend(WindowQueue.LIVE, 98, 0.02)
+    shares.spend(WindowQueue.BACKLOG, 3, 0.02)
+    shares.spend(WindowQueue.LIVE, 2, 0.2)
+    assert not shares.backlog_is_due
+    shares.spend(WindowQueue.LIVE, 4, 0.2)
+    assert shares.backlog_is_due
+
+
 def test_late_windows_do_not_count_as_overload() -> None:
     harness = SchedulerWithClock()
     harness.now = 2000
@@ -612,7 +623,7 @@ def test_usual_onset_has_no_effect() -> None:
 
 
 def busy_and_due_quiet_camera(late: float) -> SchedulerWithClock:
-    """A busy camera, analysed 2 s ago, and a quiet one, analysed `late` seconds ago."""
+    """A busy camera, analysed 4 s ago, and a quiet one, analysed `late` seconds ago."""
     harness = SchedulerWithClock()
     harness.learn_quiet_scene("news", 30)
     harness.learn_quiet_scene("quiet", 60)
@@ -621,7 +632,7 @@ def busy_and_due_quiet_camera(late: float) -> SchedulerWithClock:
     harness.complete(harness.must_take())
     harness.now = 68
     harness.offer("quiet", 68, complexity=100.0)
-    harness.now = 66 + late - 2
+    harness.now = 66 + late - 4
     harness.offer("busy", harness.now)
     assert harness.analyse_next(found=True)[0] == "busy"
     harness.now = 66 + late
@@ -635,12 +646,12 @@ def test_busy_camera_goes_before_a_quiet_one() -> None:
 
 
 def test_quiet_camera_goes_first_after_a_long_wait() -> None:
-    harness = busy_and_due_quiet_camera(8.875)
+    harness = busy_and_due_quiet_camera(8.5)
     assert [harness.analyse_next()[0], harness.analyse_next()[0]] == ["quiet", "busy"]
 
 
 def test_camera_with_an_onset_is_first() -> None:
-    harness = busy_and_due_quiet_camera(8.875)
+    harness = busy_and_due_quiet_camera(8.5)
     harness.now -= 3
     harness.offer("news", harness.now, complexity=100.0)
     assert harness.analyse_next()[0] == "news"
@@ -651,11 +662,11 @@ def test_camera_with_an_onset_is_first() -> None:
 
 
 def test_active_camera_with_an_onset_is_first() -> None:
-    harness = busy_and_due_quiet_camera(8.875)
-    harness.now -= 2.25
+    harness = busy_and_due_quiet_camera(8.5)
+    harness.now -= 3
     harness.offer("news", harness.now, complexity=100.0)
     assert harness.analyse_next(found=True)[0] == "news"
-    harness.now += 2.25
+    harness.now += 3
     harness.offer("news", harness.now, complexity=100.0)  # busy, as the last analysis found motion
     assert harness.analyse_next()[0] == "quiet"
     harness.offer("news", harness.now, complexity=100.0, onset=500.0)
