@@ -1,4 +1,4 @@
-"""The built-in object detector: SSDLite-MobileNetV2 in ONNX Runtime.
+"""The built-in object detector: SSDLite-MobileNetV2, in compiled layers or in ONNX Runtime.
 
 It runs on one thread, because there is one worker per core. The network decodes its own boxes
 (`cli/setup/tfjs_to_onnx.py`). This module applies the threshold, removes duplicates and corrects
@@ -7,6 +7,7 @@ two known errors of the model.
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,6 +17,9 @@ from kilocam.analysis.models.manifest import Model, ModelManifest
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core import Detection
 from kilocam.core.geometry import Box, iou
+
+if TYPE_CHECKING:
+    from kilocam.analysis.detection.compiled_network import CompiledNetwork
 
 MIN_SCORE = 0.2
 """Detections below are noise. Those between here and `THRESHOLD` only continue known objects."""
@@ -43,18 +47,20 @@ Floats = NDArray[np.float32]
 class SsdliteDetector:
     """One loaded network; not thread-safe.
 
+    Args:
+        model: the model to load.
+        compiled: use the compiled layers if possible. They hold the interpreter's lock, so they do
+            not suit a process with other busy threads.
+
     Raises:
         ModelError: the network does not match its manifest; one line.
     """
 
-    def __init__(self, model: Model) -> None:
-        # Processes that only need this module's constants save the import of `onnx`.
-        from kilocam.analysis.detection.network_rewrite import rewrite_network
-
+    def __init__(self, model: Model, *, compiled: bool = True) -> None:
         _, self.height, self.width, _ = model.manifest.input
         classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in KIND_OF}
-        faster = rewrite_network(model.network, list(classes))
-        self._network = OnnxSession(replace(model, network=faster or model.network))
+        faster = _faster_network(model, list(classes), compiled=compiled)
+        self._network = faster or OnnxSession(model)
         self._columns = np.arange(len(classes)) if faster else np.array(list(classes))
         self._labels = tuple(classes.values())
         self._check(model.manifest)
@@ -94,6 +100,20 @@ class SsdliteDetector:
                     f"column {column}, but the network has columns 0 to "
                     f"{len(columns) - 1}; correct it"
                 )
+
+
+def _faster_network(
+    model: Model, columns: Sequence[int], *, compiled: bool
+) -> "CompiledNetwork | OnnxSession | None":
+    """A network with the same numbers, whose scores begin with these columns, if there is one."""
+    # Processes that only need this module's constants save the import of `onnx`.
+    from kilocam.analysis.detection.compiled_network import compile_network
+    from kilocam.analysis.detection.network_rewrite import rewrite_network
+
+    if compiled and (network := compile_network(model, columns)):
+        return network
+    rewritten = rewrite_network(model.network, columns)
+    return OnnxSession(replace(model, network=rewritten)) if rewritten else None
 
 
 def select_detections(
