@@ -12,6 +12,7 @@ import socket
 import ssl
 import time
 from collections.abc import Callable
+from functools import partial
 from typing import Protocol
 
 from kilocam.rtsp import (
@@ -28,6 +29,7 @@ from kilocam.rtsp import (
 )
 from kilocam.simulate.camera import SimulatorCamera
 from kilocam.simulate.client_socket import ClientSocket
+from kilocam.simulate.compiled_player import MAX_TRACKS, CompiledPlayer, PlainSender
 from kilocam.simulate.connection_history import ConnectionHistory, SentTrack
 from kilocam.simulate.faults import OfflineMode
 from kilocam.simulate.layered_socket import LayeredSocket
@@ -54,6 +56,8 @@ class ConnectionServer(Protocol):
 
     loop: asyncio.AbstractEventLoop
     wheel: TimerWheel
+    sender: PlainSender | None
+    sample_s: float
     clock: SimulatorClock
     credentials: Credentials | None
     backlog: int
@@ -190,14 +194,20 @@ class ClientConnection:
                 else:
                     self._stop()
         except RemoteProtocolError:
-            self.wire.send_answer(rtsp.data_to_send())
+            self._send_answer(rtsp)
             self.finish("no RTSP")
             return
-        self.wire.send_answer(rtsp.data_to_send())
+        self._send_answer(rtsp)
         if self.wire.broken:
             self.finish("closed by client")
         elif self.wire.is_overfull:
             self.finish("reads no answers")
+
+    def _send_answer(self, rtsp: RtspServer) -> None:
+        data = rtsp.data_to_send()
+        if data:
+            self.interrupt()
+        self.wire.send_answer(data)
 
     def _give_up(self) -> None:
         if not self._is_silent and not (self._layers and self._layers.is_post):
@@ -219,24 +229,35 @@ class ClientConnection:
         record = self._open(camera, event)
         if self._layers is not None:
             self._route(self._layers, camera, record, event)
-        self._player = Player(
-            record,
-            camera.content,
-            self.wire,
-            behaviour=camera.behaviour,
-            epoch=camera.epoch,
-            clock=self._server.clock,
-            quirks=camera.faults.quirks,
-            rng=camera.random,
-        )
+        self._player = self._make_player(camera, record)
         if ServerQuirk.RTP_BEFORE_PLAY in camera.faults.quirks:
             self._player.turn(self._player.due)
         rtsp.play(_rtp_info(record, camera.content))
-        self.wire.send_answer(rtsp.data_to_send())
+        self._send_answer(rtsp)
         self._setup_timer.cancel()
         camera.clients.add(self)
         self._server.opened(record)
         self._server.wheel.add(self._player, self._player.due)
+
+    def _make_player(self, camera: SimulatorCamera, record: ConnectionHistory) -> Player:
+        content, sender, quirks = camera.content, self._server.sender, camera.faults.quirks
+        make: Callable[..., Player] = partial(Player, record, content, self.wire)
+        is_usual = not quirks and len(content.tracks) <= MAX_TRACKS
+        if sender is not None and is_usual and isinstance(self.wire, ClientSocket):
+            make = partial(CompiledPlayer, record, content, self.wire, sender)
+        return make(
+            behaviour=camera.behaviour,
+            epoch=camera.epoch,
+            clock=self._server.clock,
+            quirks=quirks,
+            rng=camera.random,
+            sample_s=self._server.sample_s,
+        )
+
+    def interrupt(self) -> None:
+        """See `Player.interrupt`."""
+        if self._player is not None:
+            self._player.interrupt()
 
     def _route(
         self,

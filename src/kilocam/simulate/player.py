@@ -23,7 +23,7 @@ from kilocam.simulate.rtcp_reports import REPORT_PERIOD_US
 LATE_S = 0.1
 """A block that is later than this is recorded with its time."""
 SAMPLE_S = 1.0
-"""Interval of asking the kernel which data has arrived."""
+"""Default interval of asking the kernel which data has arrived."""
 _IDLE_S = 1.0
 _STAMP = struct.Struct(">HQ").pack_into
 """Writes the sequence number, then timestamp and SSRC as one number."""
@@ -93,6 +93,7 @@ class Player:
         "_report_us",
         "_rng",
         "_sample_at",
+        "_sample_s",
         "_scale",
         "_stopped",
         "_tracks",
@@ -112,6 +113,7 @@ class Player:
         clock: SimulatorClock,
         quirks: frozenset[ServerQuirk],
         rng: random.Random,
+        sample_s: float = SAMPLE_S,
     ) -> None:
         """`epoch` is the monotonic time of the camera's start."""
         self.record = record
@@ -143,6 +145,7 @@ class Player:
         """Blocks of this loop before this index are sent unchanged, unless a fault occurs."""
         self._stopped = False
         self._sample_at = 0.0
+        self._sample_s = sample_s
         self._late_at = 0.0
         self.due = 0.0
         """Monotonic time of the next block."""
@@ -156,32 +159,31 @@ class Player:
         """Stop sending."""
         self._stopped = True
 
+    def interrupt(self) -> None:
+        """Call this before a response is sent, and when the camera's behaviour changes.
+
+        This player checks both before each block, but `CompiledPlayer` does not.
+        """
+
     def turn(self, now: float) -> float | None:
         """Send all due blocks; return the time of the next one, or `None` if there is none."""
         if self._stopped:
             return None
         if now >= self._sample_at:  # before sending, as new data cannot have arrived yet
-            self._sample_at = now + SAMPLE_S
+            self._sample_at = now + self._sample_s
             self.sample()
-        behaviour, wire = self._behaviour, self.wire
+        wire = self.wire
         while (due := self.due) <= now:
             block = self._blocks[self._index]
-            usual = (
-                self._index < self._plain_until
-                and not wire.answered
-                and not behaviour.stalled
-                and not behaviour.lose
-                and behaviour.jump_us == self._jump_us
-            )
+            usual = self._index < self._plain_until and self._is_undisturbed()
             if (usual or self._prepare_block(block)) and block.wire:
                 self._stamp(block)
                 if not wire.send_block(block.wire):
                     self._skip_for_backlog()
             if wire.broken:  # the socket's reader ends this player
                 return now + _IDLE_S
-            if now - due > LATE_S and now - self._late_at > LATE_S and self._aligned:
-                self._late_at = now
-                self.record.checkpoint(self._number, self._clock.wall_us(now))
+            if now - due > LATE_S and self._aligned:
+                self.record_late(self._index, now)
             self._index = index = self._index + 1
             if index == len(self._blocks):
                 self._turn_to(self._number)
@@ -192,6 +194,22 @@ class Player:
     def sample(self, *, exact: bool = False) -> None:
         """Record how much data has arrived; `exact` also counts packets inside a block."""
         self._acks.sample(self._number, exact=exact)
+
+    def record_late(self, index: int, now: float) -> None:
+        """Record that a block of this loop was sent late."""
+        if now - self._late_at > LATE_S:
+            self._late_at = now
+            self.record.checkpoint(self._loop_first + index, self._clock.wall_us(now))
+
+    def _is_undisturbed(self) -> bool:
+        """Whether no response was sent since the last block, and no fault changes the next one."""
+        behaviour = self._behaviour
+        return (
+            not self.wire.answered
+            and not behaviour.stalled
+            and not behaviour.lose
+            and behaviour.jump_us == self._jump_us
+        )
 
     def _prepare_block(self, block: PacketBlock) -> bool:
         """Handle rare cases; `False` if the block is already sent or skipped."""

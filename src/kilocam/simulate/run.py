@@ -22,6 +22,8 @@ from kilocam.simulate.transports import SimulatedTransports
 
 PASSWORD_VARIABLE = "KILOCAM_SIMULATE_PASSWORD"  # noqa: S105 - the variable's name, not a password
 _SAVE_EVERY_S = 10.0
+_SAMPLE_S = 60.0
+"""Others read the ledger from its file, and each save asks the kernel anyway."""
 
 
 async def run_simulator(
@@ -57,7 +59,13 @@ async def run_simulator(
     """
     fleet = fleet if onvif is None else with_sub_streams(fleet)
     simulator = Simulator(
-        fleet, host=host, port=port, credentials=credentials, cache=cache, transports=transports
+        fleet,
+        host=host,
+        port=port,
+        credentials=credentials,
+        cache=cache,
+        transports=transports,
+        sample_s=_SAMPLE_S,
     )
     try:
         async with simulator, ControlSocket(simulator, control, ledger), AsyncExitStack() as stack:

@@ -15,12 +15,13 @@ from typing import Self
 from kilocam.core.files import write_atomic
 from kilocam.rtsp import Credentials
 from kilocam.simulate.camera import SimulatorCamera
+from kilocam.simulate.compiled_player import PlainSender
 from kilocam.simulate.connection import ClientConnection
 from kilocam.simulate.connection_history import ConnectionHistory
 from kilocam.simulate.errors import ListenError, SimulateError
 from kilocam.simulate.fleet import SimulatedFleet
 from kilocam.simulate.ledger import Ledger
-from kilocam.simulate.player import SimulatorClock
+from kilocam.simulate.player import SAMPLE_S, SimulatorClock
 from kilocam.simulate.timer_wheel import TimerWheel
 from kilocam.simulate.transports import SimulatedTransports
 from kilocam.simulate.udp_sender import ServerPorts
@@ -59,7 +60,10 @@ class Simulator:
         cache: Path | None = None,
         backlog: int = BACKLOG,
         transports: SimulatedTransports | None = None,
+        sample_s: float = SAMPLE_S,
     ) -> None:
+        """`ledger` knows of the data that had arrived `sample_s` ago; `save` is up to date."""
+        self.sample_s = sample_s
         self.transports = transports or SimulatedTransports()
         self.tls: ssl.SSLContext | None = None
         self.udp: ServerPorts | None = None
@@ -71,6 +75,7 @@ class Simulator:
         self.clock: SimulatorClock = MonotonicClock()
         self.loop: asyncio.AbstractEventLoop
         self.wheel: TimerWheel
+        self.sender: PlainSender | None = None
         self._fleet = fleet
         self._host = host
         self._port = port
@@ -116,6 +121,7 @@ class Simulator:
             )
         self.loop = asyncio.get_running_loop()
         self.wheel = TimerWheel(self.loop)
+        self.sender = PlainSender.create(self.wheel)
         plans = await asyncio.to_thread(self._fleet.load, self._cache)
         self.tls = self.transports.tls_context()
         raise_file_limit()
