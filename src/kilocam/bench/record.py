@@ -95,7 +95,7 @@ def measure_record(cameras: int, seconds: float, rounds: int) -> RecordFigures:
         simulator, url = playing.enter_context(run_cameras(cameras, ledger))
         with playing:
             recording = stack.enter_context(_recorder(folder, url, cameras))
-            copies = playing.enter_context(_ffmpegs(ffmpeg, folder, url, min(FFMPEGS, cameras)))
+            copies = playing.enter_context(run_ffmpegs(ffmpeg, folder, url, min(FFMPEGS, cameras)))
             time.sleep(_SETTLE_S)
             found = [
                 _round(footage, cameras, seconds, (recording, simulator, copies))
@@ -173,7 +173,8 @@ def _recorder(folder: Path, url: str, cameras: int) -> Iterator[int]:
 
 
 @contextmanager
-def _ffmpegs(ffmpeg: str, folder: Path, url: str, count: int) -> Iterator[list[int]]:
+def run_ffmpegs(ffmpeg: str, folder: Path, url: str, count: int) -> Iterator[list[int]]:
+    """Record the first `count` cameras with one ffmpeg each; yields their process IDs."""
     with ExitStack() as stack:
         pids = []
         for n in range(count):
