@@ -54,7 +54,13 @@ def h264_format(parameter_sets: tuple[bytes, ...]) -> H264Format | None:
         )
     except BitstreamError:
         return None
-    return H264Format(config=config, width=sps.width, height=sps.height, sar=sps.vui.sar or (1, 1))
+    return H264Format(
+        config=config,
+        width=sps.width,
+        height=sps.height,
+        sar=sps.vui.sar or (1, 1),
+        full_range=sps.vui.full_range,
+    )
 
 
 @lru_cache(maxsize=1024)
