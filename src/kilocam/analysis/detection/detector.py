@@ -13,9 +13,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis.errors import ModelError, format_error
-from kilocam.analysis.models.manifest import Model, ModelManifest
+from kilocam.analysis.models.execution_providers import PROVIDERS
+from kilocam.analysis.models.manifest import FLOAT_DETECTOR_MODEL, Model, ModelManifest
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core import Detection
+from kilocam.core.accelerators import Accelerator
 from kilocam.core.geometry import Box, iou
 
 if TYPE_CHECKING:
@@ -49,18 +51,21 @@ class SsdliteDetector:
 
     Args:
         model: the model to load.
+        accelerator: where the network runs.
         compiled: use the compiled layers if possible. They hold the interpreter's lock, so they do
             not suit a process with other busy threads.
 
     Raises:
-        ModelError: the network does not match its manifest; one line.
+        ModelError: the network does not match its manifest or run on the accelerator; one line.
     """
 
-    def __init__(self, model: Model, *, compiled: bool = True) -> None:
+    def __init__(
+        self, model: Model, accelerator: Accelerator = "cpu", *, compiled: bool = True
+    ) -> None:
         _, self.height, self.width, _ = model.manifest.input
         classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in KIND_OF}
-        faster = _faster_network(model, list(classes), compiled=compiled)
-        self._network = faster or OnnxSession(model)
+        faster = _faster_network(model, list(classes), accelerator, compiled=compiled)
+        self._network = faster or OnnxSession(model, accelerator=accelerator)
         self._columns = np.arange(len(classes)) if faster else np.array(list(classes))
         self._labels = tuple(classes.values())
         self._check(model.manifest)
@@ -103,17 +108,24 @@ class SsdliteDetector:
 
 
 def _faster_network(
-    model: Model, columns: Sequence[int], *, compiled: bool
+    model: Model, columns: Sequence[int], accelerator: Accelerator, *, compiled: bool
 ) -> "CompiledNetwork | OnnxSession | None":
     """A network with the same numbers, whose scores begin with these columns, if there is one."""
     # Processes that only need this module's constants save the import of `onnx`.
     from kilocam.analysis.detection.compiled_network import compile_network
     from kilocam.analysis.detection.network_rewrite import rewrite_network
 
-    if compiled and (network := compile_network(model, columns)):
+    if compiled and accelerator == "cpu" and (network := compile_network(model, columns)):
         return network
     rewritten = rewrite_network(model.network, columns)
-    return OnnxSession(replace(model, network=rewritten)) if rewritten else None
+    if rewritten is None:
+        return None
+    if PROVIDERS[accelerator].is_nvidia:  # their providers lack layers with unsigned bytes
+        raise ModelError(
+            f"analysis.accelerator is {accelerator}, which cannot run the 8-bit model "
+            f'{model.manifest.reference}; set analysis.detector = "{FLOAT_DETECTOR_MODEL}"'
+        )
+    return OnnxSession(replace(model, network=rewritten), accelerator=accelerator)
 
 
 def select_detections(

@@ -16,6 +16,7 @@ from kilocam.analysis.detection.detector import KIND_OF, MIN_SCORE, Pixels, Ssdl
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import BUILT_IN_RUNTIME, Model, ModelManifest
 from kilocam.core import Detection
+from kilocam.core.accelerators import Accelerator
 from kilocam.core.geometry import Box
 
 ENTRY_POINT_GROUP = "kilocam.detectors"
@@ -68,15 +69,17 @@ def check_detector(manifest: ModelManifest) -> None:
         )
 
 
-def make_detector(model: Model) -> ObjectDetector:
+def make_detector(model: Model, accelerator: Accelerator = "cpu") -> ObjectDetector:
     """Create a detector and run it on a black picture, because the first run takes longest.
+
+    The accelerator is that of the built-in detector; a plug-in chooses its own device.
 
     Raises:
         ModelError: the detector cannot be created or does not run.
     """
     check_detector(model.manifest)
     if model.manifest.runtime == BUILT_IN_RUNTIME:
-        return SsdliteDetector(model)
+        return SsdliteDetector(model, accelerator)
     try:
         factory: DetectorFactory = _plugin(model.manifest).load()
         return _CheckedDetector(factory(model))

@@ -7,7 +7,9 @@ import onnxruntime  # type: ignore[import-untyped] # it ships no types
 from numpy.typing import NDArray
 
 from kilocam.analysis.errors import ModelError, format_error
+from kilocam.analysis.models.execution_providers import PROVIDERS, ExecutionProvider
 from kilocam.analysis.models.manifest import Model
+from kilocam.core.accelerators import Accelerator
 
 _ERRORS_ONLY = 3
 
@@ -18,28 +20,14 @@ class OnnxSession:
     Args:
         model: the model to load.
         file: another file of the model; empty: its main network.
+        accelerator: where the network runs.
 
     Raises:
-        ModelError: ONNX Runtime cannot load the file; one line.
+        ModelError: ONNX Runtime cannot load the file or use the accelerator; one line.
     """
 
-    def __init__(self, model: Model, file: str = "") -> None:
-        options = onnxruntime.SessionOptions()
-        options.intra_op_num_threads = 1
-        options.inter_op_num_threads = 1
-        options.log_severity_level = _ERRORS_ONLY
-        try:
-            self._session = onnxruntime.InferenceSession(
-                model.path(file).read_bytes() if file else model.network,
-                options,
-                providers=["CPUExecutionProvider"],
-            )
-        except Exception as error:  # ONNX Runtime's errors have no narrower common type
-            raise ModelError(
-                f"model {model.manifest.reference}: ONNX Runtime cannot load "
-                f"{file or model.manifest.file} ({format_error(error)}); "
-                "delete it and run kilocam setup, or correct it if it is your own"
-            ) from error
+    def __init__(self, model: Model, file: str = "", accelerator: Accelerator = "cpu") -> None:
+        self._session = _open_session(model, file, accelerator)
         self.inputs: Mapping[str, str] = {
             each.name: each.type for each in self._session.get_inputs()
         }
@@ -55,3 +43,50 @@ class OnnxSession:
         """Run the network; returns the named outputs, or all in the network's order."""
         results: Sequence[NDArray[np.float32]] = self._session.run(list(outputs) or None, values)
         return results
+
+
+def _open_session(
+    model: Model, file: str, accelerator: Accelerator
+) -> onnxruntime.InferenceSession:
+    """ONNX Runtime turns to the processor if an accelerator fails; here that is an error."""
+    provider = PROVIDERS[accelerator]
+    if not set(provider.names) <= set(onnxruntime.get_available_providers()):
+        raise ModelError(
+            f"analysis.accelerator is {accelerator}, but the installed ONNX Runtime has no "
+            f"{provider.names[0]}; install {provider.package} in its place, or remove the setting"
+        )
+    try:
+        session = _load(model.path(file).read_bytes() if file else model.network, provider)
+    except Exception as error:  # ONNX Runtime's errors have no narrower common type
+        if accelerator != "cpu":
+            raise _start_error(model, accelerator, format_error(error)) from error
+        raise ModelError(
+            f"model {model.manifest.reference}: ONNX Runtime cannot load "
+            f"{file or model.manifest.file} ({format_error(error)}); "
+            "delete it and run kilocam setup, or correct it if it is your own"
+        ) from error
+    if not set(provider.names) <= set(session.get_providers()):
+        raise _start_error(model, accelerator, "ONNX Runtime has logged the reason")
+    session.disable_fallback()  # older versions ignore `enable_fallback`
+    return session
+
+
+def _load(network: bytes, provider: ExecutionProvider) -> onnxruntime.InferenceSession:
+    options = onnxruntime.SessionOptions()
+    options.intra_op_num_threads = 1
+    options.inter_op_num_threads = 1
+    options.log_severity_level = _ERRORS_ONLY
+    if provider.optimises_itself:
+        options.graph_optimization_level = onnxruntime.GraphOptimizationLevel.ORT_DISABLE_ALL
+    if provider.is_nvidia and hasattr(onnxruntime, "preload_dlls"):  # since version 1.21
+        onnxruntime.preload_dlls()  # finds the libraries of CUDA that pip has installed
+    first, *others = provider.names
+    providers = [(first, dict(provider.options)), *others]
+    return onnxruntime.InferenceSession(network, options, providers, enable_fallback=False)
+
+
+def _start_error(model: Model, accelerator: Accelerator, reason: str) -> ModelError:
+    return ModelError(
+        f"analysis.accelerator is {accelerator}, but model {model.manifest.reference} does not "
+        f"start on it ({reason}); check the device and its drivers, or remove the setting"
+    )
