@@ -20,6 +20,7 @@ from kilocam.analysis.retry import TEMPORARY_ERRORS
 from kilocam.analysis.sub_stream_analysis import analyse_sub_stream
 from kilocam.analysis.workers.worker import load_analyser, prepare_process, serve_tasks
 from kilocam.core import CameraKey, GapCause
+from kilocam.core.accelerators import split_accelerator
 from kilocam.footage_server import UnsealedFileClient
 from kilocam.record import Archive
 
@@ -100,11 +101,12 @@ def main() -> None:
 
     Without a data path, the file of an installation stands in place of the socket.
     """
-    _, kind, detector, *paths = sys.argv
+    accelerator, (_, kind, detector, *paths) = split_accelerator(sys.argv)
     models, ranges, *log = map(Path, paths)
-    pipes = prepare_process(kind)
+    pipes = prepare_process(kind, accelerator)
     archive = Archive(log, UnsealedFileClient([ranges])) if log else _open_installation(ranges)
-    serve_tasks(lambda: with_footage(archive, load_analyser(models, detector).analyse), *pipes)
+    load = partial(load_analyser, models, detector, accelerator=accelerator)
+    serve_tasks(lambda: with_footage(archive, load().analyse), *pipes)
 
 
 if __name__ == "__main__":

@@ -32,6 +32,7 @@ from kilocam.analysis.workers.ipc import (
     encode,
     read_task,
 )
+from kilocam.core.accelerators import GRAPHICS_ACCELERATORS, Accelerator, split_accelerator
 
 if TYPE_CHECKING:
     from kilocam.analysis.detection.pipeline import WindowAnalyser
@@ -43,6 +44,8 @@ NICENESS = {
 """Niceness added to that of the analysis process. Object detection comes before slower tasks."""
 ADDRESS_SPACE = 6 * 1024**3
 """Bytes of address space, so that a faulty decoder cannot use up the machine's memory."""
+GRAPHICS_DATA_BYTES = 16 * 1024**3
+"""The limit on writable memory that replaces it, because graphics drivers reserve far more."""
 _PAGE = resource.getpagesize()
 _STATM = "/proc/self/statm"
 
@@ -85,7 +88,9 @@ def serve_tasks(
             raise
 
 
-def prepare_process(kind: str = "look") -> tuple[BinaryIO, BinaryIO]:
+def prepare_process(
+    kind: str = "look", accelerator: Accelerator = "cpu"
+) -> tuple[BinaryIO, BinaryIO]:
     """Lower the process's priority and limits; returns its two pipes.
 
     Standard output is redirected to standard error, so that stray prints cannot damage answers.
@@ -95,13 +100,18 @@ def prepare_process(kind: str = "look") -> tuple[BinaryIO, BinaryIO]:
     if kind == "seek":  # a backfill may take days, so it uses idle time only
         os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    resource.setrlimit(resource.RLIMIT_AS, (ADDRESS_SPACE, ADDRESS_SPACE))
+    if accelerator in GRAPHICS_ACCELERATORS:
+        resource.setrlimit(resource.RLIMIT_DATA, (GRAPHICS_DATA_BYTES, GRAPHICS_DATA_BYTES))
+    else:
+        resource.setrlimit(resource.RLIMIT_AS, (ADDRESS_SPACE, ADDRESS_SPACE))
     tasks, answers = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)
     return tasks, answers
 
 
-def load_analyser(models: Path, detector: str = DETECTOR_MODEL) -> "WindowAnalyser":
+def load_analyser(
+    models: Path, detector: str = DETECTOR_MODEL, *, accelerator: Accelerator = "cpu"
+) -> "WindowAnalyser":
     """Load an analyser for tasks that contain their footage."""
     from kilocam.analysis.detection.pipeline import WindowAnalyser
     from kilocam.analysis.detection.plugins import make_detector
@@ -109,11 +119,13 @@ def load_analyser(models: Path, detector: str = DETECTOR_MODEL) -> "WindowAnalys
 
     # Without deblocking, the detector misses 1 of 600 objects on key frames of a street.
     pictures = PictureReader(deblocking=False)
-    return WindowAnalyser(make_detector(load_model(detector, models)), pictures)
+    return WindowAnalyser(make_detector(load_model(detector, models), accelerator), pictures)
 
 
-def _load_analyse(models: Path, *detector: str) -> Callable[[Any], object]:
-    return load_analyser(models, *detector).analyse
+def _load_analyse(
+    models: Path, *detector: str, accelerator: Accelerator = "cpu"
+) -> Callable[[Any], object]:
+    return load_analyser(models, *detector, accelerator=accelerator).analyse
 
 
 def _load_ocr(models: Path) -> Callable[[Any], object]:
@@ -133,12 +145,14 @@ def _load_audio(models: Path) -> Callable[[Any], object]:
     return Transcriber(load_model(SPEECH_MODEL, models), sounds).process
 
 
-def _load_compare(models: Path, current: str, candidate: str) -> Callable[[Any], object]:
+def _load_compare(
+    models: Path, current: str, candidate: str, accelerator: Accelerator = "cpu"
+) -> Callable[[Any], object]:
     from kilocam.analysis.canary.comparison import DetectorComparer
     from kilocam.analysis.detection.plugins import make_detector
     from kilocam.analysis.picture_reader import PictureReader
 
-    detectors = [make_detector(load_model(name, models)) for name in (current, candidate)]
+    detectors = [make_detector(load_model(n, models), accelerator) for n in (current, candidate)]
     return DetectorComparer(detectors[0], detectors[1], PictureReader()).compare
 
 
@@ -185,8 +199,10 @@ of the models."""
 
 def main() -> None:
     """`python -m kilocam.analysis.workers.worker KIND MODELS_DIRECTORY [MODEL...]`."""
-    _, kind, directory, *names = sys.argv
-    serve_tasks(lambda: _TASK_LOADERS[kind](Path(directory), *names), *prepare_process(kind))
+    accelerator, (_, kind, directory, *names) = split_accelerator(sys.argv)
+    options = {} if accelerator == "cpu" else {"accelerator": accelerator}  # only for detectors
+    pipes = prepare_process(kind, accelerator)
+    serve_tasks(lambda: _TASK_LOADERS[kind](Path(directory), *names, **options), *pipes)
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ import logging
 import os
 import sys
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Generic, Self, TypeVar, cast
 
@@ -43,6 +43,7 @@ from kilocam.analysis.workers.ipc import (
     read_answer,
     write_task,
 )
+from kilocam.core.accelerators import GRAPHICS_ACCELERATORS, split_accelerator
 from kilocam.core.analysis_results import EmbeddingOutcome
 from kilocam.core.child_process import ChildProcess, start_process
 
@@ -68,6 +69,12 @@ class PoolOptions:
     max_tasks: int = 100_000
     max_rss_bytes: int = 1024**3
 
+    def for_command(self, command: Sequence[str]) -> Self:
+        """A graphics driver takes gigabytes, and may compile the network for minutes."""
+        if split_accelerator(command)[0] not in GRAPHICS_ACCELERATORS:
+            return self
+        return replace(self, start_s=self.start_s + 900, max_rss_bytes=6 * self.max_rss_bytes)
+
 
 @dataclass(slots=True)
 class PoolCounts:
@@ -88,7 +95,7 @@ class WorkerPool(Generic[Task, Outcome]):
     """Runs tasks of one kind in `options.workers` processes; an async context manager."""
 
     def __init__(self, command: Sequence[str], options: PoolOptions | None = None) -> None:
-        self.options = options or PoolOptions()
+        self.options = (options or PoolOptions()).for_command(command)
         self.counts = PoolCounts()
         self._command = tuple(command)
         # A semaphore serves waiting tasks in order. With a queue, a task that returns a worker
