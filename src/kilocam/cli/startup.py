@@ -11,6 +11,7 @@ from dataclasses import replace
 
 from kilocam.cli.preflight import ROLES_WITH_ENGINES, check_can_start
 from kilocam.core import ConfigError
+from kilocam.core.compiled import COMPILED_VARIABLE
 from kilocam.core.data_dir import data_dir_error
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import Settings
@@ -24,7 +25,6 @@ from kilocam.fleet import (
     SessionManager,
     check_camera_url,
 )
-from kilocam.ingest import SCANNER_VARIABLE
 from kilocam.record import DiskIdentities, prepare_paths
 from kilocam.roles.installation import RECORDER_NAME, Installation
 from kilocam.roles.local_assignments import LocalAssignments
@@ -48,7 +48,7 @@ _READY_TIMEOUT_S = 60.0
 view work without queue and database."""
 _MACHINE_STOP_S = 15.0
 """Enough for the process `machine` to hand the cameras over."""
-_PASSED_ON = ("KILOCAM_CACHE", SCANNER_VARIABLE)
+_PASSED_ON = ("KILOCAM_CACHE", COMPILED_VARIABLE)
 """The folder with the models and the choice of the scanner; children get no other `KILOCAM_*`."""
 
 _HTTP_ADVICE = {
