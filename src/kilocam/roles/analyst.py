@@ -34,6 +34,7 @@ from kilocam.analysis import (
 from kilocam.analysis.types import has_supported_audio
 from kilocam.bus import Bus, BusError
 from kilocam.core import CameraKey, SystemClock, Window, wilson_interval
+from kilocam.core.accelerators import with_accelerator
 from kilocam.core.analysis_results import Contribution, UnwrittenResults, WindowResult
 from kilocam.core.device_reports import DeviceReport, DeviceReports
 from kilocam.core.metrics import counts_by_label
@@ -188,7 +189,7 @@ async def _work(child: RoleProcess) -> None:
         )
         backfill = await stack.enter_async_context(
             backfill_service(
-                command(models.looking, "seek"),
+                with_accelerator(command(models.looking, "seek"), settings.analysis.accelerator),
                 database,
                 clock,
                 partitions=lambda: analyst.partitions,
