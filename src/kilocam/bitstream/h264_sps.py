@@ -66,6 +66,7 @@ class H264Sps:
     """Size in pixels after cropping."""
     height: int
     vui: H264Vui
+    cropped_left_or_top: bool = False
 
     @property
     def codec_string(self) -> str:
@@ -146,7 +147,7 @@ def read_up_to_vui(bits: BitReader) -> H264Sps:
     bits.u(1)  # direct_8x8_inference_flag
     height = map_units * 16 * (1 if frame_mbs_only else 2)
     chroma_array_type = 0 if separate else chroma_format
-    across, down = _cropping(bits, chroma_array_type, frame_mbs_only=frame_mbs_only)
+    across, down, shifted = _cropping(bits, chroma_array_type, frame_mbs_only=frame_mbs_only)
     if across >= width_mbs * 16 or down >= height:
         raise BitstreamError("frame cropping leaves no picture")
     return H264Sps(
@@ -172,6 +173,7 @@ def read_up_to_vui(bits: BitReader) -> H264Sps:
         width=width_mbs * 16 - across,
         height=height - down,
         vui=H264Vui(),
+        cropped_left_or_top=shifted,
     )
 
 
@@ -220,14 +222,16 @@ def _order(bits: BitReader) -> tuple[int, int, bool, int, int, tuple[int, ...]]:
     return poc_type, 0, always_zero, non_ref, top_to_bottom, tuple(bits.se() for _ in range(cycle))
 
 
-def _cropping(bits: BitReader, chroma_array_type: int, *, frame_mbs_only: bool) -> tuple[int, int]:
-    """Pixels cropped horizontally and vertically (equations 7-19 to 7-22)."""
+def _cropping(
+    bits: BitReader, chroma_array_type: int, *, frame_mbs_only: bool
+) -> tuple[int, int, bool]:
+    """Pixels cropped across and down, and whether the origin moves (equations 7-19 to 7-22)."""
     if not bits.flag():
-        return 0, 0
+        return 0, 0, False
     left, right, top, bottom = bits.ue(), bits.ue(), bits.ue(), bits.ue()
     unit_across = 2 if chroma_array_type in (1, 2) else 1
     unit_down = (2 if chroma_array_type == 1 else 1) * (1 if frame_mbs_only else 2)
-    return (left + right) * unit_across, (top + bottom) * unit_down
+    return (left + right) * unit_across, (top + bottom) * unit_down, left + top > 0
 
 
 def _vui(bits: BitReader) -> H264Vui:

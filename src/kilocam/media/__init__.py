@@ -36,6 +36,7 @@ from kilocam.media.h264_transcoder import (
     transcoded_format,
 )
 from kilocam.media.image_decoder import decode_image
+from kilocam.media.luma import decode_luma
 from kilocam.media.media_file import (
     FileSample,
     FileTrack,
@@ -145,6 +146,7 @@ __all__ = [
     "decode_all",
     "decode_audio_file",
     "decode_image",
+    "decode_luma",
     "decode_pictures",
     "decode_until",
     "draw_pattern",

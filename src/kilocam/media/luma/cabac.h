@@ -1,0 +1,150 @@
+/* The arithmetic decoder of H.264 section 9.3, without branches that depend on a bin.
+ *
+ * A bin is close to random, so a branch on it is mispredicted often. That costs more than the bin.
+ */
+
+#pragma once
+
+#include "machine.h"
+#include "tables.h"
+
+/* A context variable. Bits 62 to 31 are its row of LPS_RANGE, which saves a look-up for each bin.
+ * The lowest byte is 2 * pStateIdx plus the value of the less probable bin. */
+typedef uint64_t Context;
+
+enum { RANGE_SHIFT = 64 - 9, PADDING_BYTES = 8 };
+
+/* PADDING_BYTES more than `size` must be readable. They are read again and again after the end. */
+typedef struct {
+    const uint8_t *data;
+    size_t size, position;
+} Input;
+
+/* Both registers have 9 bits in the standard. Here these are the highest of 64. */
+typedef struct {
+    uint64_t range;
+    uint64_t offset; /* its 9 bits, then bits read ahead, then a single 1 that marks their end */
+    Input *input;
+} Cabac;
+
+/* Not a state of the standard: it gives a 1 without using up any data. */
+static const Context ALWAYS_ONE = 2 * STATE_COUNT;
+
+/* By the lowest byte of a context: its successor after the more and the less probable bin. */
+static Context successors[2][2 * STATE_COUNT + 1];
+
+static Context make_context(int state, int mps)
+{
+    Context context = (Context)(2 * state + !mps);
+    for (int quarter = 0; quarter < 4; quarter++)
+        context |= (Context)LPS_RANGE[state][quarter] << (RANGE_SHIFT - 8 * quarter);
+    return context;
+}
+
+static void prepare_successors(void)
+{
+    for (int state = 0; state < STATE_COUNT; state++)
+        for (int mps = 0; mps < 2; mps++) {
+            uint8_t index = (uint8_t)make_context(state, mps);
+            successors[0][index] = make_context(state + (state < STATE_COUNT - 1), mps);
+            successors[1][index] = make_context(STATE_AFTER_LPS[state], mps ^ (state == 0));
+        }
+    successors[0][ALWAYS_ONE] = ALWAYS_ONE;
+}
+
+/* Section 9.3.1.1. */
+static Context first_context(int index, int qp)
+{
+    int state = (CONTEXT_START[index][0] * qp >> 4) + CONTEXT_START[index][1];
+    state = state < 1 ? 1 : state > 126 ? 126 : state;
+    return state < 64 ? make_context(63 - state, 0) : make_context(state - 64, 1);
+}
+
+/* Read as many whole bytes ahead as fit. */
+INLINE void fill(Cabac *cabac)
+{
+    Input *input = cabac->input;
+    size_t at = input->position < input->size ? input->position : input->size;
+    unsigned marker = (unsigned)__builtin_ctzll(cabac->offset), new_marker = marker % 8;
+    uint64_t bits = __builtin_bswap64(load_8(input->data + at)) >> (63 - marker);
+    cabac->offset = (cabac->offset & (cabac->offset - 1)) | (bits >> new_marker | 1) << new_marker;
+    input->position += marker / 8;
+}
+
+/* Make sure of 16 bits: a decision uses up 6 at most, and a bypass bin after it looks at 10. */
+INLINE void fill_if_low(Cabac *cabac)
+{
+    if (__builtin_expect(cabac->offset << 16 == 0, 0))
+        fill(cabac);
+}
+
+/* False if the data starts with a forbidden value. All else relies on offset < range. */
+INLINE bool cabac_start(Cabac *cabac, Input *input)
+{
+    *cabac = (Cabac){510ull << RANGE_SHIFT, 1ull << 63, input};
+    fill(cabac);
+    return cabac->offset < cabac->range;
+}
+
+INLINE bool cabac_overran(const Cabac *cabac)
+{
+    size_t unused_bits = (size_t)(RANGE_SHIFT - 1 - __builtin_ctzll(cabac->offset));
+    return 8 * cabac->input->position - unused_bits > 8 * cabac->input->size;
+}
+
+INLINE void renormalise(Cabac *cabac)
+{
+    int shift = __builtin_clzll(cabac->range);
+    cabac->range <<= shift;
+    cabac->offset <<= shift;
+}
+
+/* Section 9.3.3.2.1. */
+INLINE uint64_t read_bin(Cabac *cabac, Context *context)
+{
+    fill_if_low(cabac);
+    Context old = *context, next = successors[0][(uint8_t)old];
+    const Context *after_lps = &successors[1][(uint8_t)old];
+    uint64_t lps = old << (cabac->range >> 58 & 24) & 0xFFull << RANGE_SHIFT;
+    uint64_t range = cabac->range - lps, rest = cabac->offset;
+#ifdef __x86_64__ /* the same as below, with one comparison */
+    __asm__("sub %[range], %[rest]\n"
+            "cmovae %[lps], %[range]\n"
+            "cmovae %[rest], %[offset]\n"
+            "cmovae %[after_lps], %[next]\n"
+            "adc $0, %[old]"
+            : [range] "+&r"(range), [rest] "+&r"(rest), [offset] "+&r"(cabac->offset),
+              [next] "+&r"(next), [old] "+r"(old)
+            : [lps] "r"(lps), [after_lps] "m"(*after_lps)
+            : "cc");
+#else
+    uint64_t is_lps = rest >= range;
+    cabac->offset = choose(is_lps, rest - range, rest);
+    range = choose(is_lps, lps, range);
+    next = choose(is_lps, *after_lps, next);
+    old += !is_lps;
+#endif
+    *context = next;
+    cabac->range = range;
+    renormalise(cabac);
+    return old & 1;
+}
+
+/* Section 9.3.3.2.3. One such bin may follow `read_bin`, and 46 may follow `fill`. */
+INLINE int read_bypass(Cabac *cabac)
+{
+    uint64_t half = cabac->range >> 1, bin = cabac->offset >= half;
+    cabac->offset = (cabac->offset - (half & -bin)) << 1;
+    return (int)bin;
+}
+
+/* Section 9.3.3.2.2. After a 1, nothing more may be read. */
+INLINE bool read_terminate(Cabac *cabac)
+{
+    fill(cabac);
+    cabac->range -= 2ull << RANGE_SHIFT;
+    if (cabac->offset >= cabac->range)
+        return true;
+    renormalise(cabac);
+    return false;
+}
