@@ -62,12 +62,13 @@ def _build_module(source: Path) -> Path | None:
     """Compile one module with `CC` and `CFLAGS`; if that fails, say so in one line."""
     module = source.with_suffix(".abi3.so")
     module.unlink(missing_ok=True)  # running processes keep the old file
+    files = [source, *sorted(source.parent.glob("*.h"))]
     argv = [
         *shlex.split(os.environ.get("CC") or "cc"),
         *_C_FLAGS,
         *shlex.split(os.environ.get("CFLAGS", "")),
         f"-I{sysconfig.get_path('include')}",
-        f"-DSOURCE_CRC={zlib.crc32(source.read_bytes())}",
+        f"-DSOURCE_CRC={zlib.crc32(b''.join(file.read_bytes() for file in files))}",
         *(str(source), "-o", str(module), "-lm"),
     ]
     try:

@@ -1,7 +1,8 @@
 """Loads the optional compiled modules.
 
 `hatch_build.py` builds each `_name.c` of the package into `_name.abi3.so`, if it can. The module
-contains the checksum of its source as `SOURCE_CRC`. Its user has the same code in Python.
+contains the checksum of its source and of the headers beside it as `SOURCE_CRC`. Its user can do
+the same work without it.
 """
 
 import importlib
@@ -36,7 +37,8 @@ def load_compiled(name: str) -> CompiledModule:
         return CompiledModule(None, f"Python ({COMPILED_VARIABLE} is off)")
     try:
         module = importlib.import_module(name)
-        source = Path(module.__file__ or "").with_name(f"{name.rpartition('.')[2]}.c").read_bytes()
+        main = Path(module.__file__ or "").with_name(f"{name.rpartition('.')[2]}.c")
+        source = b"".join(file.read_bytes() for file in [main, *sorted(main.parent.glob("*.h"))])
     except (ImportError, OSError):
         return CompiledModule(None, "Python (the compiled one is not built)")
     if zlib.crc32(source) != module.SOURCE_CRC:
