@@ -23,6 +23,7 @@ from kilocam.analysis.scheduling.activity_threshold import ActivityThreshold
 from kilocam.bench.cpu_usage import ProcessUsage, UsageMeter, busy_percent
 from kilocam.bench.looped_windows import LoopedWindows
 from kilocam.core import ConfigError
+from kilocam.core.accelerators import Accelerator, with_accelerator
 from kilocam.core.analysis_results import StageCount
 from kilocam.media import FileTrack, StillSpec, VideoEncoding, open_media, still_media
 from kilocam.simulate.demo_cameras import DemoFootage
@@ -78,7 +79,13 @@ def scenes(cache: Path, *, width: int, height: int, fps: int, bitrate_kbps: int)
     ]
 
 
-def measure_analyse(films: list[CostScene], seconds: float, models: Path) -> dict[str, float]:
+def measure_analyse(
+    films: list[CostScene],
+    seconds: float,
+    models: Path,
+    detector: str = DETECTOR_MODEL,
+    accelerator: Accelerator = "cpu",
+) -> dict[str, float]:
     """Analyse the scenes for `seconds` in total; each figure starts with the name of its scene.
 
     Costs are CPU time of the worker in milliseconds. Shares refer to all windows. `looked` windows
@@ -87,17 +94,19 @@ def measure_analyse(films: list[CostScene], seconds: float, models: Path) -> dic
     windows.
 
     Raises:
-        ModelError: the models have not been downloaded.
+        ModelError: the models have not been downloaded, or the accelerator does not work.
         WorkerError: the worker failed.
     """
-    load_model(DETECTOR_MODEL, models)  # fail early if the model is missing
+    load_model(detector, models)  # fail early if the model is missing
+    worker = (sys.executable, "-m", "kilocam.bench.timed_worker", str(models), detector)
+    command = with_accelerator(worker, accelerator)
     figures: dict[str, float] = {
         "seconds": seconds,
         "machine_busy_percent_before": round(busy_percent(), 1),
     }
     total: dict[str, StageCount] = {}
     counted = {
-        scene.name: asyncio.run(_run(scene, seconds / len(films), models)) for scene in films
+        scene.name: asyncio.run(_run(scene, seconds / len(films), command)) for scene in films
     }
     for scene in films:
         if not scene.whole:  # there the decoder reads more than key frames
@@ -129,8 +138,7 @@ def _figures(counted: _Counted) -> dict[str, float]:
     }
 
 
-async def _run(scene: CostScene, seconds: float, models: Path) -> _Counted:
-    command = (sys.executable, "-m", "kilocam.bench.timed_worker", str(models))
+async def _run(scene: CostScene, seconds: float, command: tuple[str, ...]) -> _Counted:
     others = {child.pid for child in psutil.Process().children()}
     async with AnalysisPool(command, PoolOptions(workers=1)) as pool:
         ours = [c.pid for c in psutil.Process().children() if c.pid not in others]

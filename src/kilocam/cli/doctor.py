@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Never
 
+from kilocam.analysis.detection.compiled_layers import load_layers
 from kilocam.analysis.detection.plugins import check_detector
 from kilocam.analysis.embeddings.image_model import check_embedding_model
 from kilocam.analysis.errors import ModelError, WorkerError
@@ -25,6 +26,7 @@ from kilocam.analysis.workers.worker_pool import PoolOptions, WorkerPool, worker
 from kilocam.cli.check_result import CheckResult
 from kilocam.cli.startup import check_cameras, choose_address, listen_address
 from kilocam.core import ConfigError, url_scheme
+from kilocam.core.accelerators import Accelerator, with_accelerator
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.ingest import scanner_name
@@ -58,13 +60,18 @@ def run_checks(installation: Installation) -> Iterator[CheckResult]:
     yield examine_port(installation.settings.http.listen, installation.data)
     analysis = installation.settings.analysis
     yield from examine_models(
-        models_directory(), analysis.detector, analysis.canary, analysis.likeness
+        models_directory(),
+        analysis.detector,
+        analysis.canary,
+        analysis.likeness,
+        analysis.accelerator,
     )
     yield examine_llm(installation.settings.llm)
     yield examine_answers(installation.settings.llm)
     yield from examine_model(installation.settings.llm)
     yield examine_gstreamer(installation.settings)
     yield CheckResult(name="packet scanner", ok=True, text=scanner_name())
+    yield CheckResult(name="detector layers", ok=True, text=load_layers()[1])
     yield examine_decoders(asyncio.run(try_devices()))
     yield _program("ffmpeg", "only `kilocam bench record` needs it", "apt-get install ffmpeg")
 
@@ -180,7 +187,11 @@ def _address(data: DataDir) -> str:
 
 
 def examine_models(
-    folder: Path, detector: str, canary: str = "", likeness: str = ""
+    folder: Path,
+    detector: str,
+    canary: str = "",
+    likeness: str = "",
+    accelerator: Accelerator = "cpu",
 ) -> Iterator[CheckResult]:
     """Check the files of all models, and run those that the settings name.
 
@@ -198,9 +209,10 @@ def examine_models(
         ("likeness", likeness, check_embedding_model, "embed"),
     ):
         if reference:
-            yield _run_model(
-                name, reference, check, worker_command(folder, kind, reference), folder
-            )
+            command = worker_command(folder, kind, reference)
+            if kind == "look":
+                command = with_accelerator(command, accelerator)
+            yield _run_model(name, reference, check, command, folder)
 
 
 def _run_model(

@@ -29,6 +29,7 @@ from pydantic_settings import (
     SettingsError,
 )
 
+from kilocam.core.accelerators import Accelerator
 from kilocam.core.camera_options import CameraOptions, Transport
 from kilocam.core.camera_url import is_loopback
 from kilocam.core.errors import ConfigError
@@ -318,6 +319,8 @@ class AnalysisSettings(_Section):
 
     detector: Annotated[ModelReference, Field(min_length=1)] = "ssdlite-mobilenet-v2-int8"
     """Model that detects objects."""
+    accelerator: Accelerator = "cpu"
+    """Device that detects objects. All but `cpu` need another package of ONNX Runtime."""
     canary: ModelReference = ""
     """Another detector, on trial on some cameras. It is promoted if it agrees with `detector`, and
     rolled back if not."""

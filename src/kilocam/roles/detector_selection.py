@@ -34,6 +34,7 @@ from kilocam.analysis import (
 )
 from kilocam.bus import Bus
 from kilocam.core import Clock
+from kilocam.core.accelerators import with_accelerator
 from kilocam.core.metrics import counts_by_label
 from kilocam.core.settings import AnalysisSettings
 from kilocam.roles.model_status_file import model_list, write_model_status
@@ -64,7 +65,7 @@ class DetectorSelection:
         self._bucket = bus.key_value(TRIAL_BUCKET, CanaryTrial) if settings.canary else None
         self._clock = clock
         self._status_file = status_file
-        self._worker_command = look_command
+        self._look_command = look_command
         self._current: ModelManifest | None = None
         self._candidate: ModelManifest | None = None
         self._trials: BusTrialStore | None = None
@@ -110,8 +111,9 @@ class DetectorSelection:
         if not undecided or not (self._current and self._candidate and self._trials):
             return ()
         names = (self._current.reference, self._candidate.reference)
+        command = worker_command(self._directory, "compare", *names)
         self._canary_pool = ComparisonPool(
-            worker_command(self._directory, "compare", *names), _COMPARISON_OPTIONS
+            with_accelerator(command, self._settings.accelerator), _COMPARISON_OPTIONS
         )
         self._canary = CanaryService(
             footage=footage,
@@ -230,6 +232,9 @@ class DetectorSelection:
         ).__aenter__()
         self._active = manifest
         return self._pool
+
+    def _worker_command(self, detector: str) -> tuple[str, ...]:
+        return with_accelerator(self._look_command(detector), self._settings.accelerator)
 
     def _apply_verdict(self, trial: CanaryTrial) -> None:
         self._trial = trial

@@ -9,10 +9,10 @@ from kilocam.analysis.detection.detector import (
     KINDS,
     MIN_SCORE,
     THRESHOLD,
-    SsdliteDetector,
 )
 from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Background, detect_motion
 from kilocam.analysis.detection.object_tracker import Tracker
+from kilocam.analysis.detection.plugins import ObjectDetector
 from kilocam.analysis.detection.tiling import cut_tiles, merge_detections, to_picture_boxes
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.picture_reader import StoredPicture
@@ -70,7 +70,7 @@ class DetectedSpan:
 def detect_labelled_pictures(
     labels: Labels,
     shown: Iterable[DecodedPicture],
-    detector: SsdliteDetector,
+    detector: ObjectDetector,
     *,
     enlarge: bool = False,
 ) -> list[DetectedSpan]:
@@ -108,7 +108,7 @@ def detect_labelled_pictures(
 def _enlarged(
     picture: StoredPicture,
     background: Background | None,
-    detector: SsdliteDetector,
+    detector: ObjectDetector,
     found: Sequence[Detection],
 ) -> Sequence[Detection]:
     change, _ = detect_motion(background, picture.grey(WIDTH, HEIGHT), picture.at_us)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import kilocam
 from kilocam.analysis import DETECTOR_MODEL, FLOAT_DETECTOR_MODEL, Model, load_model
-from kilocam.analysis.detection.detector import SsdliteDetector
+from kilocam.analysis.detection.plugins import make_detector
 from kilocam.analysis.models.manifest import OCR_MODEL, SPEECH_MODEL
 from kilocam.bench.quality.activity_accuracy import activity_section
 from kilocam.bench.quality.detector_accuracy import (
@@ -22,6 +22,7 @@ from kilocam.bench.quality.result_table import MeasureSection
 from kilocam.bench.quality.scenes import PLACES, scenes
 from kilocam.bench.quality.small_objects import place_in_large_picture
 from kilocam.bench.quality.speech_accuracy import speech_section
+from kilocam.core.accelerators import Accelerator
 from kilocam.media import H265Encoding, VideoEncoding
 
 LABELS = Path(kilocam.__file__).parents[2] / "bench" / "labels"
@@ -29,7 +30,13 @@ LABELS = Path(kilocam.__file__).parents[2] / "bench" / "labels"
 FILMS = ("campus", "bikes")
 
 
-def measure_quality(labels: Path, cache: Path, models: Path) -> list[MeasureSection]:
+def measure_quality(
+    labels: Path,
+    cache: Path,
+    models: Path,
+    detector: str = DETECTOR_MODEL,
+    accelerator: Accelerator = "cpu",
+) -> list[MeasureSection]:
     """Measure the shipped models and the activity threshold; the first run takes minutes.
 
     Raises:
@@ -37,7 +44,7 @@ def measure_quality(labels: Path, cache: Path, models: Path) -> list[MeasureSect
         ModelError: the models have not been downloaded.
     """
     known = {name: read_labels(labels / f"{name}.json") for name in FILMS}
-    detection = detection_sections(list(known.values()), cache, models)
+    detection = detection_sections(list(known.values()), cache, models, detector, accelerator)
     activity = [
         activity_section(
             (one for place in PLACES for one in scenes(place, known[place.labels], cache, codec)),
@@ -50,30 +57,38 @@ def measure_quality(labels: Path, cache: Path, models: Path) -> list[MeasureSect
     ]
     ocr = ocr_section(load_model(OCR_MODEL, models), cache)
     speech = speech_section(load_model(SPEECH_MODEL, models), cache / "footage")
-    large = large_sections(load_model(DETECTOR_MODEL, models), known["campus"], cache)
+    large = large_sections(load_model(detector, models), known["campus"], cache, accelerator)
     return [*detection, *large, *activity, ocr, speech]
 
 
-def detection_sections(labels: Sequence[Labels], cache: Path, models: Path) -> list[MeasureSection]:
-    """Measure the detector, the tracker, and the 32-bit model from which the detector was made."""
+def detection_sections(
+    labels: Sequence[Labels],
+    cache: Path,
+    models: Path,
+    reference: str = DETECTOR_MODEL,
+    accelerator: Accelerator = "cpu",
+) -> list[MeasureSection]:
+    """Measure the detector, the tracker, and the 32-bit model from which the default was made."""
 
     def seen_by(model: Model) -> list[DetectedSpan]:
-        detector = SsdliteDetector(model)
+        detector = make_detector(model, accelerator)
         return [
             one
             for each in labels
             for one in detect_labelled_pictures(each, clip_pictures(each.film, cache), detector)
         ]
 
-    shipped, whole = load_model(DETECTOR_MODEL, models), load_model(FLOAT_DETECTOR_MODEL, models)
+    shipped, whole = load_model(reference, models), load_model(FLOAT_DETECTOR_MODEL, models)
     watched = seen_by(shipped)
     original = replace(detector_section(whole, seen_by(whole)), name="detector with 32 bits")
     return [detector_section(shipped, watched), tracker_section(watched), original]
 
 
-def large_sections(model: Model, labels: Labels, cache: Path) -> list[MeasureSection]:
+def large_sections(
+    model: Model, labels: Labels, cache: Path, accelerator: Accelerator = "cpu"
+) -> list[MeasureSection]:
     """Measure detector and tracker on a large picture, with and without tiles."""
-    detector = SsdliteDetector(model)
+    detector = make_detector(model, accelerator)
     sections: list[MeasureSection] = []
     for name, enlarge in (("as a whole", False), ("with tiles", True)):
         watched = detect_labelled_pictures(

@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 
 from kilocam.bench.record import measure_record
+from kilocam.core.accelerators import ACCELERATORS, Accelerator
 
 
 @click.group()
@@ -56,24 +57,43 @@ def record(*, cameras: int, seconds: float, rounds: int, as_json: bool) -> None:
     type=click.Path(path_type=Path),
     help="Folder of labels for --quality; default: those of the repository.",
 )
+@click.option(
+    "--detector", metavar="MODEL", help="Model that detects objects; default: the built-in one."
+)
+@click.option(
+    "--accelerator",
+    type=click.Choice(ACCELERATORS),
+    default="cpu",
+    show_default=True,
+    help="Device that detects objects.",
+)
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
-def analyse(*, seconds: float, quality: bool, labels: Path | None, as_json: bool) -> None:
+def analyse(
+    *,
+    seconds: float,
+    quality: bool,
+    labels: Path | None,
+    detector: str | None,
+    accelerator: Accelerator,
+    as_json: bool,
+) -> None:
     """Measure each stage of the analysis, on a still scene and on a street."""
-    from kilocam.analysis import cache_directory, models_directory
+    from kilocam.analysis import DETECTOR_MODEL, cache_directory, models_directory
     from kilocam.bench.analyse import measure_analyse, scenes
 
     if labels and not quality:
         raise click.UsageError("--labels says what --quality is judged by; give both")
+    models, detector = models_directory(), detector or DETECTOR_MODEL
     if quality:
         from kilocam.bench.quality.result_table import as_json as as_object
         from kilocam.bench.quality.result_table import table
         from kilocam.bench.quality.run import LABELS, measure_quality
 
-        judged = measure_quality(labels or LABELS, cache_directory(), models_directory())
+        judged = measure_quality(labels or LABELS, cache_directory(), models, detector, accelerator)
         click.echo(json.dumps(as_object(judged)) if as_json else table(judged))
         return
     films = scenes(cache_directory(), width=640, height=360, fps=15, bitrate_kbps=256)
-    _show(measure_analyse(films, seconds, models_directory()), as_json=as_json)
+    _show(measure_analyse(films, seconds, models, detector, accelerator), as_json=as_json)
 
 
 @bench.command(epilog="\b\nExample:\n  kilocam bench search --events 1000000 --vectors 100000")
