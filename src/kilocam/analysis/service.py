@@ -1,7 +1,7 @@
 """The analysis service: reads offered windows, has workers analyse them and passes the results on.
 
 One task reads each leased partition. After an outage a second task reads the backlog, so that live
-windows do not wait for it. Several tasks analyse windows, and `result_writer.py` stores the
+windows do not wait for it. Each analysis is a task, and `result_writer.py` stores the
 results. A window that cannot be analysed is skipped with a reason. Recording does not depend on
 this service.
 """
@@ -66,7 +66,14 @@ TILING_SHARE = 0.2
 BACKLOG_READ_DELAY_S = 0.000_2
 """Pause between two backlog windows of all partitions: an hour of 1000 cameras in 6 minutes."""
 EXTRA_TASKS = 4
-"""Additional tasks, which read footage or store results while the workers compute."""
+"""Additional analyses, which wait or store their results while the workers compute."""
+WORK_AHEAD_US = 60_000
+"""Cheap analyses begin together, up to so much time of each worker. Workers then get them in
+batches, and an urgent window waits no longer than this."""
+MAX_AHEAD = 16
+"""The same limit as a number of analyses."""
+MIN_WAIT_S = 0.05
+"""Quiet cameras that become due within this time are analysed together."""
 _UNMEASURED = StreamMeasurement()
 
 
@@ -162,9 +169,10 @@ class AnalysisService:
         self._running: Counter[int] = Counter()
         self._backlog_lock = asyncio.Lock()
         """Lets one partition at a time read its backlog."""
-        self._wake = asyncio.Event()
+        self._analysis_count = 0
         self._away_retry = AwayRetry()
-        """Set when a window may have become due."""
+        self._wake = asyncio.Event()
+        """Set when a window may have become due, or an analysis has ended."""
         self._settled = asyncio.Event()
         """Set when a window was analysed or skipped."""
 
@@ -206,10 +214,8 @@ class AnalysisService:
 
     async def run(self) -> None:
         """Run until cancelled."""
-        task_count = self._options.scheduler.workers + EXTRA_TASKS
         async with asyncio.TaskGroup() as tasks:
-            for _ in range(task_count):
-                tasks.create_task(self._analyse_windows())
+            tasks.create_task(self._start_analyses(tasks))
             tasks.create_task(self._writer.run())
             tasks.create_task(self._follow_leases(tasks))
 
@@ -383,30 +389,40 @@ class AnalysisService:
 
     # Analysis
 
-    async def _analyse_windows(self) -> None:
-        while True:
-            job = await self._next_window()
-            lease = self._partitions[job.partition]
-            self._running[job.partition] += 1
-            try:
-                await self._analyse_window(job, lease)
-            finally:
-                self._running[job.partition] -= 1
-                self._on_settled()
-
-    async def _next_window(self) -> ScheduledWindow:
+    async def _start_analyses(self, tasks: asyncio.TaskGroup) -> None:
+        """Start an analysis for each window that is due, as far as the workers can take them."""
+        workers = self._options.scheduler.workers
+        least = limit = workers + EXTRA_TASKS
         while True:
             self._wake.clear()
             now_us = self._clock.wall_us()
-            job = self._scheduler.take(now_us)
-            if job is not None:
-                self._wake.set()  # another task may have work, too
-                return job
-            due_us = self._scheduler.next_due_us(now_us)
-            wait_s = 1.0 if due_us is None else min(max((due_us - now_us) / 1e6, 0.001), 1.0)
-            with suppress(TimeoutError):
-                async with asyncio.timeout(wait_s):
-                    await self._wake.wait()
+            while self._analysis_count < limit and (job := self._scheduler.take(now_us)):
+                ahead = min(WORK_AHEAD_US // max(job.estimated_cost_us, 1), MAX_AHEAD)
+                limit = max(least, workers * ahead)
+                self._analysis_count += 1
+                self._running[job.partition] += 1
+                tasks.create_task(self._run_analysis(job, self._partitions[job.partition]))
+            if self._analysis_count < limit:
+                await self._wait_until_due(now_us)
+            else:
+                await self._wake.wait()
+
+    async def _wait_until_due(self, now_us: int) -> None:
+        due_us = self._scheduler.next_due_us(now_us)
+        wait_s = 1.0 if due_us is None else min(max((due_us - now_us) / 1e6, MIN_WAIT_S), 1.0)
+        timer = asyncio.get_running_loop().call_later(wait_s, self._wake.set)
+        try:
+            await self._wake.wait()
+        finally:
+            timer.cancel()
+
+    async def _run_analysis(self, job: ScheduledWindow, lease: LeasedPartition) -> None:
+        try:
+            await self._analyse_window(job, lease)
+        finally:
+            self._analysis_count -= 1
+            self._running[job.partition] -= 1
+            self._on_settled()
 
     async def _analyse_window(self, job: ScheduledWindow, lease: LeasedPartition) -> None:
         try:

@@ -32,6 +32,7 @@ from kilocam.analysis import (
     models_directory,
 )
 from kilocam.analysis.types import has_supported_audio
+from kilocam.analysis.workers.task_batcher import TaskBatcher
 from kilocam.bus import Bus, BusError
 from kilocam.core import CameraKey, SystemClock, Window, wilson_interval
 from kilocam.core.accelerators import with_accelerator
@@ -173,10 +174,11 @@ async def _work(child: RoleProcess) -> None:
         storage = LiveResultStorage(database, disabled_classes, enrichments.add_objects)
         devices = DeviceReports(clock)
         health = picture_health_service(database)
+        batcher = TaskBatcher(pool)
         analyst = AnalysisService(
             source=BusWindowSource(bus, leases),
             sink=storage,
-            workers=pool,
+            workers=batcher,
             options=AnalysisOptions(
                 scheduler=SchedulerOptions(
                     workers=workers, weight=by_camera.weight_of, duty=devices.duty_at
@@ -207,6 +209,7 @@ async def _work(child: RoleProcess) -> None:
 
         async with asyncio.TaskGroup() as group:
             group.create_task(backfill.run())
+            group.create_task(batcher.run())
             group.create_task(analyst.run())
             group.create_task(enrichments.run())
             group.create_task(models.run(lambda: enrichments.likeness_problem))

@@ -1,14 +1,21 @@
 """Messages between the service and its worker processes: length-prefixed pickles over two pipes.
 
 Pickle is safe here: both ends run the same version of this code, and no other process can write to
-the pipes.
+the pipes. A message to a worker is a list of tasks, and one message answers all of them.
 """
 
+import io
 import pickle
 import struct
 from asyncio import StreamReader, StreamWriter
-from dataclasses import dataclass
-from typing import BinaryIO, Generic, Protocol, TypeVar
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, fields, is_dataclass
+from functools import cache
+from typing import Any, BinaryIO, Generic, Protocol, TypeVar
+
+from typing_extensions import override
+
+from kilocam.analysis.errors import FootageAwayError, FootageError
 
 Outcome = TypeVar("Outcome")
 
@@ -34,7 +41,6 @@ class TaskDone(Generic[Outcome]):
     """The task succeeded."""
 
     outcome: Outcome
-    rss_bytes: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,6 +52,25 @@ class FootageUnreadable:
     """The footage may be readable later."""
 
 
+Answer = TaskDone[Any] | FootageUnreadable
+"""`Any`: the pool and the worker are started for the same kind of task."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BatchDone:
+    """The answers to the tasks of one message, in their order."""
+
+    answers: Sequence[Answer]
+    rss_bytes: int
+
+
+def unpack_answer(answer: TaskDone[Outcome] | FootageUnreadable) -> Outcome:
+    """The outcome of a task; raises `FootageError` if its footage was unreadable."""
+    if isinstance(answer, FootageUnreadable):
+        raise (FootageAwayError if answer.is_away else FootageError)(answer.text)
+    return answer.outcome
+
+
 class WorkerTask(Protocol):
     """One unit of work for a worker. It is pickled, so it contains all the data it needs."""
 
@@ -55,18 +80,53 @@ class WorkerTask(Protocol):
         ...
 
 
+class _ValuePickler(pickle.Pickler):
+    """Pickles frozen dataclasses with slots faster than Python, which looks up fields each time."""
+
+    @override
+    def reducer_override(self, obj: object) -> Any:  # `Any`: as in `pickle`
+        kind: type = type(obj)
+        if names := _field_names(kind):
+            return _rebuild, (kind, [getattr(obj, name) for name in names])
+        return NotImplemented
+
+
+@cache
+def _field_names(kind: type) -> tuple[str, ...]:
+    """Empty unless the class is a frozen dataclass with slots."""
+    is_value = "__slots__" in vars(kind) and "__setstate__" in vars(kind)
+    return tuple(each.name for each in fields(kind)) if is_value and is_dataclass(kind) else ()
+
+
+@cache
+def _field_setters(kind: type) -> tuple[Callable[[object, object], None], ...]:
+    return tuple(getattr(kind, name).__set__ for name in _field_names(kind))
+
+
+def _rebuild(kind: type, values: Sequence[object]) -> object:
+    rebuilt: object = object.__new__(kind)
+    for set_field, value in zip(_field_setters(kind), values):  # noqa: B905 - `strict` is slow
+        set_field(rebuilt, value)
+    return rebuilt
+
+
 def encode(message: object) -> bytes:
     """Encode one message."""
-    content = pickle.dumps(message, pickle.HIGHEST_PROTOCOL)
-    if len(content) > MAX_MESSAGE:
+    buffer = io.BytesIO()
+    buffer.seek(LENGTH.size)
+    _ValuePickler(buffer, pickle.HIGHEST_PROTOCOL).dump(message)
+    length = buffer.tell() - LENGTH.size
+    if length > MAX_MESSAGE:
         raise ValueError(
-            f"a message of {len(content)} bytes is too long; at most {MAX_MESSAGE} are allowed"
+            f"a message of {length} bytes is too long; at most {MAX_MESSAGE} are allowed"
         )
-    return LENGTH.pack(len(content)) + content
+    buffer.seek(0)
+    buffer.write(LENGTH.pack(length))
+    return buffer.getvalue()
 
 
-def read_task(stream: BinaryIO) -> object:
-    """Read the worker's next task; None if the parent process has exited."""
+def read_tasks(stream: BinaryIO) -> list[object] | None:
+    """Read the worker's next tasks; None if the parent process has exited."""
     header = stream.read(LENGTH.size)
     if len(header) < LENGTH.size:
         return None
@@ -74,8 +134,8 @@ def read_task(stream: BinaryIO) -> object:
     content = stream.read(length)
     if len(content) < length:
         return None
-    task: object = pickle.loads(content)  # noqa: S301 - see the module's docstring
-    return task
+    tasks: list[object] = pickle.loads(content)  # noqa: S301 - see the module's docstring
+    return tasks
 
 
 async def read_answer(stream: StreamReader) -> object:
@@ -85,9 +145,9 @@ async def read_answer(stream: StreamReader) -> object:
     return answer
 
 
-async def write_task(stream: StreamWriter, task: WorkerTask) -> None:
-    """Send a task to a worker; raises `ConnectionResetError` if the worker has exited."""
+async def write_tasks(stream: StreamWriter, tasks: Sequence[WorkerTask]) -> None:
+    """Send tasks to a worker; raises `ConnectionResetError` if the worker has exited."""
     if stream.is_closing():  # uvloop would raise RuntimeError instead
         raise ConnectionResetError("the worker has closed its pipe")
-    stream.write(encode(task))
+    stream.write(encode(list(tasks)))
     await stream.drain()

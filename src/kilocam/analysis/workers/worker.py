@@ -5,12 +5,14 @@ parent then kills and replaces it (`worker_pool.py`). When the parent exits, sta
 and the worker exits too. Its priority is low, so that recording comes first.
 """
 
+import fcntl
 import gc
 import os
 import resource
 import signal
 import sys
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, BinaryIO
 
@@ -24,13 +26,15 @@ from kilocam.analysis.models.manifest import (
     load_model,
 )
 from kilocam.analysis.workers.ipc import (
+    Answer,
+    BatchDone,
     FootageUnreadable,
     Outcome,
     TaskDone,
     WorkerFailed,
     WorkerReady,
     encode,
-    read_task,
+    read_tasks,
 )
 from kilocam.core.accelerators import GRAPHICS_ACCELERATORS, Accelerator, split_accelerator
 
@@ -46,6 +50,8 @@ ADDRESS_SPACE = 6 * 1024**3
 """Bytes of address space, so that a faulty decoder cannot use up the machine's memory."""
 GRAPHICS_DATA_BYTES = 16 * 1024**3
 """The limit on writable memory that replaces it, because graphics drivers reserve far more."""
+_PIPE_BYTES = 512 * 1024
+"""A batch of windows fits, so that it is passed in one step."""
 _PAGE = resource.getpagesize()
 _STATM = "/proc/self/statm"
 
@@ -78,14 +84,19 @@ def serve_tasks(
     gc.collect()
     gc.freeze()  # models and libraries stay until the worker exits
     answer(WorkerReady())
-    while (task := read_task(tasks)) is not None:
+    while (batch := read_tasks(tasks)) is not None:
         try:
-            answer(TaskDone(outcome=do(task), rss_bytes=rss_bytes()))
-        except FootageError as error:
-            answer(FootageUnreadable(text=str(error), is_away=isinstance(error, FootageAwayError)))
+            answer(BatchDone(answers=[_do_task(do, task) for task in batch], rss_bytes=rss_bytes()))
         except Exception as error:
             answer(WorkerFailed(text=format_error(error)))  # else the parent sees only a crash
             raise
+
+
+def _do_task(do: Callable[[object], object], task: object) -> Answer:
+    try:
+        return TaskDone(outcome=do(task))
+    except FootageError as error:
+        return FootageUnreadable(text=str(error), is_away=isinstance(error, FootageAwayError))
 
 
 def prepare_process(
@@ -106,6 +117,10 @@ def prepare_process(
         resource.setrlimit(resource.RLIMIT_AS, (ADDRESS_SPACE, ADDRESS_SPACE))
     tasks, answers = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)
+    if kind == "look":
+        with suppress(OSError):  # the system's limit is lower; small pipes are only slower
+            for pipe in (tasks, answers):
+                fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, _PIPE_BYTES)
     return tasks, answers
 
 

@@ -15,7 +15,7 @@ import sys
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Generic, Self, TypeVar, cast
+from typing import Generic, Self, TypeVar
 
 from kilocam.analysis.audio.types import AudioOutcome, AudioTask
 from kilocam.analysis.canary.comparison import ComparisonOutcome, ComparisonTask
@@ -26,22 +26,17 @@ from kilocam.analysis.embeddings.types import (
     ObjectEmbeddingTask,
     TextEmbeddingTask,
 )
-from kilocam.analysis.errors import (
-    FootageAwayError,
-    FootageError,
-    ModelError,
-    WorkerError,
-    WorkerStartError,
-)
+from kilocam.analysis.errors import ModelError, WorkerError, WorkerStartError
 from kilocam.analysis.ocr.types import OcrOutcome, OcrTask
 from kilocam.analysis.workers.ipc import (
-    FootageUnreadable,
-    TaskDone,
+    Answer,
+    BatchDone,
     WorkerFailed,
     WorkerReady,
     WorkerTask,
     read_answer,
-    write_task,
+    unpack_answer,
+    write_tasks,
 )
 from kilocam.core.accelerators import GRAPHICS_ACCELERATORS, split_accelerator
 from kilocam.core.analysis_results import EmbeddingOutcome
@@ -52,7 +47,6 @@ Outcome = TypeVar("Outcome")
 
 _log = logging.getLogger(__name__)
 
-MAX_ATTEMPTS = 2
 _DISCONNECTED = (asyncio.IncompleteReadError, ConnectionError, EOFError)
 
 
@@ -137,35 +131,34 @@ class WorkerPool(Generic[Task, Outcome]):
             WorkerStartError: no worker could be started.
             ModelError: a worker cannot load its models.
         """
-        for attempt in range(1, MAX_ATTEMPTS + 1):
-            try:
-                return await self._attempt(task)
-            except WorkerError:
-                if attempt == MAX_ATTEMPTS:
-                    raise
-        raise AssertionError
+        try:
+            (answer,) = await self.attempt([task])
+        except WorkerError:
+            (answer,) = await self.attempt([task])
+        outcome: Outcome = unpack_answer(answer)
+        return outcome
 
-    async def _attempt(self, task: Task) -> Outcome:
+    async def attempt(self, tasks: Sequence[Task]) -> Sequence[Answer]:
+        """Run tasks once, in the next free worker and within the deadline of one task.
+
+        Raises:
+            WorkerError: the worker crashed, exceeded its deadline or could not be started.
+            ModelError: a worker cannot load its models.
+        """
         async with self._free_slots:
             worker = await self._take_worker()
             try:
-                answer = await worker.exchange(task, self.options.task_s)
+                done = await worker.exchange(tasks, self.options.task_s)
             except BaseException as error:
                 # After any exception the worker may still be busy with the task, so it is stopped.
                 await self._discard(worker, error)
                 raise
-            too_large = (
-                isinstance(answer, TaskDone) and answer.rss_bytes > self.options.max_rss_bytes
-            )
-            if worker.leaving or too_large:
+            if worker.leaving or done.rss_bytes > self.options.max_rss_bytes:
                 await self._retire(worker)
             else:
                 self._idle.append(worker)
                 self._replace_if_old(worker)
-        if isinstance(answer, FootageUnreadable):
-            raise (FootageAwayError if answer.is_away else FootageError)(answer.text)
-        # The pool and the worker are started for the same kind of task.
-        return cast("Outcome", answer.outcome)
+        return done.answers
 
     def _replace_if_old(self, worker: "_WorkerProcess") -> None:
         """Start a successor after `max_tasks` tasks, unless another one is starting."""
@@ -274,14 +267,13 @@ class _WorkerProcess:
                     f"worker {self._process.pid}: sent {answer!r} instead of a start message"
                 )
 
-    async def exchange(
-        self, task: WorkerTask, deadline_s: float
-    ) -> TaskDone[object] | FootageUnreadable:
-        """Send one task and wait for its answer."""
-        self.tasks += 1
+    async def exchange(self, tasks: Sequence[WorkerTask], deadline_s: float) -> BatchDone:
+        """Send tasks and wait for their answers."""
+        self.tasks += len(tasks)
+        task = tasks[0]
         try:
             async with asyncio.timeout(deadline_s):
-                await write_task(self._input, task)
+                await write_tasks(self._input, tasks)
                 answer = await read_answer(self._answers)
         except TimeoutError:
             raise _DeadlineExceeded(
@@ -293,7 +285,7 @@ class _WorkerProcess:
             raise WorkerError(self._describe(task, "exited during the task")) from None
         if isinstance(answer, WorkerFailed):
             raise WorkerError(self._describe(task, answer.text))
-        if not isinstance(answer, TaskDone | FootageUnreadable):
+        if not isinstance(answer, BatchDone):
             raise WorkerError(self._describe(task, f"sent an unexpected answer {answer!r}"))
         return answer
 
