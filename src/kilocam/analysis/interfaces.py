@@ -103,10 +103,10 @@ class ResultStorage(Protocol):
         """Load the checkpoint of a partition for this version of the pipeline."""
         ...
 
-    async def write(self, result: WindowResult) -> None:
-        """Replace the contributions of (camera, window start, version) in one transaction.
+    async def write_all(self, results: Sequence[WindowResult]) -> None:
+        """Replace the contributions of each (camera, window start, version), all of one camera.
 
-        The call is idempotent. The window is counted as analysed once, however often it is written.
+        The call is idempotent. A window is counted as analysed once, however often it is written.
 
         Raises:
             ResultDeferred: this window cannot be stored yet, others can; it is written again later.

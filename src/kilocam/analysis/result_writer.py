@@ -1,14 +1,14 @@
 """Stores the results of analysis. A window counts as settled only after its result is stored.
 
-Results with objects are written at once, one window at a time. Most windows have none: these
-results are collected for a moment and written together, and so are skipped windows. While the
-database is unavailable, writes are repeated. If only one result cannot be stored yet, it is
-deferred, and its camera waits for it. A result that can never be stored is counted as skipped.
+Results with objects are written at once. Most windows have none: these results are collected for a
+moment and written together, and so are skipped windows. While the database is unavailable, writes
+are repeated. If only one result cannot be stored yet, it is deferred, and its camera waits for it.
+A result that can never be stored is counted as skipped.
 """
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, WindowFindings
@@ -38,6 +38,7 @@ FAILURES_BEFORE_WARNING = 3
 MAX_SKIPPED_BATCH = 5_000
 """Skipped windows stored in one transaction."""
 _TICK_S = 0.5
+_UNCOUNTED = StageCount()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -187,12 +188,11 @@ class ResultWriter:
 
     async def _write_pending(self, result: _PendingResult) -> None:
         job, outcome = result.job, result.outcome
+        windows = [self._result(result, outcome.findings, job.pending)]
+        if outcome.previous_findings is not None and job.previous is not None:
+            windows.insert(0, self._result(result, outcome.previous_findings, job.previous))
         try:
-            if outcome.previous_findings is not None and job.previous is not None:
-                await self._write(
-                    self._result(result, outcome.previous_findings, job.previous), result.lease
-                )
-            await self._write(self._result(result, outcome.findings, job.pending), result.lease)
+            await self._write(windows, result)
         except ResultDeferred as error:
             self._defer(result, error)
         except ResultRejected as error:
@@ -207,13 +207,13 @@ class ResultWriter:
         self._states.save(job.key, outcome)
         self.whole_windows += outcome.previous_findings is not None and job.previous is not None
         for stage, count in outcome.stages.items():
-            self.stages[stage] = self.stages.get(stage, StageCount()) + count
+            self.stages[stage] = self.stages.get(stage, _UNCOUNTED) + count
         self._scheduler.complete(
             job,
             cost_us=outcome.cost_us,
             changed=outcome.changed,
             found=outcome.has_moving_object,
-            moved=outcome.stages.get("audit", StageCount()).passed > 0,
+            moved=outcome.stages.get("audit", _UNCOUNTED).passed > 0,
         )
         self._settle_position(job.partition, job.pending.position)
 
@@ -235,10 +235,11 @@ class ResultWriter:
             stages=findings.stages,
         )
 
-    async def _write(self, result: WindowResult, lease: LeasedPartition) -> None:
-        with storing_spans([result]):
-            while self._partitions.get(result.partition) is lease:
-                if await self._retry.attempt("write", self._storage.write(result)) is not FAILED:
+    async def _write(self, windows: Sequence[WindowResult], result: _PendingResult) -> None:
+        with storing_spans(windows):
+            while self._is_current(result):
+                written = await self._retry.attempt("write", self._storage.write_all(windows))
+                if written is not FAILED:
                     return
 
     def _defer(self, result: _PendingResult, error: ResultDeferred) -> None:

@@ -66,12 +66,14 @@ TILING_SHARE = 0.2
 BACKLOG_READ_DELAY_S = 0.000_2
 """Pause between two backlog windows of all partitions: an hour of 1000 cameras in 6 minutes."""
 EXTRA_TASKS = 4
-"""Additional analyses, which wait or store their results while the workers compute."""
+"""Additional analyses, which wait for a worker or for their key frame."""
 WORK_AHEAD_US = 60_000
 """Cheap analyses begin together, up to so much time of each worker. Workers then get them in
 batches, and an urgent window waits no longer than this."""
 MAX_AHEAD = 16
 """The same limit as a number of analyses."""
+MAX_STORING = 64
+"""No analysis begins while so many results are being written."""
 MIN_WAIT_S = 0.05
 """Quiet cameras that become due within this time are analysed together."""
 _UNMEASURED = StreamMeasurement()
@@ -169,7 +171,7 @@ class AnalysisService:
         self._running: Counter[int] = Counter()
         self._backlog_lock = asyncio.Lock()
         """Lets one partition at a time read its backlog."""
-        self._analysis_count = 0
+        self._analysing_count = self._storing_count = 0
         self._away_retry = AwayRetry()
         self._wake = asyncio.Event()
         """Set when a window may have become due, or an analysis has ended."""
@@ -396,16 +398,19 @@ class AnalysisService:
         while True:
             self._wake.clear()
             now_us = self._clock.wall_us()
-            while self._analysis_count < limit and (job := self._scheduler.take(now_us)):
+            while self._can_start(limit) and (job := self._scheduler.take(now_us)):
                 ahead = min(WORK_AHEAD_US // max(job.estimated_cost_us, 1), MAX_AHEAD)
                 limit = max(least, workers * ahead)
-                self._analysis_count += 1
+                self._analysing_count += 1
                 self._running[job.partition] += 1
                 tasks.create_task(self._run_analysis(job, self._partitions[job.partition]))
-            if self._analysis_count < limit:
+            if self._can_start(limit):
                 await self._wait_until_due(now_us)
             else:
                 await self._wake.wait()
+
+    def _can_start(self, limit: int) -> bool:
+        return self._analysing_count < limit and self._storing_count < MAX_STORING
 
     async def _wait_until_due(self, now_us: int) -> None:
         due_us = self._scheduler.next_due_us(now_us)
@@ -417,27 +422,30 @@ class AnalysisService:
             timer.cancel()
 
     async def _run_analysis(self, job: ScheduledWindow, lease: LeasedPartition) -> None:
-        try:
-            await self._analyse_window(job, lease)
-        finally:
-            self._analysis_count -= 1
-            self._running[job.partition] -= 1
-            self._on_settled()
+        outcome = await self._analyse_window(job)
+        self._analysing_count -= 1
+        if outcome is not None:
+            if job.queue is WindowQueue.LIVE:
+                self._notify_observers(job, outcome, lease)
+            self._storing_count += 1
+            self._wake.set()
+            await self._writer.add(job, outcome, lease)
+            self._storing_count -= 1
+        self._running[job.partition] -= 1
+        self._on_settled()
 
-    async def _analyse_window(self, job: ScheduledWindow, lease: LeasedPartition) -> None:
+    async def _analyse_window(self, job: ScheduledWindow) -> AnalysisOutcome | None:
+        """Analyse a window; None if it had to be skipped."""
         try:
             analysis = self._away_retry.run(lambda: self._analyse_with_waits(job))
-            outcome = await traced_analysis(job, analysis)
+            return await traced_analysis(job, analysis)
         except FootageAwayError as error:
             self._writer.give_up(job, SkipReason.AWAY, error)
         except FootageError as error:
             self._writer.give_up(job, SkipReason.UNREADABLE, error)
         except WorkerError as error:
             self._writer.give_up(job, SkipReason.FAILED, error)
-        else:
-            if job.queue is WindowQueue.LIVE:
-                self._notify_observers(job, outcome, lease)
-            await self._writer.add(job, outcome, lease)
+        return None
 
     def _notify_observers(
         self, job: ScheduledWindow, outcome: AnalysisOutcome, lease: LeasedPartition
@@ -476,9 +484,11 @@ class AnalysisService:
         outcome = await self._workers.do(task)
         if outcome.sub_stream is not None:
             self._sub_streams[job.key] = outcome.sub_stream
-        if not outcome.changed and not task.audit:
-            self._detection_budget.spend(outcome.stages.get("detector", StageCount()).cost_us)
-        self._tiling_budget.spend(outcome.stages.get("tiles", StageCount()).cost_us)
+        detector, tiles = outcome.stages.get("detector"), outcome.stages.get("tiles")
+        if detector is not None and not outcome.changed and not task.audit:
+            self._detection_budget.spend(detector.cost_us)
+        if tiles is not None:
+            self._tiling_budget.spend(tiles.cost_us)
         return outcome
 
     def _build_task(self, job: ScheduledWindow) -> AnalysisTask:

@@ -109,17 +109,18 @@ class LiveResultStorage(WindowWriter):
         disabled_classes: DisabledClassLog,
         on_saved: Callable[[Window, Sequence[Contribution]], None],
     ) -> None:
-        """`on_saved` gets the objects of each window that was written on its own."""
+        """`on_saved` gets the objects of each window that `write_all` has written."""
         super().__init__(database, PIPELINE_VERSION, rules_of=load_camera_rules)
         self._disabled_classes = disabled_classes
         self._on_saved = on_saved
 
     @override
-    async def write(self, result: WindowResult) -> None:
-        """Record disabled classes, then write; an earlier result is replaced."""
-        await self._disabled_classes.save([result.window])
-        await super().write(result)
-        self._on_saved(result.window, result.objects)
+    async def write_all(self, results: Sequence[WindowResult]) -> None:
+        """Record disabled classes, then write; earlier results are replaced."""
+        await self._disabled_classes.save([each.window for each in results])
+        await super().write_all(results)
+        for each in results:
+            self._on_saved(each.window, each.objects)
 
     @override
     async def write_many(self, results: Sequence[WindowResult]) -> UnwrittenResults:

@@ -57,13 +57,12 @@ class MemoryStorage:
             windows=frozenset((result.window.key, result.window.start_us) for result in here),
         )
 
-    async def write(self, result: WindowResult) -> None:
-        self.writes += 1
-        self.results[result.window.start_us] = result
+    async def write_all(self, results: Sequence[WindowResult]) -> None:
+        self.writes += len(results)
+        self.results |= {each.window.start_us: each for each in results}
 
     async def write_many(self, results: Sequence[WindowResult]) -> UnwrittenResults:
-        for each in results:
-            await self.write(each)
+        await self.write_all(results)
         return (), ()
 
     async def skip(self, windows: Sequence[SkippedWindow]) -> Sequence[SkippedWindow]:

@@ -71,13 +71,13 @@ class BackfillFixture:
                 )
             )  # fmt: skip
             memory = outcome.state
-            await storage.write(
+            await storage.write_all([
                 WindowResult(
                     window=window, version=PIPELINE_VERSION, partition=key.partition,
                     position=StreamPosition(1, number), looked_us=window.end_us,
                     objects=outcome.findings.objects, changed=outcome.findings.changed,
                     stages=outcome.findings.stages,
-                )
+                )]
             )  # fmt: skip
 
 

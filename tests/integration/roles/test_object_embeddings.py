@@ -105,7 +105,7 @@ async def _see_twice(database: TenantDatabase, street: Recording) -> None:
         )
         working = asyncio.create_task(beside.run())
         for number in (40, 50):  # a key frame and another picture of a GOP
-            await storage.write(_result(key, number))
+            await storage.write_all([_result(key, number)])
         counts = beside.embeddings.counts if beside.embeddings else {}
         await _until(beside, lambda: counts["kept"] == 8)
         assert counts["wished"] == 8

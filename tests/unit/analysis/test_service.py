@@ -197,12 +197,12 @@ class MemoryStorage:
         self._here()
         return ResumePoint(position=self.positions.get(partition), windows=self.settled)
 
-    async def write(self, result: WindowResult) -> None:
+    async def write_all(self, results: Sequence[WindowResult]) -> None:
         self._here()
         await self.writable.wait()
-        if (error := self.errors_by_camera.get(result.window.camera)) is not None:
+        if (error := self.errors_by_camera.get(results[0].window.camera)) is not None:
             raise error
-        self.written.append(result)
+        self.written += results
 
     async def write_many(self, results: Sequence[WindowResult]) -> UnwrittenResults:
         self._here()

@@ -1,4 +1,4 @@
-"""Writes the results of analysed windows, one transaction each.
+"""Writes the results of analysed windows, alone or several in one transaction.
 
 `write` does this: 1. lock the tenant's part of the partition; 2. save the window as analysed and
 update the counts; 3. delete its earlier contributions; 4. add the new ones; 5. rebuild the events
@@ -24,6 +24,7 @@ from kilocam.core.analysis_results import (
     UnwrittenResults,
     WindowResult,
 )
+from kilocam.core.rules import Rule
 from kilocam.database import (
     SYSTEM,
     DatabaseError,
@@ -42,6 +43,7 @@ from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.ranking import use_custom_plans
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.unstorable_windows import UnstorableWindows
+from kilocam.events.store.write_groups import WriteGroups
 
 _SQL = load_queries("kilocam.events")
 
@@ -69,6 +71,7 @@ class WindowWriter:
         self._rules_of = rules_of
         self._clock = clock or SystemClock()
         self._unstorable = UnstorableWindows(database, self._clock)
+        self._groups = WriteGroups(self._replace_group)
         self._members: set[tuple[int, str]] = set()
         self._cameras: dict[CameraKey, int] = {}
         """The time of the last window saved for each camera."""
@@ -97,12 +100,7 @@ class WindowWriter:
         try:
             async with self._locked_transaction(tenant, [result]) as transaction:
                 lost = await _save_analysed_window(transaction, result)
-                added = [(result.window, each) for each in result.objects]
-                touched = await add_contributions(
-                    transaction, tenant, ContributionKind.DETECTION, added, lost
-                )
-                if self._rules_of is not None:
-                    await apply_rules(transaction, self._rules_of, result.window, touched)
+                await self._add_objects(transaction, tenant, [(result, lost)])
         except UnknownTenant:
             self._unstorable.tenant_missing(tenant)
             self.missing_tenant_count += 1
@@ -118,6 +116,12 @@ class WindowWriter:
             self._unstorable.write_failed(result.window, error)
         else:
             self._unstorable.clear(tenant, day, result.window)
+
+    async def write_all(self, results: Sequence[WindowResult]) -> None:
+        """As `write` for each result of one tenant; concurrent calls share a transaction."""
+        if not await self._groups.write(results):
+            for result in results:  # written one by one, each gets its own error
+                await self.write(result)
 
     async def write_many(self, results: Sequence[WindowResult]) -> UnwrittenResults:
         """Write many new windows quickly, with one transaction per tenant and day.
@@ -215,33 +219,58 @@ class WindowWriter:
             await transaction.execute(_SQL["put_member"], SYSTEM, partition, tenant)
         self._members.add((partition, tenant))
 
+    async def _replace_group(self, results: Sequence[WindowResult]) -> bool:
+        """Write new and known windows of a tenant; False if one of them cannot be stored."""
+        tenant = results[0].window.tenant
+        latest = {(_write_order(each), each.version): each for each in results}
+        ordered = sorted(latest.values(), key=_write_order)
+        days = [valid_day(each.window.start_us) for each in ordered]
+        if None in days:
+            return False
+        try:
+            async with self._locked_transaction(tenant, ordered) as transaction:
+                new = await _save_new_windows(transaction, tenant, ordered)
+                written = [
+                    (
+                        each,
+                        []
+                        if each.window in new
+                        else await _save_analysed_window(transaction, each),
+                    )
+                    for each in ordered
+                ]
+                await self._add_objects(transaction, tenant, written)
+        except (DatabaseUnavailable, StatementTimeout):
+            raise
+        except (DatabaseError, ConfigError):
+            return False
+        for each, day in zip(ordered, days, strict=True):
+            assert day is not None
+            self._unstorable.clear(tenant, day, each.window)
+        return True
+
     async def _save_new(self, tenant: str, group: Sequence[WindowResult]) -> set[Window]:
         """Save new windows and return them; known ones stay unchanged."""
         ordered = sorted(group, key=_write_order)
         async with self._locked_transaction(tenant, ordered) as transaction:
-            rows = await transaction.fetch(
-                _SQL["put_analysed_windows"], tenant,
-                [each.window.camera for each in ordered],
-                [each.window.start_us for each in ordered],
-                [each.version for each in ordered],
-                [each.window.end_us for each in ordered],
-                [each.partition for each in ordered],
-                [each.position.epoch for each in ordered],
-                [each.position.sequence for each in ordered],
-                [each.looked_us for each in ordered],
-                [each.changed for each in ordered],
-                [_stages(each) for each in ordered],
-            )  # fmt: skip
-            new = {(row["camera"], row["start_us"]) for row in rows}
-            saved = [e for e in group if (e.window.camera, e.window.start_us) in new]
-            added = [(each.window, one) for each in saved for one in each.objects]
-            await use_custom_plans(transaction)  # planning costs little for this many rows
-            await add_contributions(transaction, tenant, ContributionKind.DETECTION, added)
-            if self._rules_of is not None:
-                for each in saved:
-                    touched = sorted({one.event_id for one in each.objects})
-                    await apply_rules(transaction, self._rules_of, each.window, touched)
-        return {each.window for each in saved}
+            new = await _save_new_windows(transaction, tenant, ordered)
+            if saved := [each for each in group if each.objects and each.window in new]:
+                await use_custom_plans(transaction)  # planning costs little for this many rows
+                await self._add_objects(transaction, tenant, [(each, []) for each in saved])
+        return new
+
+    async def _add_objects(
+        self, transaction: Transaction, tenant: str, saved: Sequence[tuple[WindowResult, list[str]]]
+    ) -> None:
+        """Update events and rule hits; each window comes with the events that it had added to."""
+        added = [(result.window, each) for result, _ in saved for each in result.objects]
+        all_lost = {event for _, lost in saved for event in lost}
+        await add_contributions(transaction, tenant, ContributionKind.DETECTION, added, all_lost)
+        if self._rules_of is not None:
+            rules_of = _loading_once(self._rules_of)
+            for result, lost in saved:
+                touched = sorted({*lost, *(each.event_id for each in result.objects)})
+                await apply_rules(transaction, rules_of, result.window, touched)
 
     async def _skip_group(self, tenant: str, day: date, group: Sequence[SkippedWindow]) -> int:
         """Save skipped windows; returns how many can never be stored."""
@@ -335,6 +364,39 @@ def _log_refused(group: Sequence[SkippedWindow], error: Exception) -> int:
         len(group), first.tenant, first.start_us, error,
     )  # fmt: skip
     return len(group)
+
+
+def _loading_once(rules_of: LoadRules) -> LoadRules:
+    """For one transaction: loads the rules of each camera once."""
+    loaded: dict[str, Sequence[Rule]] = {}
+
+    async def load(transaction: Transaction, tenant: str, camera: str) -> Sequence[Rule]:
+        if camera not in loaded:
+            loaded[camera] = await rules_of(transaction, tenant, camera)
+        return loaded[camera]
+
+    return load
+
+
+async def _save_new_windows(
+    transaction: Transaction, tenant: str, ordered: Sequence[WindowResult]
+) -> set[Window]:
+    """Save new windows without their objects, and return them; known ones stay unchanged."""
+    rows = await transaction.fetch(
+        _SQL["put_analysed_windows"], tenant,
+        [each.window.camera for each in ordered],
+        [each.window.start_us for each in ordered],
+        [each.version for each in ordered],
+        [each.window.end_us for each in ordered],
+        [each.partition for each in ordered],
+        [each.position.epoch for each in ordered],
+        [each.position.sequence for each in ordered],
+        [each.looked_us for each in ordered],
+        [each.changed for each in ordered],
+        [_stages(each) for each in ordered],
+    )  # fmt: skip
+    new = {(row["camera"], row["start_us"]) for row in rows}
+    return {e.window for e in ordered if (e.window.camera, e.window.start_us) in new}
 
 
 async def _save_analysed_window(transaction: Transaction, result: WindowResult) -> list[str]:

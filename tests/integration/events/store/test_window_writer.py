@@ -1,5 +1,6 @@
 """Windows are written in one transaction, and repeated writes give the same state."""
 
+import asyncio
 import random
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
@@ -435,6 +436,41 @@ async def test_write_many_stores_the_same_rows_as_write(
         rows = await transaction.fetch("select * from window_state order by camera, start")
     kept = [{name: row[name] for name in row.keys() - {"camera", "partition"}} for row in rows]
     assert kept[:5] == kept[5:]
+
+
+async def test_concurrent_calls_store_the_same_as_single_writes(env: EventsFixture) -> None:
+    def analyses(tenant: str, camera: str, first: int) -> list[list[WindowResult]]:
+        """Each rewrites the window before it; the last one withdraws an event."""
+        key = CameraKey(tenant, camera)
+        stays = [make_contribution(first, n, score=0.5 + n / 10) for n in range(3)]
+        return [
+            [make_result(0, stays[0], key=key)],
+            [
+                make_result(0, replace(stays[0], label="car"), key=key),
+                make_result(1, stays[1], make_contribution(first + 1, 1), key=key),
+            ],
+            [make_result(1, stays[1], key=key), make_result(2, stays[2], key=key)],
+        ]
+
+    for gate, yard in zip(
+        analyses("default", "gate", -4), analyses("default", "yard", -2), strict=True
+    ):
+        await asyncio.gather(env.windows.write_all(gate), env.windows.write_all(yard))
+    for gate, yard in zip(
+        analyses("other", "gate", -4), analyses("other", "yard", -2), strict=True
+    ):
+        for each in (*gate, *yard):
+            await env.windows.write(each)
+    assert len((await env.queries.events("default", ALL)).items) == 2
+    assert await state(env) == await state(env, "other")
+
+
+async def test_invalid_window_fails_only_its_own_call(env: EventsFixture) -> None:
+    invalid = moved(make_result(0), T0, camera="ga\0te")
+    calls = [[make_result(0, make_contribution(0, 0))], [invalid]]
+    outcomes = await asyncio.gather(*map(env.windows.write_all, calls), return_exceptions=True)
+    assert [type(each) for each in outcomes] == [type(None), ResultRejected]
+    assert len((await env.queries.events("default", ALL)).items) == 1
 
 
 async def test_write_many_returns_known_windows(env: EventsFixture) -> None:

@@ -1,0 +1,75 @@
+"""Lets callers that write windows of one tenant at the same time share a transaction.
+
+A transaction has about ten statements, whether it writes one window or twenty.
+"""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass, field
+
+from kilocam.core.analysis_results import WindowResult
+from kilocam.database import DatabaseError
+
+GATHER_S = 0.1
+"""Time between the starts of two transactions while callers compete. A lone caller never waits."""
+
+
+@dataclass(slots=True, eq=False)
+class _Call:
+    results: Sequence[WindowResult]
+    outcome: bool | DatabaseError | None = None
+    """Whether its group was stored; None until that was tried."""
+
+
+@dataclass(slots=True)
+class _TenantCalls:
+    calls: list[_Call] = field(default_factory=list)
+    lock: asyncio.Lock = field(default_factory=asyncio.Lock)
+    not_before_s: float = 0.0
+
+
+class WriteGroups:
+    """Groups calls. The first caller that waits writes for all; tenants do not wait for each other.
+
+    Args:
+        write: stores results of one tenant in one transaction, and returns whether it did.
+        gather_s: see `GATHER_S`.
+    """
+
+    def __init__(
+        self,
+        write: Callable[[Sequence[WindowResult]], Awaitable[bool]],
+        gather_s: float = GATHER_S,
+    ) -> None:
+        self._write = write
+        self._gather_s = gather_s
+        self._tenants: defaultdict[str, _TenantCalls] = defaultdict(_TenantCalls)
+
+    async def write(self, results: Sequence[WindowResult]) -> bool:
+        """Write results of one tenant; returns or raises what `write` did for their group."""
+        tenant, call = self._tenants[results[0].window.tenant], _Call(results)
+        tenant.calls.append(call)
+        try:
+            async with tenant.lock:
+                if call.outcome is None:
+                    await self._write_group(tenant)
+        finally:
+            tenant.calls.remove(call)
+        if isinstance(call.outcome, DatabaseError):
+            raise call.outcome
+        return bool(call.outcome)
+
+    async def _write_group(self, tenant: _TenantCalls) -> None:
+        clock = asyncio.get_running_loop().time
+        await asyncio.sleep(max(0.0, tenant.not_before_s - clock()))
+        started_s, group = clock(), [call for call in tenant.calls if call.outcome is None]
+        outcome: bool | DatabaseError
+        try:
+            outcome = await self._write([each for call in group for each in call.results])
+        except DatabaseError as error:
+            outcome = error
+        for call in group:
+            call.outcome = outcome
+        if len(tenant.calls) > 1:
+            tenant.not_before_s = started_s + self._gather_s
