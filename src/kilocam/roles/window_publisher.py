@@ -1,9 +1,10 @@
 """Publishes every window of footage on the queue, so that it is analysed.
 
-While the queue works, a window is published soon after its key frame is stored. Windows are
-collected for a moment, because a message costs more than its content. While the queue is down,
-nothing is kept here. Once it is back, the missing windows are read from the stored footage, from
-the watermark on. A window may be published twice, which analysis tolerates.
+A window is published soon after its key frame is stored. Windows are collected for a moment,
+because a message costs more than its content. While the queue is slow or down, they wait in memory.
+Those that do not fit there, or that an earlier process left, are read from the stored footage, from
+the watermark on; new windows do not wait for them. A window may be published twice, which analysis
+tolerates.
 """
 
 import asyncio
@@ -11,9 +12,8 @@ import itertools
 import json
 import logging
 import time
-from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
 
@@ -22,18 +22,17 @@ from kilocam.core import GopRef, GopRefs, now_us
 from kilocam.core.status_file import StatusFile
 from kilocam.record import NO_KEYS, LogPosition, LogStatus, RecordCipher, replay
 from kilocam.roles.message_schemas import gop_subject, gops_message_id
-from kilocam.roles.published_windows import trace_published, trace_when_published
+from kilocam.roles.published_windows import trace_published
 from kilocam.roles.window_selector import SILENT_US, WindowSelector
 
 _log = logging.getLogger(__name__)
 
 MAX_WINDOW_AGE_US = 3_600_000_000
 """Older windows are not analysed any more, so they are not published either."""
-_BATCH = 128
-"""Windows published at once from stored footage. The queue accepts 512 unacknowledged messages, and
-new windows need some of them."""
-_MAX_UNACKNOWLEDGED = 20_000
-"""Limits the memory if the watermark cannot move because a disk hangs: 40 s of 1000 cameras."""
+_BATCH = 2_000
+"""Windows published at once. They fit into one message of 1 MiB, if they have the same subject."""
+_MAX_COLLECTED = 60_000
+"""Windows that wait for the queue: a minute of 2000 cameras, in 20 MB."""
 _PAUSE_S = 0.01
 """Pause after each message: with 1000 cameras, 64 messages for 64 partitions every 0.6 s."""
 _SELECTOR_LEAD_US = 3 * SILENT_US
@@ -43,14 +42,7 @@ _WARN_AFTER_S = 5.0
 _SEND_S = 10.0
 _FLUSH_S = 10.0
 
-
-@dataclass(frozen=True, slots=True)
-class _Sent:
-    """Published windows up to a position, not yet acknowledged."""
-
-    upto: LogPosition
-    windows: int
-    messages: Sequence[asyncio.Future[int]]
+_BySubject = Mapping[str, tuple[GopRef, ...]]
 
 
 class RecorderLog(Protocol):
@@ -91,11 +83,15 @@ class WindowPublisher:
         self._recorder = recorder
         self._mark = LogPosition(recorder=recorder, sequence=0)
         self._saved = self._mark
+        self._acknowledged = self._mark
+        """The queue has all collected windows up to here."""
         self._collected: list[tuple[GopRef, LogPosition]] = []
         self._waiting = asyncio.Event()
-        self._sent: deque[_Sent] = deque()
-        self._unacknowledged = 0
-        self._behind = True
+        self._is_collecting = False
+        self._missing_upto: int | None = None
+        """Windows between the watermark and this sequence number were not collected."""
+        self._is_repeating = False
+        """The queue has failed, and messages are being sent again."""
         self._problem = ""
         self._problem_since = 0.0
         self._logged = ""
@@ -107,98 +103,118 @@ class WindowPublisher:
 
     @property
     def behind(self) -> bool:
-        """Whether windows must be read from stored footage."""
-        return self._behind
+        """Whether windows wait for the queue, in memory or in stored footage."""
+        return self._is_repeating or self._has_missing
+
+    @property
+    def _has_missing(self) -> bool:
+        return not self._is_collecting or self._missing_upto is not None
 
     def announce(self, ref: GopRef, position: LogPosition) -> None:
-        """Publish a window soon; while behind, it is read from stored footage later."""
+        """Publish a window soon; if too many wait, it is read from stored footage later."""
         selected = self.selector.select(ref)
-        if self._behind or not selected:
+        if not self._is_collecting or not selected:
             return
-        if self._unacknowledged >= _MAX_UNACKNOWLEDGED:
-            self._fall_behind("the queue or the disk does not respond")
+        if len(self._collected) >= _MAX_COLLECTED:
+            self._fall_behind("the queue does not respond")
             return
-        self._unacknowledged += len(selected)
         for each in selected:
             self._collected.append((each, position))
         self._waiting.set()
 
     async def run(self, log: RecorderLog) -> None:
         """Publish windows, update the watermark, and catch up when behind, until cancelled."""
+        self._start_collecting(log)
         self._mark = self._saved = await asyncio.to_thread(self._load)
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._publish_on())
             tasks.create_task(self._settle_on(log))
 
+    def _start_collecting(self, log: RecorderLog) -> None:
+        self._is_collecting, self._missing_upto = True, log.status().accepted
+
+    def _fall_behind(self, why: object) -> None:
+        """Forget all collected windows; they are read from stored footage later."""
+        self._log_problem(f"new footage is analysed later: {why}")
+        self._is_collecting = False
+        self._collected.clear()
+
     async def _publish_on(self) -> None:
+        """One round follows the other, so a slow queue gets fewer and larger messages."""
+        clock = asyncio.get_running_loop().time
         while True:
             await self._waiting.wait()
-            await asyncio.sleep(self._publish() * _PAUSE_S)
+            self._waiting.clear()
+            started_s, messages = clock(), 0
+            try:
+                while self._collected and (not messages or len(self._collected) >= _BATCH):
+                    messages = await self._publish_collected()
+            except Exception as error:  # noqa: BLE001 - edge of a task: recording needs no queue
+                self._fall_behind(str(error) or repr(error))
+            if self._collected:
+                self._waiting.set()
+            await asyncio.sleep(started_s + messages * _PAUSE_S - clock())
 
-    def _publish(self) -> int:
+    async def _publish_collected(self) -> int:
         """Send a message for each tenant and partition; returns the number of messages."""
-        collected, self._collected = self._collected, []
-        self._waiting.clear()
-        if not collected:
-            return 0
-        together = _by_subject(ref for ref, _ in collected)
+        batch, self._collected = self._collected[:_BATCH], self._collected[_BATCH:]
+        # Several windows may have one position, so a part of them does not move the watermark.
+        upto = self._acknowledged if self._collected else max(at for _, at in batch)
+        together = _by_subject(ref for ref, _ in batch)
+        if unstored := await self._publish(together):
+            await self._repeat(unstored)
+        trace_published(together.values(), replayed=False)
+        self._acknowledged = upto
+        self.announced += len(batch)
+        return len(together)
+
+    async def _publish(self, together: _BySubject) -> _BySubject:
+        """Send each message once; returns those that the queue has not acknowledged."""
+        sent: dict[str, asyncio.Future[int]] = {}
+        with suppress(BusError):
+            for subject, refs in together.items():
+                sent[subject] = self._bus.publish(
+                    subject, GopRefs(refs=refs), id=gops_message_id(refs)
+                )
+        if sent:
+            await asyncio.wait(sent.values())
+        stored = {subject for subject, ack in sent.items() if not ack.exception()}
+        return {subject: refs for subject, refs in together.items() if subject not in stored}
+
+    async def _repeat(self, together: _BySubject) -> None:
+        """Send messages until the queue has stored them."""
+        self._is_repeating = True
         try:
-            sent = [
-                self._bus.publish(subject, GopRefs(refs=refs), id=gops_message_id(refs))
-                for subject, refs in together.items()
-            ]
-        except Exception as error:  # noqa: BLE001 - edge of a task: recording needs no queue
-            if not isinstance(error, BusError):
-                self._log_problem(f"new footage is analysed later: {error!r}")
-            self._behind = True  # earlier messages may still be acknowledged
-            self._unacknowledged -= len(collected)
-            return 0
-        self._sent.append(_Sent(max(at for _, at in collected), len(collected), sent))
-        trace_when_published(together.values(), sent)
-        return len(sent)
+            while True:
+                try:
+                    return await self._send(together)
+                except BusUnavailable as error:
+                    self._log_problem(f"new footage is analysed later: {error}")
+                await asyncio.sleep(_SETTLE_S)
+        finally:
+            self._is_repeating = False
 
     async def _settle_on(self, log: RecorderLog) -> None:
         while True:
             try:
-                self._settle()
-                if self._behind:
-                    await self._catch_up(log)
-                await self._save()
+                await self._catch_up(log)
             except Exception as error:  # noqa: BLE001 - edge of a task: recording needs no queue
-                # Otherwise newer windows would move the watermark past those not yet published.
-                self._fall_behind(str(error) or repr(error))
+                self._log_problem(f"new footage is analysed later: {str(error) or repr(error)}")
+            if not self._has_missing:
+                self._mark = max(self._mark, self._acknowledged)
+            if self._problem and not self.behind:
+                self._log_problem("")
+                _log.info("the queue works again, and new footage is analysed at once")
+            await self._save()
             await asyncio.sleep(_SETTLE_S)
 
-    def _settle(self) -> None:
-        """Move the watermark up to the first window that is not acknowledged."""
-        while self._sent and all(each.done() for each in self._sent[0].messages):
-            sent = self._sent.popleft()
-            failed = [each for each in sent.messages if each.cancelled() or each.exception()]
-            if failed:
-                self._fall_behind("cancelled" if failed[0].cancelled() else failed[0].exception())
-                return
-            self._mark = max(self._mark, sent.upto)
-            self.announced += sent.windows
-            self._unacknowledged -= sent.windows
-
-    def _fall_behind(self, why: object) -> None:
-        """Forget all unacknowledged windows; they are read from stored footage later."""
-        self._log_problem(f"new footage is analysed later: {why}")
-        self._behind = True
-        self._sent.clear()
-        self._collected.clear()
-        self._unacknowledged = 0
-
     async def _catch_up(self, log: RecorderLog) -> None:
-        await self._bus.wait_connected(_SEND_S)
-        await self._replay(log, log.status().accepted)
-        # From here on new windows are published directly. Those that were stored during the first
-        # pass are published by a second one, which ends exactly where the direct ones begin.
-        self._behind = False
-        await self._replay(log, log.status().accepted)
-        if self._problem:
-            self._log_problem("")
-            _log.info("the queue works again, and new footage is analysed at once")
+        if not self._is_collecting and not self._is_repeating:
+            self._start_collecting(log)
+        if self._missing_upto is not None:
+            await self._bus.wait_connected(_SEND_S)
+            await self._replay(log, self._missing_upto)
+            self._missing_upto = None
 
     async def _replay(self, log: RecorderLog, upto: int) -> None:
         """Publish the windows between the watermark and `upto`.
@@ -214,14 +230,16 @@ class WindowPublisher:
         found = _selected(replay(self._paths, position, self._cipher), start)
         wanted = itertools.takewhile(lambda item: item[1].sequence <= upto, found)
         while batch := await asyncio.to_thread(lambda: list(itertools.islice(wanted, _BATCH))):
-            await self._send(batch)
+            oldest_us = now_us() - MAX_WINDOW_AGE_US
+            together = _by_subject(ref for ref, _ in batch if ref.start_us >= oldest_us)
+            await self._send(together)
+            trace_published(together.values(), replayed=True)
+            self.announced += sum(map(len, together.values()))
             self._mark = max(self._mark, batch[-1][1])
             await self._save()
         self._mark = max(self._mark, LogPosition(recorder=self._recorder, sequence=upto))
 
-    async def _send(self, batch: Sequence[tuple[GopRef, LogPosition]]) -> None:
-        oldest = now_us() - MAX_WINDOW_AGE_US
-        together = _by_subject(ref for ref, _ in batch if ref.start_us >= oldest)
+    async def _send(self, together: _BySubject) -> None:
         sending = [
             self._bus.send(
                 subject, GopRefs(refs=refs), id=gops_message_id(refs), deadline_s=_SEND_S
@@ -231,8 +249,6 @@ class WindowPublisher:
         for outcome in await asyncio.gather(*sending, return_exceptions=True):
             if isinstance(outcome, BaseException):
                 raise outcome
-        trace_published(together.values(), replayed=True)
-        self.announced += sum(map(len, together.values()))
 
     def _log_problem(self, problem: str) -> None:
         """Log each problem once if it lasts: at a stop the queue ends before this process."""

@@ -12,6 +12,7 @@ from tests.fakes.pieces import GATE, piece, session
 from kilocam.bus import WINDOWS_STREAM, Bus
 from kilocam.core import CameraKey, GopRef, GopRefs, now_us
 from kilocam.record import LogStatus, LogWriter
+from kilocam.roles import window_publisher
 from kilocam.roles.message_schemas import SCHEMAS, gops_message_id
 from kilocam.roles.window_publisher import RecorderLog, WindowPublisher
 
@@ -131,7 +132,7 @@ async def test_windows_stored_during_replay_are_published(tmp_path: Path, server
 
 
 class HeldUpLog:
-    """A window comes during each of the first two flushes; the second one takes too long."""
+    """A window comes during the first flush, which takes too long."""
 
     def __init__(self, recording: Recording, bus: Bus) -> None:
         self._recording = recording
@@ -144,14 +145,14 @@ class HeldUpLog:
 
     def flush(self, timeout_s: float = 10.0) -> bool:
         self._flushes += 1
-        if self._flushes <= 2:
-            asyncio.run_coroutine_threadsafe(self._record(self._flushes), self._loop).result()
-        return self._flushes != 2 and self._recording.writer.flush(timeout_s)
+        if self._flushes == 1:
+            asyncio.run_coroutine_threadsafe(self._record(), self._loop).result()
+        return self._flushes != 1 and self._recording.writer.flush(timeout_s)
 
-    async def _record(self, flush: int) -> None:
+    async def _record(self) -> None:
         self._recording.window()
-        if flush == 2:  # by now it is announced at once
-            assert await announced(self._bus, 1) == self._recording.windows[1:]
+        # It does not wait for the older window, which is read from stored footage.
+        assert await announced(self._bus, 1) == self._recording.windows[1:]
 
 
 @pytest.mark.asyncio
@@ -160,8 +161,28 @@ async def test_windows_are_published_after_a_slow_disk(tmp_path: Path, server: S
     async with Bus(server.target, SCHEMAS, name=RECORDER) as bus:
         recording = Recording(tmp_path, bus)
         await bus.wait_connected(20)
+        recording.window()
         async with recording.fed(HeldUpLog(recording, bus)):
-            assert sorted(set(await announced(bus, 2))) == recording.windows
+            assert await announced(bus, 2) == recording.windows[::-1]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("fits", [True, False])
+async def test_windows_wait_for_the_queue_in_memory_or_in_footage(
+    tmp_path: Path, server: Server, monkeypatch: pytest.MonkeyPatch, *, fits: bool
+) -> None:
+    monkeypatch.setattr(window_publisher, "_MAX_COLLECTED", 100 if fits else 5)
+    monkeypatch.setattr(window_publisher, "_BATCH", 7)
+    async with Bus(server.target, SCHEMAS, name=RECORDER) as bus:
+        recording = Recording(tmp_path, bus)
+        async with recording.fed():
+            for _ in range(20):
+                await asyncio.sleep(0)
+                recording.window()
+            await asyncio.to_thread(server.start)
+            assert sorted(set(await announced(bus, 20))) == recording.windows
+            if fits:
+                assert await announced(bus, 20) == recording.windows
 
 
 @pytest.mark.asyncio
