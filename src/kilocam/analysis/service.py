@@ -76,6 +76,8 @@ MAX_STORING = 64
 """No analysis begins while so many results are being written."""
 MIN_WAIT_S = 0.05
 """Quiet cameras that become due within this time are analysed together."""
+RECOUNT_US = 2_500
+"""For each camera, the time until the backlog is counted again."""
 _UNMEASURED = StreamMeasurement()
 
 
@@ -172,6 +174,7 @@ class AnalysisService:
         self._backlog_lock = asyncio.Lock()
         """Lets one partition at a time read its backlog."""
         self._analysing_count = self._storing_count = 0
+        self._backlog, self._backlog_counted_us = (0, 0), 0
         self._away_retry = AwayRetry()
         self._wake = asyncio.Event()
         """Set when a window may have become due, or an analysis has ended."""
@@ -198,8 +201,15 @@ class AnalysisService:
         self._wake.set()
 
     def backlog(self) -> tuple[int, int]:
-        """Windows in the backlog of all cameras, and the age of the oldest in microseconds."""
-        return self._scheduler.backlog(self._clock.wall_us())
+        """Windows in the backlog of all cameras, and the age of the oldest in microseconds.
+
+        Counting looks at each camera, so with thousands of cameras the answer is some seconds old.
+        """
+        now_us = self._clock.monotonic_us()
+        if now_us - self._backlog_counted_us >= self._scheduler.cameras * RECOUNT_US:
+            self._backlog_counted_us = now_us
+            self._backlog = self._scheduler.backlog(self._clock.wall_us())
+        return self._backlog
 
     def counts(self) -> dict[CameraKey, WindowCounts]:
         """Window counts of each camera in the leased partitions."""

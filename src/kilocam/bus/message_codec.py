@@ -11,7 +11,6 @@ import json
 import types
 import typing
 from collections.abc import Callable, Iterable, Mapping
-from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum, Flag
 
@@ -248,12 +247,15 @@ def _dataclass_reader(kind: type) -> _Convert:
 
     def read(value: object) -> object:
         given = _object(kind, value)
-        # Nearly all values are valid, so the wrong field is only searched after a failure.
-        with suppress(KeyError, ValueError, TypeError, ArithmeticError, UnreadableMessage):
+        try:
             # Windows, hundreds a second, need no conversion.
             if as_is and list(given) == names and list(map(type, given.values())) == kinds:
                 return kind(**given)
             return kind(**{name: readers[name](item) for name, item in given.items()})
+        except (KeyError, ValueError, TypeError, ArithmeticError, UnreadableMessage):
+            return read_slowly(given)  # nearly all values are valid, so only now find the field
+
+    def read_slowly(given: dict[str, object]) -> object:
         if unknown := given.keys() - readers.keys():
             raise UnreadableMessage(f"{kind.__name__} has no {', '.join(sorted(unknown))}")
         if missing := required - given.keys():

@@ -1,7 +1,7 @@
 """Reads a stream in order and without end, from a position that the caller saves."""
 
 import logging
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Iterator
 from contextlib import aclosing
 from dataclasses import dataclass
 from enum import Enum
@@ -26,6 +26,7 @@ from kilocam.core import RetryDelay, StreamPosition
 
 _FORGOTTEN_AFTER_S = 30.0
 _UNREAD_S = 5.0
+_SHORT_REPLY_TOKENS = 9
 
 _log = logging.getLogger(__name__)
 
@@ -95,17 +96,12 @@ class OrderedConsumer:
         async with aclosing(pull_messages(session, server, self._stream, name)) as msgs:
             async for msg in msgs:
                 count += 1
-                meta = msg.metadata
-                if meta.sequence.consumer != count:
+                sequence, number, published_ns, pending = _metadata(msg)
+                if number != count:
                     raise BusUnavailable(f"a message of {self._subject} was lost on the way")
-                self._after = StreamPosition(start.epoch, meta.sequence.stream)
-                yield RawMessage(
-                    msg,
-                    self._after,
-                    to_microseconds(meta.timestamp),
-                    meta.num_pending,
-                    fresh=count == 1 and waiting > 0,
-                )
+                self._after = StreamPosition(start.epoch, sequence)
+                is_fresh = count == 1 and waiting > 0
+                yield RawMessage(msg, self._after, published_ns // 1000, pending, is_fresh)
 
     async def _consumer(self, session: BusSession) -> tuple[ConsumerConfig, StreamPosition]:
         with map_nats_errors(self._connection.target.redacted_url):
@@ -133,6 +129,16 @@ class OrderedConsumer:
     def _policy(self) -> DeliverPolicy:
         last_only = self._first is StartFrom.LAST_OF_EACH
         return DeliverPolicy.LAST_PER_SUBJECT if last_only else DeliverPolicy.ALL
+
+
+def _metadata(msg: Msg) -> Iterator[int]:
+    """Sequence in the stream, sequence of the consumer, time, and number of messages after it.
+
+    They stand in the reply subject, in one of two forms (ADR-15). `Msg.metadata` is much slower.
+    """
+    tokens = msg.reply.split(".")
+    first = 5 if len(tokens) == _SHORT_REPLY_TOKENS else 7
+    return map(int, tokens[first : first + 4])
 
 
 @dataclass(frozen=True, slots=True)

@@ -69,16 +69,12 @@ async def pull_messages(
         BusUnavailable: the connection, stream or consumer is lost; continue with a new session.
     """
     client = session.client
-    queue: asyncio.Queue[Msg | None] = asyncio.Queue()  # limited by the batch size of requests
+    queue = _AnswerQueue(server)
     lost = asyncio.ensure_future(session.lost.wait())
-    lost.add_done_callback(lambda _: queue.put_nowait(None))
-
-    async def take(msg: Msg) -> None:
-        queue.put_nowait(msg)
-
+    lost.add_done_callback(lambda _: queue.fail("was lost"))
     with map_nats_errors(server):
         inbox = client.new_inbox()
-        subscription = await client.subscribe(inbox, cb=take)
+        subscription = await client.subscribe(inbox, cb=queue.put)
     try:
         while True:
             with map_nats_errors(server):
@@ -89,6 +85,7 @@ async def pull_messages(
                 yield msg
     finally:
         lost.cancel()
+        queue.close()
         if not session.lost.is_set():
             with suppress(OSError, nats.errors.Error):
                 await subscription.unsubscribe()
@@ -104,11 +101,50 @@ def _request() -> bytes:
     ).encode()
 
 
-async def _answers(server: str, queue: asyncio.Queue[Msg | None]) -> AsyncGenerator[Msg, None]:
+class _AnswerQueue:
+    """The server's answers to a consumer; their number is limited by the batch size of requests.
+
+    One timer watches for silence, because a timeout for each message costs as much as reading it.
+    """
+
+    def __init__(self, server: str) -> None:
+        self._server = server
+        self._loop = asyncio.get_running_loop()
+        self._queue: asyncio.Queue[Msg | str] = asyncio.Queue()
+        self._waiting_since_s: float | None = None
+        self._timer = self._loop.call_later(_SILENCE_S, self._check_silence)
+
+    async def put(self, msg: Msg) -> None:
+        self._queue.put_nowait(msg)
+
+    def fail(self, problem: str) -> None:
+        self._queue.put_nowait(problem)
+
+    def close(self) -> None:
+        self._timer.cancel()
+
+    async def get(self) -> Msg:
+        self._waiting_since_s = self._loop.time()
+        answer = await self._queue.get()
+        self._waiting_since_s = None
+        if isinstance(answer, str):
+            raise BusUnavailable(f"the connection to {self._server} {answer}")
+        return answer
+
+    def _check_silence(self) -> None:
+        since_s = self._waiting_since_s
+        silent_s = 0.0 if since_s is None else self._loop.time() - since_s
+        if silent_s >= _SILENCE_S:
+            self.fail("is silent")
+        else:
+            self._timer = self._loop.call_later(_SILENCE_S - silent_s, self._check_silence)
+
+
+async def _answers(server: str, queue: _AnswerQueue) -> AsyncGenerator[Msg, None]:
     """The answers to one request: messages, heartbeats, finally a status (ADR-13)."""
     received = 0
     while received < _BATCH:
-        msg = await _next(server, queue)
+        msg = await queue.get()
         status = msg.headers.get("Status") if msg.headers and not msg.data else None
         if status is None:
             received += 1
@@ -118,17 +154,6 @@ async def _answers(server: str, queue: asyncio.Queue[Msg | None]) -> AsyncGenera
         elif status != "100":
             text = (msg.headers or {}).get("Description", status)
             raise BusUnavailable(f"the bus {server} ended a consumer: {text}")
-
-
-async def _next(server: str, queue: asyncio.Queue[Msg | None]) -> Msg:
-    try:
-        async with asyncio.timeout(_SILENCE_S):
-            msg = await queue.get()
-    except TimeoutError:
-        raise BusUnavailable(f"the connection to {server} is silent") from None
-    if msg is None:
-        raise BusUnavailable(f"the connection to {server} was lost")
-    return msg
 
 
 def to_microseconds(moment: datetime) -> int:

@@ -20,8 +20,11 @@ def picture_health_service(database: TenantDatabase) -> PictureHealthService:
 
     async def save(tenant: str, verdicts: Sequence[FaultVerdict]) -> Sequence[FaultVerdict]:
         try:
-            watched = await load_watched_cameras(database, tenant)
-            return await store.apply(tenant, [e for e in verdicts if e.key.camera in watched])
+            # After a start each camera reports that it has no faults; these begin no event.
+            if any(each.is_present for each in verdicts):
+                watched = await load_watched_cameras(database, tenant)
+                verdicts = [e for e in verdicts if e.key.camera in watched or not e.is_present]
+            return await store.apply(tenant, verdicts)
         except (FleetNotFound, EventsNotFound):
             return ()  # the tenant was deleted
         except (ResultRejected, InvalidEventRequest) as error:

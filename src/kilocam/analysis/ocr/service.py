@@ -113,15 +113,15 @@ class OcrQueue:
         self._cameras: dict[CameraKey, _Camera] = {}
         self._counts = counts
 
-    def add_summary(self, summary: AnalysisSummary, now_us: int) -> None:
-        """Add a request if the analysed window has a region that is due for OCR."""
+    def add_summary(self, summary: AnalysisSummary, now_us: int) -> bool:
+        """Add a request if the analysed window has a region that is due; returns whether it has."""
         camera = self._cameras.get(summary.key)
         if camera is None:
             camera = self._cameras[summary.key] = _Camera(TextTracker(summary.key), now_us)
         camera.texts.update_background(summary.window.start_us, summary.changed)
         region = self._region(summary, camera, now_us)
         if region is None or not self._is_due(camera, summary, region, now_us):
-            return
+            return False
         self._counts["wished"] += 1
         waiting = [each for each in camera.requests if not _is_same_place(each.region, region)]
         waiting = waiting[-MAX_REQUESTS_PER_CAMERA + 1 :]
@@ -129,6 +129,7 @@ class OcrQueue:
         camera.requests = deque(
             [*waiting, OcrRequest(summary=summary, region=region, requested_us=now_us)]
         )
+        return True
 
     def take(self, now_us: int) -> OcrRequest | None:
         """Remove and return the oldest request of the most overdue camera."""
@@ -233,8 +234,8 @@ class OcrService(ThrottledService[OcrRequest]):
     def looked(self, summary: AnalysisSummary) -> None:
         """Queue the region of an analysed window that is due for OCR."""
         self._key_frames_only = summary.key_frames_only
-        self._queue.add_summary(summary, self.clock.monotonic_us())
-        self._wake.set()
+        if self._queue.add_summary(summary, self.clock.monotonic_us()):
+            self._wake.set()  # not for each window: `take` looks at all cameras
 
     def dropped(self, partition: int) -> None:
         """Remove the cameras of a partition that this process no longer owns."""
