@@ -5,10 +5,13 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.motion_detection import Grey
+from kilocam.analysis.detection.motion_detection import WIDTH, Grey
 from kilocam.analysis.detection.pixel_blocks import OVERLAY_ROWS
+from kilocam.core.compiled import load_compiled
 
 Edges = NDArray[np.float32]
+MEASURES = load_compiled("kilocam.analysis.health._picture_measures").module
+"""Has the functions here and in `frozen_picture.py` that take bytes."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,6 +30,20 @@ class SceneFeatures:
 
 def measure_scene(grey: Grey) -> SceneFeatures:
     """Measure the picture of motion detection."""
+    measure = MEASURES.measure_grey if MEASURES else measure_grey
+    brightness, peak, spread, detail, edges = measure(grey.tobytes())
+    return SceneFeatures(
+        brightness=brightness,
+        peak=peak,
+        spread=spread,
+        detail=detail,
+        edges=np.frombuffer(edges, np.float32),
+    )
+
+
+def measure_grey(pixels: bytes, /) -> tuple[float, float, float, float, bytes]:
+    """The fields of `SceneFeatures`."""
+    grey = np.frombuffer(pixels, np.uint8).reshape(-1, WIDTH)
     inner = grey[OVERLAY_ROWS:-OVERLAY_ROWS].astype(np.float32)
     rows = inner[::2] + inner[1::2]
     cells = (rows[:, ::2] + rows[:, 1::2]) * np.float32(0.25)
@@ -36,13 +53,15 @@ def measure_scene(grey: Grey) -> SceneFeatures:
     detail = float(np.partition(curvature, tenth)[tenth])
     brightness = float(cells.sum()) / cells.size
     deviation = (cells - np.float32(brightness)).ravel()
-    return SceneFeatures(
-        brightness=brightness,
-        peak=float(cells.max()),
-        spread=(float(deviation @ deviation) / cells.size) ** 0.5,
-        detail=detail,
-        edges=_edges(inner, detail),
-    )
+    spread = (float(deviation @ deviation) / cells.size) ** 0.5
+    return brightness, float(cells.max()), spread, detail, _edges(inner, detail).tobytes()
+
+
+def strongest_contrast(contrasts: bytes, /) -> float:
+    """The mean contrast of the fifth of the blocks that have the most."""
+    first = len(contrasts) * 4 // 5
+    strongest = np.partition(np.frombuffer(contrasts, np.uint8), first)[first:]
+    return float(strongest.sum()) / strongest.size
 
 
 def _edges(cells: NDArray[np.float32], detail: float) -> Edges:

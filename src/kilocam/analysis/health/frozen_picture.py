@@ -11,8 +11,9 @@ from typing import NamedTuple
 
 import numpy as np
 
-from kilocam.analysis.detection.motion_detection import Grey
+from kilocam.analysis.detection.motion_detection import WIDTH, Grey
 from kilocam.analysis.detection.pixel_blocks import OVERLAY_ROWS, PixelBlocks
+from kilocam.analysis.health.features import MEASURES
 
 _COMPARED, _COMPARED_FROZEN = 4, 24
 """Earlier key frames; one of them probably had the same quantiser. Only few cameras need many."""
@@ -45,7 +46,7 @@ class FrozenPictureCheck:
     __slots__ = ("_first_us", "_grey", "_has_match", "_hints", "_key_frames", "_misses", "_usual")
 
     def __init__(self) -> None:
-        self._grey: Grey | None = None
+        self._grey: bytes | None = None
         self._key_frames: list[_KeyFrame] = []
         self._first_us = self._hints = self._misses = 0
         self._has_match = False
@@ -56,8 +57,8 @@ class FrozenPictureCheck:
         self, at_us: int, gop_us: int, grey: Grey, blocks: PixelBlocks
     ) -> tuple[bool, int] | None:
         """Whether the picture is frozen and since when; None if that is not known yet."""
-        before, self._grey = self._grey, grey
-        has_changed = before is not None and _has_changed(before, grey)
+        before, self._grey = self._grey, grey.tobytes()
+        has_changed = before is not None and _has_changed(before, self._grey)
         if has_changed:
             self._key_frames, self._has_match, self._misses = [], False, 0
         # Later pictures of a GOP may repeat its key frame, whatever the sensor gives.
@@ -93,19 +94,33 @@ class FrozenPictureCheck:
 
 def _equal_shares(new: PixelBlocks, earlier: Iterable[PixelBlocks]) -> list[float]:
     """For each earlier picture, the share of the blocks with texture that it has, too."""
-    contrasts = np.frombuffer(new.contrasts, np.uint8)
-    textured = contrasts >= max(_MIN_CONTRAST, int(contrasts.sum()) // contrasts.size)
-    count = max(int(np.count_nonzero(textured)), _MIN_BLOCKS)
-    comparable = b"".join(each.digests for each in earlier if each.size == new.size)
-    if not comparable:
-        return [0.0]
-    digests = np.frombuffer(comparable, np.uint64).reshape(-1, contrasts.size)
-    equal = (digests == np.frombuffer(new.digests, np.uint64)) & textured
-    return [int(each) / count for each in equal.sum(axis=1)]
+    comparable = b"".join([each.digests for each in earlier if each.size == new.size])
+    count = MEASURES.count_equal if MEASURES else count_equal
+    textured, equal = count(new.digests, new.contrasts, comparable, _MIN_CONTRAST)
+    return [each / max(textured, _MIN_BLOCKS) for each in equal] or [0.0]
 
 
-def _has_changed(before: Grey, now: Grey) -> bool:
+def count_equal(
+    digests: bytes, contrasts: bytes, earlier: bytes, min_contrast: int, /
+) -> tuple[int, list[int]]:
+    """The number of blocks with texture, and how many of them each earlier picture has, too."""
+    levels = np.frombuffer(contrasts, np.uint8)
+    textured = levels >= max(min_contrast, int(levels.sum()) // levels.size)
+    pictures = np.frombuffer(earlier, np.uint64).reshape(-1, levels.size)
+    equal = (pictures == np.frombuffer(digests, np.uint64)) & textured
+    return int(np.count_nonzero(textured)), equal.sum(axis=1).tolist()
+
+
+def _has_changed(before: bytes, now: bytes) -> bool:
     """Whether more has changed than a clock at the top or the bottom."""
-    changed = np.maximum(before, now) - np.minimum(before, now) >= _VISIBLE_STEP
-    inside = np.count_nonzero(changed[OVERLAY_ROWS:-OVERLAY_ROWS])
-    return bool(inside > _MAX_CHANGED_CELLS or np.count_nonzero(changed) > _MAX_OVERLAY_CELLS)
+    count = MEASURES.count_changed if MEASURES else count_changed
+    inside, in_all = count(before, now, _VISIBLE_STEP)
+    return bool(inside > _MAX_CHANGED_CELLS or in_all > _MAX_OVERLAY_CELLS)
+
+
+def count_changed(before: bytes, now: bytes, step: int, /) -> tuple[int, int]:
+    """The cells that differ by `step` or more: without the rows of overlays, and in all."""
+    one, other = (np.frombuffer(each, np.uint8).reshape(-1, WIDTH) for each in (before, now))
+    changed = np.maximum(one, other) - np.minimum(one, other) >= step
+    inside = changed[OVERLAY_ROWS:-OVERLAY_ROWS]
+    return int(np.count_nonzero(inside)), int(np.count_nonzero(changed))

@@ -11,9 +11,11 @@ import numpy as np
 from kilocam.analysis.detection.motion_detection import Grey
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks
 from kilocam.analysis.health.features import (
+    MEASURES,
     Edges,
     SceneFeatures,
     measure_scene,
+    strongest_contrast,
     unit_length,
 )
 from kilocam.analysis.health.frozen_picture import FrozenPictureCheck
@@ -214,10 +216,8 @@ class PictureCheck:
         self, usual: _View, scene: SceneFeatures, blocks: PixelBlocks, rate: float
     ) -> bool:
         """Whether the picture is blurred. Fog and dusk lower the spread as much as the contrast."""
-        contrasts = np.frombuffer(blocks.contrasts, np.uint8)
-        first = contrasts.size * 4 // 5
-        strongest = np.partition(contrasts, first)[first:]
-        sharpness = float(strongest.sum()) / strongest.size / max(scene.spread, 1.0)
+        measure = MEASURES.strongest_contrast if MEASURES else strongest_contrast
+        sharpness: float = measure(blocks.contrasts) / max(scene.spread, 1.0)
         was_blurred = self._shows("out_of_focus")
         if usual.size != blocks.size or not usual.has_light_of(scene):
             self._seen.pop("out_of_focus", None)

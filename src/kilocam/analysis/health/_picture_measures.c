@@ -1,0 +1,165 @@
+/* What the checks of health measure in each analysed picture. On arrays this small, numpy spends
+ * most of its time between the operations.
+ *
+ * The functions of the same names in features.py and frozen_picture.py are the reference. Change
+ * both together: tests/property/analysis/test_picture_measures.py compares them.
+ */
+#define Py_LIMITED_API 0x030B0000
+#define PY_SSIZE_T_CLEAN
+#include <Python.h>
+#include <math.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { WIDTH = 96, HEIGHT = 54, OVERLAY_ROWS = 8, INNER_ROWS = HEIGHT - 2 * OVERLAY_ROWS };
+enum { ROWS = INNER_ROWS / 2, COLUMNS = WIDTH / 2, CELLS = ROWS * COLUMNS };
+enum { EDGE_ROWS = ROWS - 1, EDGE_COLUMNS = WIDTH - 2, EDGES = EDGE_ROWS * EDGE_COLUMNS };
+enum { MAX_CURVATURE = 4 * 4 * 255, DIGEST = 8, LANES = 4 };
+
+static PyObject *wrong_size(void) {
+    PyErr_SetString(PyExc_ValueError, "a picture or its blocks have a wrong size");
+    return NULL;
+}
+
+/* A cell is the sum of four pixels. */
+static double detail_of(int16_t cells[ROWS][COLUMNS]) {
+    uint16_t many[MAX_CURVATURE + 1] = {0};
+    for (int y = 1; y < ROWS - 1; y++)
+        for (int x = 1; x < COLUMNS - 1; x++) {
+            int around = cells[y][x - 1] + cells[y][x + 1] + cells[y - 1][x] + cells[y + 1][x];
+            many[abs(around - 4 * cells[y][x])]++;
+        }
+    int rank = (ROWS - 2) * (COLUMNS - 2) * 9 / 10, curvature = 0;
+    while (rank >= many[curvature]) rank -= many[curvature++];
+    return curvature / 4.0;
+}
+
+/* Subtracts the mean; returns the sum of squares. Several sums at once do not wait for each other. */
+static double centre(float values[EDGES]) {
+    _Static_assert(EDGES % LANES == 0, "no value is left over");
+    float sums[LANES] = {0}, squares[LANES] = {0};
+    for (int i = 0; i < EDGES; i += LANES)
+        for (int k = 0; k < LANES; k++) sums[k] += values[i + k];
+    float mean = (sums[0] + sums[1] + sums[2] + sums[3]) / EDGES;
+    for (int i = 0; i < EDGES; i++) values[i] -= mean;
+    for (int i = 0; i < EDGES; i += LANES)
+        for (int k = 0; k < LANES; k++) squares[k] += values[i + k] * values[i + k];
+    return (double)squares[0] + squares[1] + squares[2] + squares[3];
+}
+
+static void edges_of(const uint8_t *inner, double detail, float edges[2 * EDGES]) {
+    float least = (float)(0.25 + detail / 8 * (detail / 8)), across[EDGES], down[EDGES];
+    for (int y = 0, i = 0; y < EDGE_ROWS; y++) {
+        const uint8_t *middle = inner + (2 * y + 1) * WIDTH + 1;
+        for (int x = 0; x < EDGE_COLUMNS; x++, i++) {
+            across[i] = middle[x + 1] - middle[x - 1];
+            down[i] = middle[x + WIDTH] - middle[x - WIDTH];
+        }
+    }
+    for (int i = 0; i < EDGES; i++) {
+        float across_2 = across[i] * across[i], down_2 = down[i] * down[i];
+        float strength = across_2 + down_2 + least;
+        edges[i] = (across_2 - down_2) / strength;
+        edges[EDGES + i] = 2 * across[i] * down[i] / strength;
+    }
+    double squares = centre(edges) + centre(edges + EDGES);
+    float scale = (float)(1 / fmax(sqrt(squares), 1e-6));
+    for (int i = 0; i < 2 * EDGES; i++) edges[i] *= scale;
+}
+
+static PyObject *measure_grey(PyObject *Py_UNUSED(module), PyObject *arguments) {
+    const uint8_t *grey;
+    Py_ssize_t size;
+    if (!PyArg_ParseTuple(arguments, "y#", &grey, &size)) return NULL;
+    if (size != WIDTH * HEIGHT) return wrong_size();
+    const uint8_t *inner = grey + OVERLAY_ROWS * WIDTH;
+    int16_t cells[ROWS][COLUMNS];
+    int64_t sum = 0, squares = 0, peak = 0;
+    for (int y = 0; y < ROWS; y++)
+        for (int x = 0; x < COLUMNS; x++) {
+            const uint8_t *at = inner + 2 * y * WIDTH + 2 * x;
+            int cell = cells[y][x] = at[0] + at[1] + at[WIDTH] + at[WIDTH + 1];
+            sum += cell, squares += cell * cell, peak = cell > peak ? cell : peak;
+        }
+    double spread = sqrt((double)(squares * CELLS - sum * sum)) / CELLS / 4;
+    double detail = detail_of(cells);
+    float edges[2 * EDGES];
+    edges_of(inner, detail, edges);
+    return Py_BuildValue("ddddy#", sum / 4.0 / CELLS, peak / 4.0, spread, detail,
+                         (const char *)edges, (Py_ssize_t)sizeof edges);
+}
+
+static PyObject *count_changed(PyObject *Py_UNUSED(module), PyObject *arguments) {
+    const uint8_t *before, *now;
+    Py_ssize_t before_size, size;
+    unsigned char step;
+    if (!PyArg_ParseTuple(arguments, "y#y#b", &before, &before_size, &now, &size, &step)) return NULL;
+    if (before_size != WIDTH * HEIGHT || size != WIDTH * HEIGHT) return wrong_size();
+    int inside = 0, all = 0;
+    for (int y = 0; y < HEIGHT; y++, before += WIDTH, now += WIDTH) {
+        uint8_t changed = 0;
+        for (int x = 0; x < WIDTH; x++) changed += abs(before[x] - now[x]) >= step;
+        all += changed;
+        if (y >= OVERLAY_ROWS && y < HEIGHT - OVERLAY_ROWS) inside += changed;
+    }
+    return Py_BuildValue("ii", inside, all);
+}
+
+static PyObject *count_equal(PyObject *Py_UNUSED(module), PyObject *arguments) {
+    const char *digests, *earlier;
+    const uint8_t *contrasts;
+    Py_ssize_t digests_size, blocks, earlier_size;
+    int least;
+    if (!PyArg_ParseTuple(arguments, "y#y#y#i", &digests, &digests_size, &contrasts, &blocks,
+                          &earlier, &earlier_size, &least))
+        return NULL;
+    if (!blocks || digests_size != blocks * DIGEST || earlier_size % digests_size)
+        return wrong_size();
+    Py_ssize_t sum = 0, textured = 0, pictures = earlier_size / digests_size;
+    for (Py_ssize_t i = 0; i < blocks; i++) sum += contrasts[i];
+    if (sum / blocks > least) least = (int)(sum / blocks);
+    for (Py_ssize_t i = 0; i < blocks; i++) textured += contrasts[i] >= least;
+    PyObject *counts = PyList_New(pictures);
+    for (Py_ssize_t n = 0; counts && n < pictures; n++, earlier += digests_size) {
+        Py_ssize_t equal = 0;
+        for (Py_ssize_t i = 0; i < blocks; i++)
+            equal += (contrasts[i] >= least) &
+                     !memcmp(digests + i * DIGEST, earlier + i * DIGEST, DIGEST);
+        PyObject *count = PyLong_FromSsize_t(equal);
+        if (!count || PyList_SetItem(counts, n, count) < 0) Py_CLEAR(counts);
+    }
+    return counts ? Py_BuildValue("nN", textured, counts) : NULL;
+}
+
+static PyObject *strongest_contrast(PyObject *Py_UNUSED(module), PyObject *arguments) {
+    const uint8_t *contrasts;
+    Py_ssize_t blocks, many[256] = {0}, sum = 0;
+    if (!PyArg_ParseTuple(arguments, "y#", &contrasts, &blocks)) return NULL;
+    if (!blocks) return wrong_size();
+    for (Py_ssize_t i = 0; i < blocks; i++) many[contrasts[i]]++;
+    Py_ssize_t wanted = blocks - blocks * 4 / 5;
+    for (Py_ssize_t contrast = 255, left = wanted; left; contrast--) {
+        Py_ssize_t taken = many[contrast] < left ? many[contrast] : left;
+        sum += taken * contrast, left -= taken;
+    }
+    return PyFloat_FromDouble((double)sum / wanted);
+}
+
+static PyMethodDef functions[] = {
+    {"measure_grey", measure_grey, METH_VARARGS, NULL},
+    {"count_changed", count_changed, METH_VARARGS, NULL},
+    {"count_equal", count_equal, METH_VARARGS, NULL},
+    {"strongest_contrast", strongest_contrast, METH_VARARGS, NULL},
+    {0},
+};
+static PyModuleDef definition = {
+    PyModuleDef_HEAD_INIT, .m_name = "_picture_measures", .m_size = -1, .m_methods = functions,
+};
+
+PyMODINIT_FUNC PyInit__picture_measures(void) {
+    PyObject *module = PyModule_Create(&definition);
+    /* hatch_build.py defines SOURCE_CRC. */
+    if (module && PyModule_AddIntConstant(module, "SOURCE_CRC", SOURCE_CRC) < 0) Py_CLEAR(module);
+    return module;
+}
