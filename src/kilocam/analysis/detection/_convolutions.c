@@ -14,6 +14,7 @@
 #include <string.h>
 
 #if defined(__x86_64__)
+#include <cpuid.h>
 #include <immintrin.h>
 
 #define VNNI __attribute__((target("avx512f,avx512bw,avx512vl,avx512vnni")))
@@ -39,9 +40,16 @@ typedef struct {
     int zero; /* the byte that stands for 0 in the result */
 } Layer;
 
+/* The compiler's built-in test always says no in Zig, which builds the wheels. */
 static bool is_supported(void) {
-    return __builtin_cpu_supports("avx512bw") && __builtin_cpu_supports("avx512vl") &&
-           __builtin_cpu_supports("avx512vnni");
+    enum { SYSTEM_SAVES_AVX512 = 0xE6 }; /* bits of the register XCR0 */
+    const unsigned wanted = bit_AVX512F | bit_AVX512BW | bit_AVX512VL;
+    unsigned a, b, c, d;
+    if (!__get_cpuid(1, &a, &b, &c, &d) || !(c & bit_OSXSAVE)) return false;
+    __asm__ volatile("xgetbv" : "=a"(a), "=d"(d) : "c"(0));
+    return (a & SYSTEM_SAVES_AVX512) == SYSTEM_SAVES_AVX512 &&
+           __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & wanted) == wanted &&
+           (c & bit_AVX512VNNI);
 }
 
 static inline Py_ssize_t smaller(Py_ssize_t a, Py_ssize_t b) { return a < b ? a : b; }
