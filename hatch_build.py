@@ -3,7 +3,7 @@
 The page is built with the Node that comes inside a wheel; nobody installs Node. A page that is not
 older than its sources is left alone. Each `_name.c` becomes an optional module (see
 `kilocam.core.compiled`); that needs a C compiler and Python's headers. `python hatch_build.py`
-builds only these modules, in place.
+builds only these modules, in place. With `KILOCAM_COMPILED=off`, a wheel gets none of them.
 """
 
 import os
@@ -40,7 +40,8 @@ class BuildHook(BuildHookInterface):  # type: ignore[type-arg]
             _npm(page, "run", "build")
         build_data["artifacts"] = ["src/kilocam/web/static/**"]
         # A source distribution has no compiled files, and an editable install uses them in place.
-        modules = build_modules(Path(self.root)) if self.target_name == "wheel" else []
+        is_compiled = self.target_name == "wheel" and os.environ.get("KILOCAM_COMPILED") != "off"
+        modules = build_modules(Path(self.root)) if is_compiled else []
         if modules and version != "editable":
             platform = sysconfig.get_platform().replace("-", "_").replace(".", "_")
             build_data["artifacts"] += [str(module.relative_to(self.root)) for module in modules]

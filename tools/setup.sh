@@ -27,7 +27,7 @@ setup() {
   .venv/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation -e . >&2
   # pip hides the notice of the build.
   [ -e src/kilocam/ingest/_packet_loop.abi3.so ] ||
-    echo "Kilocam uses its slower packet scanner in Python; see docs/how-to/install.md" >&2
+    echo "Kilocam uses slower code in place of its compiled modules; see docs/how-to/install.md" >&2
   .venv/bin/kilocam setup
   echo "$want" > "$stamp"
 }

@@ -171,7 +171,7 @@ static PyObject *begin(Sender *self, PyObject *arguments) {
     Py_INCREF(run.tables);
     self->runs[run.fd] = run;
     self->dues[run.fd] = next_due(&run);
-    Py_RETURN_NONE;
+    return Py_NewRef(Py_None);
 }
 
 static Run *find_run(Sender *self, PyObject *fd) {
@@ -196,7 +196,7 @@ static PyObject *end(Sender *self, PyObject *fd) {
     if (!run) return NULL;
     self->dues[run->fd] = INFINITY;
     Py_CLEAR(run->tables);
-    Py_RETURN_NONE;
+    return Py_NewRef(Py_None);
 }
 
 static void free_sender(Sender *self) {
