@@ -3,7 +3,7 @@
 # `python -m bench.image` runs these steps without a container engine.
 
 FROM debian:bookworm-slim AS build
-# The compiler builds the packet scanner, and stays in this stage.
+# The compiler builds the compiled modules, and stays in this stage.
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends ca-certificates python3 python3-venv \
       gcc libc6-dev libpython3-dev \
