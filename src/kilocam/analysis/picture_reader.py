@@ -4,31 +4,36 @@ Most tasks need only one key frame, so its decoder stays open. A second picture 
 decode the whole GOP in order.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
+from functools import cache, partial
 from itertools import chain, groupby
 from operator import itemgetter
-from typing import TypeAlias
+from typing import TypeAlias, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis.errors import FootageError
-from kilocam.analysis.pictures import StoredPieces
+from kilocam.analysis.pictures import Picture, StoredPieces
 from kilocam.media import (
     DecodedPicture,
     DecodeError,
     FootageReader,
+    H264Format,
     KeyFrameDecoder,
     PictureFormat,
     Sample,
     decode_all,
+    decode_luma,
     rtp_picture_format,
 )
+from kilocam.media.grey import reduce_luma
 from kilocam.rtsp import AccessUnitReader, UnitKind
 
 _EncodedPicture: TypeAlias = tuple[Sample, PictureFormat]
 """The times of the sample are microseconds of wall time."""
+_KeyFrame = TypeVar("_KeyFrame", bound=Picture)
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +66,38 @@ class StoredPicture:
         return self.decoded.luma()
 
 
+@dataclass(frozen=True, slots=True)
+class LumaPicture:
+    """A key frame of which only the brightness is decoded; `rgb` decodes it again, in colour."""
+
+    at_us: int
+    format: H264Format
+    plane: NDArray[np.uint8]
+    decode: Callable[[], StoredPicture]
+
+    @property
+    def width(self) -> int:
+        """In square pixels."""
+        return self.format.display_size[0]
+
+    @property
+    def height(self) -> int:
+        """In square pixels."""
+        return self.format.display_size[1]
+
+    def rgb(self, width: int, height: int) -> NDArray[np.uint8]:
+        """The whole picture scaled to height x width x 3; raises `FootageError`."""
+        return self.decode().rgb(width, height)
+
+    def grey(self, width: int, height: int) -> NDArray[np.uint8]:
+        """The whole picture scaled to height x width; each cell is the mean of its pixels."""
+        return reduce_luma(self.plane, width, height, full_range=self.format.full_range)
+
+    def luma(self) -> NDArray[np.uint8]:
+        """The brightness of each coded pixel."""
+        return self.plane
+
+
 class PictureReader:
     """A `PictureSource` for stored H.264, H.265, MPEG-4 part 2 and Motion JPEG."""
 
@@ -74,6 +111,18 @@ class PictureReader:
         Raises:
             FootageError: the first picture is a key frame and cannot be decoded.
         """
+        return self._read(footage, from_us, self._key_frame)
+
+    def luma_first(self, footage: StoredPieces, from_us: int) -> Iterator[Picture]:
+        """The same without deblocking, if the colours of a first key frame are seldom needed."""
+        return self._read(footage, from_us, self._key_frame_luma)
+
+    def _read(
+        self,
+        footage: StoredPieces,
+        from_us: int,
+        decode_key_frame: Callable[[Sample, PictureFormat], _KeyFrame],
+    ) -> Iterator[_KeyFrame | StoredPicture]:
         run: list[_EncodedPicture] = []
         encoded = _encoded_pictures(footage)
         for sample, picture_format in encoded:
@@ -85,12 +134,20 @@ class PictureReader:
         else:
             return
         if len(run) == 1:
-            first = self._key_frame(*run[0])
+            first = decode_key_frame(*run[0])
             yield first
             from_us = first.at_us + 1
         for picture in _decode(chain(run, encoded)):
             if picture.at_us >= from_us:
                 yield picture
+
+    def _key_frame_luma(self, sample: Sample, picture_format: PictureFormat) -> Picture:
+        decode = partial(self._key_frame, sample, picture_format)
+        if isinstance(picture_format, H264Format):
+            plane = decode_luma(sample, picture_format)
+            if plane is not None:
+                return LumaPicture(sample.pts, picture_format, plane, cache(decode))
+        return decode()
 
     def _key_frame(self, sample: Sample, picture_format: PictureFormat) -> StoredPicture:
         try:

@@ -153,16 +153,26 @@ class _WindowPart(Enum):
 
 
 class WindowAnalyser:
-    """Analyses one task after the other; not thread-safe."""
+    """Analyses one task after the other; not thread-safe.
+
+    Args:
+        detector: finds the objects.
+        pictures: decodes the footage.
+        stopwatch_ns: measures the stages.
+        quiet_pictures: decodes it with less effort if object detection will probably not run.
+    """
 
     def __init__(
         self,
         detector: ObjectDetector,
         pictures: PictureSource,
         stopwatch_ns: Callable[[], int] = time.process_time_ns,
+        *,
+        quiet_pictures: PictureSource | None = None,
     ) -> None:
         self._detector = detector
         self._pictures = pictures
+        self._quiet_pictures = quiet_pictures or pictures
         self._stopwatch_ns = stopwatch_ns
 
     def analyse(self, task: AnalysisTask) -> AnalysisOutcome:
@@ -173,8 +183,9 @@ class WindowAnalyser:
         """
         run = _Analysis(task, self._detector, self._stopwatch_ns)
         sample_times = _sample_times(task)
-        sub_stream = task.sub_stream
-        source = sub_stream.alignment.apply(self._pictures) if sub_stream else self._pictures
+        source = self._pictures if run.expects_objects else self._quiet_pictures
+        if task.sub_stream:
+            source = task.sub_stream.alignment.apply(source)
         pictures = source(task.footage, sample_times[0][0] - TOLERANCE_US)
         while sample_times and (task.audit or run.tracker.moving or not run.done_with_key):
             picture = self._next_picture(run, pictures)
@@ -260,6 +271,18 @@ class _Analysis:
         )
         self.done_with_key = False
 
+    @property
+    def expects_objects(self) -> bool:
+        """Whether object detection will probably run on the key frame."""
+        task, last = self._task, self._task.state.last_findings
+        had_change = last is not None and last.changed is not None
+        return task.detects_objects and (had_change or self._must_detect(task.window.start_us))
+
+    def _must_detect(self, at_us: int) -> bool:
+        """Whether object detection runs on a key frame even without a change."""
+        is_due = self._task.detect_unchanged and at_us - self._detected_us >= DETECT_EVERY_US
+        return is_due or self._task.audit or self._task.is_backfill
+
     def analyse_rest(self, picture: Picture) -> None:
         """Analyse a picture after the key frame; it goes straight to object detection."""
         if self._task.detects_objects:
@@ -273,8 +296,7 @@ class _Analysis:
             self._stages = {}
         self.tracker.begin_window(self._task.window.start_us)
         change = self._compare(picture)
-        due = self._task.detect_unchanged and picture.at_us - self._detected_us >= DETECT_EVERY_US
-        is_wanted = change.changed or due or self._task.audit or self._task.is_backfill
+        is_wanted = change.changed or self._must_detect(picture.at_us)
         if is_wanted and self._task.detects_objects:
             found = self._detect(picture, "detector", change)
             self._detected_us = max(self._detected_us, picture.at_us)
