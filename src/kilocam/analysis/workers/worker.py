@@ -134,7 +134,8 @@ def load_analyser(
 
     # Without deblocking, the detector misses 1 of 600 objects on key frames of a street.
     pictures = PictureReader(deblocking=False)
-    return WindowAnalyser(make_detector(load_model(detector, models), accelerator), pictures)
+    network = make_detector(load_model(detector, models), accelerator)
+    return WindowAnalyser(network, pictures, quiet_pictures=pictures.luma_first)
 
 
 def _load_analyse(
