@@ -25,6 +25,8 @@ def iou(a: Box, b: Box) -> float:
 
 def intersection(a: Box, b: Box) -> float:
     """The common area of two boxes; 0 if they do not overlap."""
+    if a[0] + a[2] <= b[0] or b[0] + b[2] <= a[0]:  # most pairs; `min` and `max` are slow
+        return 0.0
     width = min(a[0] + a[2], b[0] + b[2]) - max(a[0], b[0])
     height = min(a[1] + a[3], b[1] + b[3]) - max(a[1], b[1])
     return max(width, 0.0) * max(height, 0.0)

@@ -4,7 +4,7 @@ Each pixel in the middle of the object's box gets a colour name, and frequent na
 object's colours. Names are stable, whereas compression, night and light change the numbers.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from functools import cache
 
 import numpy as np
@@ -64,44 +64,50 @@ def measure_colours(pixels: Pixels, box: Box) -> Mapping[str, float]:
         box: the object (x, y, w, h) as fractions.
     """
     x, y, w, h = box
-    top, bottom = y + h * (1 - _DOWN) / 2, y + h * (1 + _DOWN) / 2
-    inside = _colour_shares(
-        pixels, (x + w * (1 - _ACROSS) / 2, x + w * (1 + _ACROSS) / 2), (top, bottom)
-    )
-    if inside is None:
-        return {}
-    beside = [
-        shares
-        for across in ((x - w * _BESIDE, x), (x + w, x + w * (1 + _BESIDE)))
-        if (shares := _colour_shares(pixels, across, (top, bottom))) is not None
-    ]
-    if beside:
-        inside = np.maximum(inside - _BEHIND * np.mean(beside, axis=0), 0.0)
-    return {COLOURS[at]: float(share) for at, share in enumerate(inside) if share}
-
-
-def _colour_shares(
-    pixels: Pixels, across: tuple[float, float], down: tuple[float, float]
-) -> NDArray[np.float64] | None:
-    """Share of each colour in a part of the picture; None if it has too few pixels."""
     height, width, _ = pixels.shape
-    left, right = (round(min(max(at, 0.0), 1.0) * width) for at in across)
-    top, bottom = (round(min(max(at, 0.0), 1.0) * height) for at in down)
-    part = pixels[top:bottom, left:right].reshape(-1, 3)
-    if len(part) < _LEAST_PIXELS:
-        return None
-    bits = part >> _DROPPED_BITS
-    cells = (bits[:, 0].astype(np.intp) << 10) | (bits[:, 1].astype(np.intp) << 5) | bits[:, 2]
-    counts = np.bincount(_colour_table()[cells], minlength=len(COLOURS)) * _WEIGHTS
-    return np.asarray(counts / counts.sum(), dtype=np.float64)
+    top, bottom = _to_pixels((y + h * (1 - _DOWN) / 2, y + h * (1 + _DOWN) / 2), height)
+    middle = (x + w * (1 - _ACROSS) / 2, x + w * (1 + _ACROSS) / 2)
+    edges = _to_pixels((x - w * _BESIDE, x, *middle, x + w, x + w * (1 + _BESIDE)), width)
+    # Objects are small, so the number of NumPy calls counts, not the number of pixels.
+    colours = _colours_by_column(pixels[top:bottom, edges[0] : edges[-1]])
+    left, inside, right = (
+        _colour_shares(colours[start - edges[0] : end - edges[0]])
+        for start, end in zip(edges[::2], edges[1::2], strict=True)
+    )
+    if not inside:
+        return {}
+    if beside := [shares for shares in (left, right) if shares]:
+        behind = (_BEHIND * (sum(shares) / len(beside)) for shares in zip(*beside, strict=True))
+        inside = [share - other for share, other in zip(inside, behind, strict=True)]
+    return {name: share for name, share in zip(COLOURS, inside, strict=True) if share > 0}
+
+
+def _to_pixels(fractions: Iterable[float], size: int) -> list[int]:
+    return [0 if at < 0 else size if at > 1 else round(at * size) for at in fractions]
+
+
+def _colours_by_column(part: Pixels) -> NDArray[np.uint8]:
+    """Index in `COLOURS` of each pixel, width x height."""
+    red, green, blue = (part >> _DROPPED_BITS).T.astype(np.uint16, order="C")
+    return _colour_table().take(red << 10 | green << 5 | blue)
+
+
+def _colour_shares(colours: NDArray[np.uint8]) -> list[float]:
+    """Share of each colour in a part of the picture; empty if it has too few pixels."""
+    if colours.size < _LEAST_PIXELS:
+        return []
+    counts = (np.bincount(colours.ravel(), minlength=len(COLOURS)) * _WEIGHTS).tolist()
+    total = sum(counts)
+    return [count / total for count in counts]
 
 
 @cache
-def _colour_table() -> NDArray[np.intp]:
+def _colour_table() -> NDArray[np.uint8]:
     """Look-up table with the colour of each cell of the RGB cube, with five bits per channel."""
     steps = (np.arange(32) << _DROPPED_BITS) + (1 << _DROPPED_BITS) // 2
     red, green, blue = np.meshgrid(steps, steps, steps, indexing="ij")
-    return classify_pixels(np.stack([red, green, blue], axis=-1).reshape(-1, 3).astype(np.uint8))
+    cells = np.stack([red, green, blue], axis=-1).reshape(-1, 3).astype(np.uint8)
+    return classify_pixels(cells).astype(np.uint8)
 
 
 def main_colours(shares: Mapping[str, float]) -> tuple[str, ...]:

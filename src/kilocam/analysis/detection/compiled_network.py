@@ -43,7 +43,7 @@ _PADDING = 2
 
 
 def compile_network(model: Model, columns: Sequence[int]) -> "CompiledNetwork | None":
-    """A faster network, whose scores begin with these columns; None if it cannot be made."""
+    """A faster network, which scores only these columns; None if it cannot be made."""
     module, _ = load_layers()
     if module is None:
         return None

@@ -5,6 +5,7 @@ It runs on one thread, because there is one worker per core. The network decodes
 two known errors of the model.
 """
 
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -67,6 +68,7 @@ class SsdliteDetector:
         faster = _faster_network(model, list(classes), accelerator, compiled=compiled)
         self._network = faster or OnnxSession(model, accelerator=accelerator)
         self._columns = np.arange(len(classes)) if faster else np.array(list(classes))
+        self._selection = slice(len(classes)) if faster else self._columns  # a slice copies nothing
         self._labels = tuple(classes.values())
         self._check(model.manifest)
 
@@ -79,7 +81,7 @@ class SsdliteDetector:
             at_us: time of the picture.
         """
         boxes, scores = self._run(pixels)
-        class_scores = scores[0, :, self._columns].T
+        class_scores = scores[0][:, self._selection]
         return select_detections(boxes[0], class_scores, self._labels, aspect, at_us)
 
     def _run(self, pixels: Pixels) -> Sequence[Floats]:
@@ -135,23 +137,24 @@ def select_detections(
     # Searching one dimension is several times faster than searching two.
     rows, columns = np.unravel_index(np.flatnonzero(scores >= MIN_SCORE), scores.shape)
     order = np.argsort(-scores[rows, columns], kind="stable")[:MAX_BOXES]
+    rows, columns = rows[order], columns[order]
+    candidates = boxes[rows].clip(0, 1).tolist(), scores[rows, columns].tolist(), columns.tolist()
     selected: list[Detection] = []
-    for row, column in zip(rows[order].tolist(), columns[order].tolist(), strict=True):
-        box = _as_fractions(boxes[row].tolist())
-        label = labels[column]
+    by_kind = defaultdict[str, list[Box]](list)
+    for corners, score, column in zip(*candidates, strict=True):
+        box, label = _as_box(corners), labels[column]
         if box is None or (label == "person" and is_oversized_person(box, aspect)):
             continue
-        if all(
-            KIND_OF[k.label] != KIND_OF[label] or iou(k.box, box) <= MAX_OVERLAP for k in selected
-        ):
-            score = float(scores[row, column])
+        others = by_kind[KIND_OF[label]]
+        if all(iou(other, box) <= MAX_OVERLAP for other in others):
+            others.append(box)
             selected.append(Detection(label=label, score=score, box=box, at_us=at_us))
     return selected
 
 
-def _as_fractions(corners: Sequence[float]) -> Box | None:
-    """The box clipped to the picture; None if it is empty or not a number."""
-    top, left, bottom, right = (min(max(value, 0.0), 1.0) for value in corners)
+def _as_box(corners: Sequence[float]) -> Box | None:
+    """The box with these corners; None if it is empty or not a number."""
+    top, left, bottom, right = corners
     if not (right - left > 1e-4 and bottom - top > 1e-4):
         return None
     return (left, top, right - left, bottom - top)

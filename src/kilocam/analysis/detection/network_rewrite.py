@@ -32,7 +32,8 @@ def rewrite_network(network: bytes, columns: Sequence[int]) -> bytes | None:
     try:
         model = onnx.load_model_from_string(network)
         graph = NetworkGraph(model.graph)
-        select_columns(graph, columns)
+        filling = [columns[0]] * (-len(columns) % _OUTPUT_ALIGNMENT)
+        select_columns(graph, [*columns, *filling])
         _group_pixels(graph)
     except Exception:  # noqa: BLE001 - any file may come here; ONNX Runtime reports damage
         return None
@@ -42,13 +43,12 @@ def rewrite_network(network: bytes, columns: Sequence[int]) -> bytes | None:
 
 
 def select_columns(graph: NetworkGraph, columns: Sequence[int]) -> None:
-    """Score only these classes. Some are repeated, to fill a multiple of `_OUTPUT_ALIGNMENT`."""
+    """Score only these classes."""
     cut, _, joined = graph.chain("scores", "Slice", "Sigmoid", "Concat")
     (first,), (end,), (axis,) = map(graph.constant, cut.input[1:])
     expect(axis == 2 and first >= 0 and attributes_of(joined) == {"axis": 1})
     expect(min(columns) >= 0 and first + max(columns) < end)
-    count = len(columns) + -len(columns) % _OUTPUT_ALIGNMENT
-    kept = first + np.resize(columns, count)
+    count, kept = len(columns), first + np.array(columns)
     for scores in joined.input:
         reshape, transpose, _, _, layer = graph.chain(
             scores, "Reshape", "Transpose", "DequantizeLinear", "QuantizeLinear", "Conv"

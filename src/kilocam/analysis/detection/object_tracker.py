@@ -6,7 +6,6 @@ filter predicts motion and accepts uneven intervals. The result depends only on 
 their order. A tracker is small and is passed from analysis to analysis.
 """
 
-import itertools
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
@@ -115,10 +114,8 @@ class TrackedObject:
         """Continue the track with a detection."""
         elapsed = max((found.at_us - self.at_us) / 1e6, 1e-3)
         predicted_box = self.predicted(found.at_us)
-        offset = (
-            _middle(found.box)[0] - _middle(predicted_box)[0],
-            _middle(found.box)[1] - _middle(predicted_box)[1],
-        )
+        (x, y), (found_x, found_y) = _middle(predicted_box), _middle(found.box)
+        offset = (found_x - x, found_y - y)
         gain = VELOCITY_GAIN / max(elapsed, 0.5) if self.hits > 1 else 1 / elapsed
         if found.at_us - self.at_us <= MATCH_HORIZON_US:
             self.velocity = (
@@ -223,10 +220,12 @@ class Tracker:
         """Match tracks and detections; returns those left over."""
         if not tracks or not found:
             return tracks, found
-        costs = np.full((len(tracks), len(found)), _NO_MATCH)
-        for (row, track), (column, each) in itertools.product(enumerate(tracks), enumerate(found)):
-            if track.kind == KIND_OF[each.label]:
-                costs[row, column] = cost(track, each)
+        costs = np.array(
+            [
+                [cost(t, each) if t.kind == KIND_OF[each.label] else _NO_MATCH for each in found]
+                for t in tracks
+            ]
+        )
         pairs = [pair for pair in assign_pairs(costs) if costs[pair] < _NO_MATCH]
         for row, column in pairs:
             tracks[row].update(found[column])
@@ -259,8 +258,9 @@ def _overlap_cost(at_us: int, least: float) -> Cost:
     predicted: dict[int, Box] = {}
 
     def cost(track: TrackedObject, found: Detection) -> float:
-        predicted_box = predicted.setdefault(id(track), track.predicted(at_us))
-        overlap = iou(predicted_box, found.box)
+        if id(track) not in predicted:
+            predicted[id(track)] = track.predicted(at_us)
+        overlap = iou(predicted[id(track)], found.box)
         return 1 - overlap if overlap >= least else _NO_MATCH
 
     return cost
