@@ -89,7 +89,8 @@ def _to_pixels(fractions: Iterable[float], size: int) -> list[int]:
 def _colours_by_column(part: Pixels) -> NDArray[np.uint8]:
     """Index in `COLOURS` of each pixel, width x height."""
     red, green, blue = (part >> _DROPPED_BITS).T.astype(np.uint16, order="C")
-    return _colour_table().take(red << 10 | green << 5 | blue)
+    cells: NDArray[np.uint16] = red << 10 | green << 5 | blue
+    return _colour_table().take(cells)
 
 
 def _colour_shares(colours: NDArray[np.uint8]) -> list[float]:

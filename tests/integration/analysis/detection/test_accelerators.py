@@ -37,7 +37,7 @@ def test_only_workers_with_a_graphics_card_get_wider_limits() -> None:
 
 
 @needs_plain_runtime
-@pytest.mark.parametrize("kind", ["look", "compare"])
+@pytest.mark.parametrize("kind", ["look", pytest.param("compare", marks=pytest.mark.full)])
 def test_worker_reports_a_missing_provider(kind: str, tmp_path: Path) -> None:
     models = models_directory()
     command = {
