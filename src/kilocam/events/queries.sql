@@ -28,7 +28,7 @@ with before as (
     last = greatest(window_count.last, excluded.last)
 )
 delete from contribution where tenant = $1 and camera = $2 and start = $3 and sense = 'seen'
-returning event::text as id;
+returning event::text as id, camera, start as start_us;
 
 -- name: put_analysed_windows
 -- Saves and counts new analysed windows; returns these and ignores known ones. One JSON text for
