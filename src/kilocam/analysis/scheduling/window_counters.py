@@ -23,7 +23,8 @@ class WindowCounters:
         camera.known.add(pending.start_us)
         camera.counts.offered += 1
         camera.counts.pending += 1
-        self.totals.update(("offered", "pending"))
+        self.totals["offered"] += 1
+        self.totals["pending"] += 1
 
     def record_analysed(self, camera: CameraQueueState, pending: PendingWindow) -> None:
         """Count an analysed window."""
