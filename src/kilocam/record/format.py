@@ -308,13 +308,15 @@ def gap_of(payload: bytes) -> Gap:
 class PackedSession:
     """A session with its payload and header parts, packed once."""
 
-    __slots__ = ("header_template", "payload", "session")
+    __slots__ = ("blank_header", "header_template", "payload", "session")
 
     def __init__(self, session: CameraSession) -> None:
         key = CameraKey(session.tenant, session.camera)
         self.session = session
         self.header_template = HeaderTemplate(key, session.epoch, session.session)
         self.payload = session_payload(session)
+        self.blank_header = pack_record(self.header_template, RecordKind.PIECE, 0, b"")
+        """The header of an empty piece, for compiled code to fill in."""
 
     def header(self, sequence: int) -> bytes:
         """The header of the session's record; `payload` follows it."""

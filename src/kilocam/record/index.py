@@ -6,6 +6,7 @@ each piece. `IndexHead` finds a camera in a stored index.
 
 import struct
 from collections.abc import Iterator
+from functools import lru_cache
 from typing import NamedTuple
 
 from blake3 import blake3
@@ -107,6 +108,7 @@ def unpack_entries(data: bytes) -> list[IndexEntry]:
     return [IndexEntry._make(fields) for fields in _ENTRY.iter_unpack(data)]
 
 
+@lru_cache(maxsize=8192)  # each file has the same cameras
 def digest_of(key: CameraKey) -> bytes:
     """The hash by which rows are sorted and found."""
     return blake3(str(key).encode()).digest(8)

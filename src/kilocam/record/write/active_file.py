@@ -9,11 +9,17 @@ import logging
 import struct
 import threading
 import time
+import zlib
 from collections.abc import Callable
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
+from types import ModuleType
 
-from kilocam.core import Clock, Gap, GapCause
+from blake3 import blake3
+
+from kilocam.core import Clock, Gap, GapCause, Piece
+from kilocam.core.compiled import load_compiled
 from kilocam.record.disk import Disk, write_all
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.file_names import DISK_FULL_ERRNOS, FileName
@@ -40,6 +46,12 @@ _PIECE, _SESSION, _GAP = int(RecordKind.PIECE), int(RecordKind.SESSION), int(Rec
 _FIRST_SEAL_WAIT_S, _MAX_SEAL_WAIT_S = 0.5, 60.0
 _MAX_DURABLE_DELAY_S = 60.0
 _log = logging.getLogger(__name__)
+
+
+@cache
+def compiled_records() -> ModuleType | None:
+    """`_piece_records.c`, which packs and indexes the usual pieces; None if it is not built."""
+    return load_compiled("kilocam.record.write._piece_records").module
 
 
 class WriteBatch:
@@ -96,19 +108,36 @@ class ActiveFile:
         if self.durable > self._marked:
             self._add_file_record(batch, RecordKind.MARK, DURABLE_MARK.pack(self.durable))
             self._marked = self.durable
-        offset = self.size + sum(map(len, batch.buffers))
-        for record in records:
-            try:
-                offset = self._add(batch, record, offset)
-            except (struct.error, TypeError, ValueError, OverflowError) as error:
-                offset = self._store_gap_instead(batch, record, offset, error)
+        self._pack(batch, records)
         self._write(batch)
         self._sessions.update(batch.sessions)
-        add = self.index.add
-        for camera, entry in batch.entries:
-            end, stored = add(camera.key, entry), camera.stored_us
-            if stored is None or end > stored:
+        self._index(batch.entries)
+
+    def _pack(self, batch: WriteBatch, records: list[PendingRecord]) -> None:
+        compiled = compiled_records() if self._encrypt is None else None
+        at, offset = 0, self.size + sum(map(len, batch.buffers))
+        while at < len(records):
+            try:
+                offset = self._add(batch, records[at], offset)
+            except (struct.error, TypeError, ValueError, OverflowError) as error:
+                offset = self._store_gap_instead(batch, records[at], offset, error)
+            at += 1
+            if compiled is not None:
+                at, offset = compiled.pack_pieces(
+                    Piece, blake3, zlib.crc32, self._sessions, batch.sessions, batch.buffers,
+                    batch.entries, records, at, offset,
+                )  # fmt: skip
+
+    def _index(self, entries: list[tuple[BufferedCamera, EntryFields]]) -> None:
+        compiled, at = compiled_records(), 0
+        while at < len(entries):
+            camera, entry = entries[at]
+            end = self.index.add(camera.key, entry)
+            if camera.stored_us is None or end > camera.stored_us:
                 camera.stored_us = end
+            at += 1
+            if compiled is not None:
+                at = compiled.index_records(self.index, entries, at)
 
     def _add_file_record(self, batch: WriteBatch, kind: RecordKind, payload: bytes) -> None:
         header = pack_record(self._file_header, kind, self.index.last_sequence, payload)
