@@ -170,25 +170,22 @@ class ConnectionManager:
         return [self._status(camera) for camera in self._cameras.values()]
 
     def _status(self, camera: _Camera) -> CameraStatus:
-        stream = camera.stream
+        # By position, as this runs for each camera every 2 s.
+        spec, stream = camera.spec, camera.stream
+        graph = camera.running.graph if camera.running else ""
+        if stream is None:
+            return CameraStatus(
+                spec.tenant, spec.camera, camera.state, camera.since_us, camera.cause,
+                camera.reason, camera.last_packet_us, camera.packets, camera.bytes, camera.frames,
+                (), camera.pipeline, graph, None, "", camera.lost_packets,
+            )  # fmt: skip
         return CameraStatus(
-            tenant=camera.spec.tenant,
-            camera=camera.spec.camera,
-            state=camera.state,
-            since_us=camera.since_us,
-            cause=camera.cause,
-            reason=camera.reason or (stream.notice if stream else ""),
-            last_packet_us=stream.last_packet_us if stream else camera.last_packet_us,
-            packets=camera.packets + (stream.packets if stream else 0),
-            bytes=camera.bytes + (stream.bytes if stream else 0),
-            frames=camera.frames + (stream.frames if stream else 0),
-            quirks=stream.session.quirks if stream else (),
-            clock_offset_s=stream.clock_offset_s if stream else None,
-            transport=stream.transport if stream else "",
-            lost_packets=camera.lost_packets + (stream.lost_packets if stream else 0),
-            pipeline=camera.pipeline,
-            graph=camera.running.graph if camera.running else "",
-        )
+            spec.tenant, spec.camera, camera.state, camera.since_us, camera.cause,
+            camera.reason or stream.notice, stream.last_packet_us, camera.packets + stream.packets,
+            camera.bytes + stream.bytes, camera.frames + stream.frames, stream.session.quirks,
+            camera.pipeline, graph, stream.clock_offset_s, stream.transport,
+            camera.lost_packets + stream.lost_packets,
+        )  # fmt: skip
 
     def _add(self, spec: CameraSpec) -> None:
         now = self._clock.wall_us()

@@ -6,6 +6,7 @@ that a recorder does not import the API.
 
 import json
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 from types import MappingProxyType
 
@@ -17,6 +18,24 @@ from kilocam.roles.recorded_cameras import SubStreamStatus
 WRITE_EVERY_S = 2.0
 
 
+_LASTING = (
+    "tenant", "camera", "state", "since_us", "reason", "transport", "pipeline", "graph",
+    "sub_state", "sub_problem",
+)  # fmt: skip
+"""The fields that rarely change. Their JSON is kept, as encoding costs more than all the rest."""
+
+
+@dataclass(slots=True)
+class _Line:
+    """What the last file said about a camera."""
+
+    key: CameraKey
+    bytes: int
+    frames: int
+    lasting: tuple[object, ...] = ()
+    lasting_json: str = ""
+
+
 class CameraStatusWriter:
     """Computes rates from totals and writes the file."""
 
@@ -24,7 +43,7 @@ class CameraStatusWriter:
         """`not_stored` returns why the footage of a connected camera is not stored, or ""."""
         self._file = StatusFile(file)
         self._not_stored = not_stored
-        self._before: dict[CameraKey, CameraStatus] = {}
+        self._before: dict[tuple[str, str], _Line] = {}
         self._before_us = 0
 
     def write(
@@ -34,30 +53,36 @@ class CameraStatusWriter:
         sub_streams: Mapping[CameraKey, SubStreamStatus] = MappingProxyType({}),
     ) -> None:
         """Replace the file; `now_us` is a monotonic time."""
-        seconds = (now_us - self._before_us) / 1e6 if self._before_us else 0.0
-        lines = []
-        current: dict[CameraKey, CameraStatus] = {}
+        per_s = 1e6 / (now_us - self._before_us) if 0 < self._before_us < now_us else 0.0
+        texts = []
+        current: dict[tuple[str, str], _Line] = {}
         for status in statuses:
-            key = CameraKey(status.tenant, status.camera)
-            current[key] = status
-            before = self._before.get(key, status)
-            bits, frames = 8 * (status.bytes - before.bytes), status.frames - before.frames
-            lines.append({
-                "tenant": status.tenant,
-                "camera": status.camera,
-                "state": status.state,
-                "since_us": status.since_us,
-                "reason": status.reason or self._not_stored(key),
-                "bitrate_bps": round(max(0, bits) / seconds) if seconds else 0,
-                "fps": max(0, frames) / seconds if seconds else 0.0,
-                "last_packet_us": status.last_packet_us,
-                "clock_offset_s": status.clock_offset_s,
-                "transport": status.transport,
-                "lost_packets": status.lost_packets,
-            })  # fmt: skip
-            if status.pipeline or status.graph:
-                lines[-1] |= {"pipeline": status.pipeline, "graph": status.graph}
-            if sub_streams and (sub := sub_streams.get(key)):
-                lines[-1] |= {"sub_state": sub.connection.state, "sub_problem": sub.problem}
+            (tenant, camera, state, since_us, _, reason, last_packet_us, _, size, frames, _,
+             pipeline, graph, offset_s, transport, lost_packets) = status  # fmt: skip
+            line = self._before.get(status[:2]) or _Line(CameraKey(tenant, camera), size, frames)
+            current[line.key] = line
+            reason = reason or self._not_stored(line.key)
+            lasting: tuple[object, ...]
+            lasting = tenant, camera, state, since_us, reason, transport, pipeline, graph
+            if sub_streams and (sub := sub_streams.get(line.key)):
+                lasting += sub.connection.state, sub.problem
+            if lasting != line.lasting:
+                line.lasting, line.lasting_json = lasting, _members(lasting)
+            bitrate = round(8 * (size - line.bytes) * per_s) if size > line.bytes else 0
+            fps = (frames - line.frames) * per_s if frames > line.frames else 0.0
+            line.bytes, line.frames = size, frames
+            texts.append(
+                f'{{{line.lasting_json},"bitrate_bps":{bitrate},"fps":{fps:.3f},'
+                f'"last_packet_us":{last_packet_us},"lost_packets":{lost_packets},'
+                f'"clock_offset_s":{"null" if offset_s is None else offset_s}}}'
+            )
         self._before, self._before_us = current, now_us
-        self._file.write(json.dumps(lines, check_circular=False))
+        self._file.write(f"[{','.join(texts)}]")
+
+
+def _members(lasting: tuple[object, ...]) -> str:
+    """The members of a JSON object, without its braces."""
+    values = dict(zip(_LASTING, lasting, strict=False))
+    if not values["pipeline"] and not values["graph"]:
+        del values["pipeline"], values["graph"]
+    return json.dumps(values, separators=(",", ":"))[1:-1]
