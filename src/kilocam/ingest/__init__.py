@@ -6,7 +6,7 @@ It knows neither files nor the message queue, and decodes nothing. Start reading
 
 from kilocam.ingest.camera_status import CameraSpec, CameraState, CameraStatus
 from kilocam.ingest.certificate_pins import CertificatePins
-from kilocam.ingest.compiled_loop import SCANNER_VARIABLE, scanner_name
+from kilocam.ingest.compiled_loop import scanner_name
 from kilocam.ingest.connect import CameraConnection, Dialler, PipelineHandle, TcpDialler, connect
 from kilocam.ingest.connection_manager import ConnectionManager
 from kilocam.ingest.errors import ConnectFailed, IngestError
@@ -23,7 +23,6 @@ from kilocam.ingest.probe import (
 from kilocam.ingest.transport_choice import TransportChoice
 
 __all__ = [
-    "SCANNER_VARIABLE",
     "CameraConnection",
     "CameraSpec",
     "CameraState",

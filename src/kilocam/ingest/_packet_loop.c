@@ -3,8 +3,9 @@
  * The Python method is the reference, and the names here are its names. Change both together:
  * tests/property/ingest/test_compiled_loop.py compares them.
  *
- * The state stays in the Python objects. It is loaded before a piece and stored after it. Rare
- * cases call their Python methods: foreign packets, RTCP, key frames, unknown slice headers.
+ * The scanner and the meter inherit their numbers from the two types of this module, so C and Python
+ * use the same memory. Rare cases call their Python methods: foreign packets, RTCP, key frames,
+ * unknown slice headers.
  *
  * The data is untrusted. It is read in four places, and each states its bound: `read_packet`,
  * `payload_offset`, `find_slice` and `copy_slice_head`.
@@ -16,8 +17,10 @@
 #include <Python.h>
 #include <math.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <structmember.h>
 
 typedef long long Int;
 
@@ -30,15 +33,13 @@ enum { UNDECIDED, OTHER, KEY, BEGIN };                  /* frame_complexity.py *
 enum { FLAG_KEY = 1, FLAG_DISCONTINUITY = 2, FLAG_LOST = 4, FLAG_VALUES = 16 }; /* PieceFlag */
 enum { IS_CHANNEL = 1, IS_SLICE = 2, IS_FRAGMENT = 4, IS_PART = 8, IS_SILENT = 16 }; /* byte_kinds */
 enum { LAYOUT_BYTES = 16, PACKED_LAYOUT_BYTES = 2 * LAYOUT_BYTES + 1, MAX_QP = 87 }; /* slice_qp.py */
+enum { MAX_LAYOUTS = 8, PIECE_FIELDS = 12 };
 
 /* ---- Attributes and methods of Python objects ---- */
 
 #define NAMES(X) \
-    X(_activity_meter) X(_au_bytes) X(_back) X(_belongs) X(_bits) X(_end_gop) X(_expected) \
-    X(_extended) X(_flags) X(_frames) X(_gop_frames) X(_is_new) X(_jump) X(_last_ts) \
-    X(_last_type) X(_limit) X(_newest) X(_onset) X(_qp) X(_read_report) X(_reader) X(_reference) \
-    X(_reports) X(_skip_total) X(_slice_search) X(_stride) X(_types) X(_usual_step) X(classify) \
-    X(known_layouts) X(pending) X(sampled) X(skip)
+    X(_activity_meter) X(_belongs) X(_end_gop) X(_is_new) X(_newest) X(_read_report) X(_reader) \
+    X(classify) X(known_layouts)
 #define DECLARE(name) PyObject *name;
 static struct { NAMES(DECLARE) } names;
 
@@ -46,29 +47,11 @@ static PyObject *get(PyObject *object, PyObject *name) {
     return PyErr_Occurred() ? NULL : PyObject_GetAttr(object, name);
 }
 
-/* `set` and `to_int` release the reference to `value`. */
-static void set(PyObject *object, PyObject *name, PyObject *value) {
-    if (!PyErr_Occurred()) PyObject_SetAttr(object, name, value);
-    Py_XDECREF(value);
-}
-
+/* Releases the reference to `value`. */
 static Int to_int(PyObject *value) {
     Int number = value ? PyLong_AsLongLong(value) : 0;
     Py_XDECREF(value);
     return PyErr_Occurred() ? 0 : number;
-}
-
-static Int get_int(PyObject *object, PyObject *name) { return to_int(get(object, name)); }
-
-static void set_int(PyObject *object, PyObject *name, Int value) {
-    set(object, name, PyLong_FromLongLong(value));
-}
-
-static double get_float(PyObject *object, PyObject *name) {
-    PyObject *value = get(object, name);
-    double number = value ? PyFloat_AsDouble(value) : 0;
-    Py_XDECREF(value);
-    return number;
 }
 
 /* Call a method that returns a number or a bool; `format` describes the tuple of its arguments. */
@@ -87,22 +70,48 @@ static Int call(PyObject *object, PyObject *name, const char *format, ...) {
 
 /* ---- The state ---- */
 
+typedef struct { /* ScannerState */
+    PyObject_HEAD
+    Int reference, reports, limit, jump, back, usual_step, plain_type, marked_type;
+    Int expected, last_ts, last_type, slice_search, au_bytes, flags, extended, gop_frames;
+} Scanner;
+
+typedef struct { /* SamplerState */
+    PyObject_HEAD
+    Int skip, skip_total, stride, frames, qp, sampled;
+    double bits, onset;
+    char pending;
+    bool has_layouts; /* the rest is a copy of the reader's `known_layouts`, until `classify` runs */
+    int init_qp, layout_count;
+    uint8_t layouts[MAX_LAYOUTS][PACKED_LAYOUT_BYTES];
+} Meter;
+
+#define PRIVATE(type, name) {"_" #name, T_LONGLONG, offsetof(type, name)}
+static PyMemberDef scanner_members[] = {
+    PRIVATE(Scanner, reference), PRIVATE(Scanner, reports), PRIVATE(Scanner, limit),
+    PRIVATE(Scanner, jump), PRIVATE(Scanner, back), PRIVATE(Scanner, usual_step),
+    PRIVATE(Scanner, plain_type), PRIVATE(Scanner, marked_type), PRIVATE(Scanner, expected),
+    PRIVATE(Scanner, last_ts), PRIVATE(Scanner, last_type), PRIVATE(Scanner, slice_search),
+    PRIVATE(Scanner, au_bytes), PRIVATE(Scanner, flags), PRIVATE(Scanner, extended),
+    PRIVATE(Scanner, gop_frames), {0},
+};
+static PyMemberDef meter_members[] = {
+    PRIVATE(Meter, skip_total), PRIVATE(Meter, stride), PRIVATE(Meter, frames), PRIVATE(Meter, qp),
+    {"skip", T_LONGLONG, offsetof(Meter, skip)}, {"sampled", T_LONGLONG, offsetof(Meter, sampled)},
+    {"_bits", T_DOUBLE, offsetof(Meter, bits)}, {"_onset", T_DOUBLE, offsetof(Meter, onset)},
+    {"pending", T_BOOL, offsetof(Meter, pending)}, {0},
+};
+static PyTypeObject *scanner_type, *meter_type;
+
 typedef struct { /* the arguments of `scan_piece` */
     PyObject *piece_type, *flag_values, *scanner, *data, *pieces;
+    Scanner *state;       /* of `scanner` */
     const uint8_t *kinds; /* 256 entries */
     const uint8_t *bytes; /* of `data` */
     Int length, header;
 } Input;
 
-typedef struct { /* ComplexitySampler */
-    PyObject *object; /* NULL if the track has none */
-    Int skip, skip_total, stride, frames, qp, sampled, pending;
-    double bits, onset;
-    PyObject *layouts; /* of its reader; NULL until they are needed */
-} Meter;
-
 typedef struct { /* the local variables of `_piece` */
-    Int reference, reports, limit, jump, back, usual_step, plain_type, marked_type;
     Int expected, last_ts, last_type, slice_search, au_bytes, flags;
     Int start, pos, size, before, packets, frames, flags_before_loss;
     Int au_start, au_ts, first_ts, key_ts, key_offset, usual_range, loss_at;
@@ -112,73 +121,24 @@ typedef struct {
     Int start_of_frame, following, b0, b1, seq, ts;
 } Packet;
 
-static void load_meter(Meter *m) {
-    m->skip = get_int(m->object, names.skip);
-    m->skip_total = get_int(m->object, names._skip_total);
-    m->stride = get_int(m->object, names._stride);
-    m->frames = get_int(m->object, names._frames);
-    m->qp = get_int(m->object, names._qp);
-    m->sampled = get_int(m->object, names.sampled);
-    m->pending = get_int(m->object, names.pending);
-    m->bits = get_float(m->object, names._bits);
-    m->onset = get_float(m->object, names._onset);
-    Py_CLEAR(m->layouts);
-}
-
-static void store_meter(const Meter *m) {
-    set_int(m->object, names.skip, m->skip);
-    set_int(m->object, names._skip_total, m->skip_total);
-    set_int(m->object, names._frames, m->frames);
-    set_int(m->object, names._qp, m->qp);
-    set_int(m->object, names.sampled, m->sampled);
-    set(m->object, names.pending, PyBool_FromLong(m->pending));
-    set(m->object, names._bits, PyFloat_FromDouble(m->bits));
-    set(m->object, names._onset, PyFloat_FromDouble(m->onset));
-}
-
-static void load_types(const Input *in, Scan *s) {
-    PyObject *types = get(in->scanner, names._types);
-    if (types) PyArg_ParseTuple(types, "LL", &s->plain_type, &s->marked_type);
-    Py_XDECREF(types);
-}
-
-static void begin_scan(const Input *in, Scan *s, Int start, Int size) {
-    *s = (Scan){
-        .reference = get_int(in->scanner, names._reference),
-        .reports = get_int(in->scanner, names._reports),
-        .limit = get_int(in->scanner, names._limit),
-        .jump = get_int(in->scanner, names._jump),
-        .back = get_int(in->scanner, names._back),
-        .usual_step = get_int(in->scanner, names._usual_step),
-        .expected = get_int(in->scanner, names._expected),
-        .last_ts = get_int(in->scanner, names._last_ts),
-        .last_type = get_int(in->scanner, names._last_type),
-        .slice_search = get_int(in->scanner, names._slice_search),
-        .au_bytes = get_int(in->scanner, names._au_bytes),
-        .flags = get_int(in->scanner, names._flags),
+static Scan begin_scan(const Scanner *state, Int start, Int size) {
+    return (Scan){
+        .expected = state->expected, .last_ts = state->last_ts, .before = state->last_ts,
+        .last_type = state->last_type, .slice_search = state->slice_search,
+        .au_bytes = state->au_bytes, .flags = state->flags, .flags_before_loss = state->flags,
         .start = start, .pos = start, .au_start = start, .size = size,
         .au_ts = -1, .first_ts = -1, .key_ts = -1, .key_offset = -1, .usual_range = -1,
         .loss_at = -1,
     };
-    s->before = s->last_ts;
-    s->flags_before_loss = s->flags;
-    load_types(in, s);
-}
-
-static PyObject *new_flags(const Input *in, Int flags) {
-    return Py_XNewRef(PyTuple_GetItem(in->flag_values, flags));
 }
 
 /* Bytes of the current access unit so far. */
 static Int au_size(const Scan *s) { return s->au_bytes + s->pos - s->au_start; }
 
-static void store_scan(const Input *in, const Scan *s) {
-    set_int(in->scanner, names._expected, s->expected);
-    set_int(in->scanner, names._last_ts, s->last_ts);
-    set_int(in->scanner, names._last_type, s->last_type);
-    set_int(in->scanner, names._slice_search, s->slice_search);
-    set_int(in->scanner, names._au_bytes, au_size(s));
-    set(in->scanner, names._flags, new_flags(in, s->pos == s->start ? s->flags : 0));
+static void store_scan(Scanner *state, const Scan *s) {
+    state->expected = s->expected, state->last_ts = s->last_ts, state->last_type = s->last_type;
+    state->slice_search = s->slice_search, state->au_bytes = au_size(s);
+    state->flags = s->pos == s->start ? s->flags : 0;
 }
 
 /* ---- Activity: frame_complexity.py, and the usual slices of h264_ and h265_activity.py ---- */
@@ -197,7 +157,9 @@ static void add_frame_size(Meter *m, Int size) {
     m->pending = false;
 }
 
-static void clear_samples(Meter *m) { m->sampled = 0, m->bits = m->onset = 0; }
+static void clear_samples(Meter *m) {
+    if (m) m->sampled = 0, m->bits = m->onset = 0;
+}
 
 /* Copy the start of the slice in a payload; false if the payload has none, or a short one.
  * A fragment (RFC 6184 section 5.8, RFC 7798 section 4.4.3) gets the NAL header of its slice.
@@ -234,23 +196,31 @@ static Int golomb_code(const uint8_t *head, int at) {
     return value - 1;
 }
 
+static void copy_layouts(Meter *m) {
+    PyObject *reader = get((PyObject *)m, names._reader);
+    PyObject *known = reader && reader != Py_None ? get(reader, names.known_layouts) : NULL;
+    const char *packed;
+    Py_ssize_t length;
+    m->has_layouts = true, m->layout_count = 0;
+    if (known && PyArg_ParseTuple(known, "iy#", &m->init_qp, &packed, &length)) {
+        length /= PACKED_LAYOUT_BYTES;
+        m->layout_count = length < MAX_LAYOUTS ? length : MAX_LAYOUTS;
+        memcpy(m->layouts, packed, m->layout_count * PACKED_LAYOUT_BYTES);
+    }
+    Py_XDECREF(known);
+    Py_XDECREF(reader);
+}
+
 /* `SliceHeaderCache.code` and the reader's `qp`; negative if the layout is unknown. */
 static Int known_qp(Meter *m, const uint8_t *head) {
     for (int i = 2; i < LAYOUT_BYTES; i++)
         if (head[i] == 3 && !head[i - 1] && !head[i - 2]) return -1; /* emulation prevention */
-    if (!m->layouts) {
-        PyObject *reader = get(m->object, names._reader);
-        if (reader && reader != Py_None) m->layouts = get(reader, names.known_layouts);
-        Py_XDECREF(reader);
-    }
-    int init_qp;
-    const uint8_t *layout;
-    Py_ssize_t left;
-    if (!m->layouts || !PyArg_ParseTuple(m->layouts, "iy#", &init_qp, &layout, &left)) return -1;
-    for (; left >= PACKED_LAYOUT_BYTES; left -= PACKED_LAYOUT_BYTES, layout += PACKED_LAYOUT_BYTES) {
+    if (!m->has_layouts) copy_layouts(m);
+    for (int i = 0; i < m->layout_count; i++) {
+        const uint8_t *layout = m->layouts[i];
         if (!has_layout(head, layout, layout + LAYOUT_BYTES)) continue;
         Int code = golomb_code(head, layout[2 * LAYOUT_BYTES]);
-        return code < 0 ? -1 : init_qp + (code & 1 ? (code + 1) / 2 : -code / 2);
+        return code < 0 ? -1 : m->init_qp + (code & 1 ? (code + 1) / 2 : -code / 2);
     }
     return -1;
 }
@@ -303,9 +273,8 @@ static void find_slice(const Input *in, Meter *m, Scan *s, const Packet *p) {
         }
         if (kind & IS_SILENT) return;
     }
-    store_meter(m);
-    Int result = call(m->object, names.classify, "(OLL)", in->data, at, p->following);
-    load_meter(m);
+    Int result = call((PyObject *)m, names.classify, "(OLL)", in->data, at, p->following);
+    m->has_layouts = false;
     if (result == UNDECIDED) return;
     if (result != OTHER && s->slice_search == SLICE_EXPECTED && s->key_offset < 0) {
         s->key_offset = s->au_start - s->start;
@@ -315,33 +284,32 @@ static void find_slice(const Input *in, Meter *m, Scan *s, const Packet *p) {
     s->slice_search = result == BEGIN ? KEY_EXPECTED : SLICE_SEEN;
 }
 
-static bool belongs(const Input *in, Scan *s, const Packet *p) {
-    bool found = call(in->scanner, names._belongs, "(OLLLL)", in->data, s->pos, p->following,
-                      s->expected, s->last_ts);
-    if (found) load_types(in, s);
-    return found;
+static bool belongs(const Input *in, const Scan *s, const Packet *p) {
+    return call(in->scanner, names._belongs, "(OLLLL)", in->data, s->pos, p->following,
+                s->expected, s->last_ts);
 }
 
 static bool is_new_frame(const Input *in, const Scan *s, const Packet *p) {
     if (p->ts != s->last_ts && !s->slice_search) return true;
-    if (p->ts == s->last_ts && s->last_type != s->marked_type) return false;
+    if (p->ts == s->last_ts && s->last_type != in->state->marked_type) return false;
     return call(in->scanner, names._is_new, "(OLLLL)", in->data, s->pos, s->slice_search,
                 au_size(s), p->ts - s->last_ts);
 }
 
 /* Begin an access unit; false if it belongs to the next piece. */
-static bool begin_frame(Meter *m, Scan *s, Int ts) {
+static bool begin_frame(const Input *in, Meter *m, Scan *s, Int ts) {
     Int age = ts - s->first_ts, step = (ts - s->last_ts) & MASK;
     if (age < 0 || age > s->usual_range) {
-        if (s->first_ts >= 0 && s->limit < (age & MASK) && (age & MASK) < HALF) return false;
-        if (s->last_ts >= 0 && s->jump < step && step < s->back) {
+        if (s->first_ts >= 0 && in->state->limit < (age & MASK) && (age & MASK) < HALF)
+            return false;
+        if (s->last_ts >= 0 && in->state->jump < step && step < in->state->back) {
             if (s->pos > s->start) return false;
             s->flags |= FLAG_DISCONTINUITY;
         }
-        s->usual_range = 0 <= age && age <= s->usual_step ? s->usual_step : -1;
+        s->usual_range = 0 <= age && age <= in->state->usual_step ? in->state->usual_step : -1;
     }
     s->frames++;
-    if (m->object) {
+    if (m) {
         if (m->pending) add_frame_size(m, au_size(s));
         s->slice_search = SLICE_EXPECTED;
     }
@@ -358,23 +326,23 @@ static bool follow_track(const Input *in, Meter *m, Scan *s, const Packet *p) {
             s->flags |= FLAG_LOST;
         }
     }
-    if (s->last_type == s->marked_type || p->ts != s->au_ts) {
-        if (p->b1 != s->plain_type && p->b1 != s->marked_type && !belongs(in, s, p)) {
+    if (s->last_type == in->state->marked_type || p->ts != s->au_ts) {
+        if (p->b1 != in->state->plain_type && p->b1 != in->state->marked_type && !belongs(in, s, p)) {
             /* Geovision numbers RTCP like video (quirk 25). */
             if (p->b1 < RTCP_FIRST || p->b1 > RTCP_LAST) s->expected = p->seq + 1;
             return true;
         }
         if (is_new_frame(in, s, p)) {
-            if (!begin_frame(m, s, p->ts)) return false;
+            if (!begin_frame(in, m, s, p->ts)) return false;
         } else if (p->ts != s->last_ts) { /* parameter sets had the previous frame's timestamp */
             s->last_ts = p->ts;
             if (s->key_offset == s->au_start - s->start) s->key_ts = p->ts;
         }
-        if (s->first_ts < 0) s->first_ts = p->ts, s->usual_range = s->usual_step;
+        if (s->first_ts < 0) s->first_ts = p->ts, s->usual_range = in->state->usual_step;
         s->au_ts = p->ts;
     }
     s->last_type = p->b1;
-    if (s->slice_search && m->object) find_slice(in, m, s, p);
+    if (s->slice_search && m) find_slice(in, m, s, p);
     s->expected = p->seq + 1;
     return true;
 }
@@ -387,9 +355,9 @@ static int scan_packet(const Input *in, Meter *m, Scan *s) {
         p.start_of_frame >> 8 == DOLLAR && in->kinds[p.start_of_frame & 0xFF] & IS_CHANNEL;
     if (!is_channel || (p.b0 & 0xC0) != 0x80) return NO_PACKET;
     if (p.following > s->size) return NEED_MORE;
-    if (p.start_of_frame == s->reference) {
+    if (p.start_of_frame == in->state->reference) {
         if (!follow_track(in, m, s, &p)) return FULL;
-    } else if (p.start_of_frame == s->reports) {
+    } else if (p.start_of_frame == in->state->reports) {
         call(in->scanner, names._read_report, "(OLL)", in->data, s->pos + 4, p.following);
     }
     s->packets++;
@@ -412,34 +380,50 @@ static Int signed_step(Int earlier, Int later) {
     return step >= HALF ? step - MASK - 1 : step;
 }
 
+/* `tuple.__new__(type, fields)`, as the constructor of a named tuple is Python code.
+ * Releases the references to the fields, of which some are NULL after an exception. */
+static PyObject *new_named_tuple(PyObject *type, PyObject **fields, int count) {
+    PyObject *values = PyErr_Occurred() ? NULL : PyTuple_New(count);
+    for (int i = 0; i < count; i++) {
+        if (values) PyTuple_SetItem(values, i, fields[i]);
+        else Py_XDECREF(fields[i]);
+    }
+    PyObject *arguments = values ? PyTuple_Pack(1, values) : NULL;
+    newfunc new_tuple = (newfunc)PyType_GetSlot(&PyTuple_Type, Py_tp_new);
+    PyObject *made = arguments ? new_tuple((PyTypeObject *)type, arguments, NULL) : NULL;
+    Py_XDECREF(arguments);
+    Py_XDECREF(values);
+    return made;
+}
+
 static void append_piece(const Input *in, Meter *m, Scan *s) {
     Int first = 0, newest = 0, key = 0;
     if (s->first_ts >= 0) {
         first = s->first_ts;
-        if (s->before >= 0)
-            first = get_int(in->scanner, names._extended) + signed_step(s->before, s->first_ts);
+        if (s->before >= 0) first = in->state->extended + signed_step(s->before, s->first_ts);
         newest = first + signed_step(s->first_ts, s->last_ts);
-        set_int(in->scanner, names._gop_frames, get_int(in->scanner, names._gop_frames) + s->frames);
+        in->state->gop_frames += s->frames;
         if (s->key_offset >= 0) {
             key = first + signed_step(s->first_ts, s->key_ts);
             if (!call(in->scanner, names._end_gop, "(LLL)", key, newest, s->before))
                 s->key_offset = -1, key = 0, s->flags &= ~FLAG_KEY;
         }
-        set_int(in->scanner, names._extended, newest);
+        in->state->extended = newest;
     }
     if (PyErr_Occurred()) return;
-    double complexity = m->sampled ? m->sampled * pow(2.0, m->bits / m->sampled) : 0;
-    PyObject *arguments = Py_BuildValue(
-        "((NNLLLLNLLdLd))", PySequence_GetSlice(in->data, s->start, s->pos),
-        PyBool_FromLong(s->first_ts >= 0), first, newest, s->key_offset, key,
-        new_flags(in, s->flags), s->packets, s->frames, complexity, m->sampled, m->onset);
+    Int sampled = m ? m->sampled : 0;
+    PyObject *fields[PIECE_FIELDS] = {
+        PySequence_GetSlice(in->data, s->start, s->pos), PyBool_FromLong(s->first_ts >= 0),
+        PyLong_FromLongLong(first), PyLong_FromLongLong(newest), PyLong_FromLongLong(s->key_offset),
+        PyLong_FromLongLong(key), Py_XNewRef(PyTuple_GetItem(in->flag_values, s->flags)),
+        PyLong_FromLongLong(s->packets), PyLong_FromLongLong(s->frames),
+        PyFloat_FromDouble(sampled ? sampled * pow(2.0, m->bits / sampled) : 0),
+        PyLong_FromLongLong(sampled), PyFloat_FromDouble(m ? m->onset : 0),
+    };
     clear_samples(m);
-    /* `tuple.__new__(ScannedPiece, fields)`, as the constructor of a named tuple is Python code. */
-    newfunc new_tuple = (newfunc)PyType_GetSlot(&PyTuple_Type, Py_tp_new);
-    PyObject *piece = arguments ? new_tuple((PyTypeObject *)in->piece_type, arguments, NULL) : NULL;
+    PyObject *piece = new_named_tuple(in->piece_type, fields, PIECE_FIELDS);
     if (piece) PyList_Append(in->pieces, piece);
     Py_XDECREF(piece);
-    Py_XDECREF(arguments);
 }
 
 /* Scan one piece from `*pos`, and move `*pos` to its end; returns why it ended. */
@@ -447,7 +431,7 @@ static int scan(const Input *in, Meter *m, Int *pos, Int size) {
     Scan s;
     int stop;
     for (;;) {
-        begin_scan(in, &s, *pos, size);
+        s = begin_scan(in->state, *pos, size);
         do stop = scan_packet(in, m, &s);
         while (stop == GO_ON && !PyErr_Occurred());
         if (s.loss_at == s.pos) s.flags = s.flags_before_loss; /* the next piece has the loss */
@@ -456,7 +440,7 @@ static int scan(const Input *in, Meter *m, Int *pos, Int size) {
         if (s.au_start == s.start) return NEED_MORE;
         size = s.au_start; /* again, without the parameter sets */
     }
-    store_scan(in, &s);
+    store_scan(in->state, &s);
     if (s.pos > s.start) append_piece(in, m, &s);
     *pos = s.pos;
     return stop;
@@ -464,38 +448,45 @@ static int scan(const Input *in, Meter *m, Int *pos, Int size) {
 
 /* ---- The module; _packet_loop.pyi describes the arguments ---- */
 
-static bool are_valid(const Input *in, Py_ssize_t kind_count, Int pos, Int size) {
-    return kind_count == 256 && (in->header == 1 || in->header == 2) &&
-           0 <= pos && pos <= size && size <= in->length &&
-           PyTuple_Size(in->flag_values) == FLAG_VALUES &&
+static bool are_valid(const Input *in, Int pos, Int size) {
+    return (in->header == 1 || in->header == 2) && 0 <= pos && pos <= size && size <= in->length &&
+           PyTuple_Size(in->flag_values) == FLAG_VALUES && PyList_Check(in->pieces) &&
+           PyObject_TypeCheck(in->scanner, scanner_type) && PyType_Check(in->piece_type) &&
            PyType_IsSubtype((PyTypeObject *)in->piece_type, &PyTuple_Type);
 }
 
-static PyObject *scan_piece(PyObject *Py_UNUSED(module), PyObject *arguments) {
-    Input in;
-    Py_ssize_t kind_count;
-    Int pos, size;
-    Py_buffer buffer;
-    if (!PyArg_ParseTuple(arguments, "O!O!y#LOOLLO!", &PyType_Type, &in.piece_type, &PyTuple_Type,
-                          &in.flag_values, &in.kinds, &kind_count, &in.header, &in.scanner,
-                          &in.data, &pos, &size, &PyList_Type, &in.pieces) ||
-        PyObject_GetBuffer(in.data, &buffer, PyBUF_SIMPLE) < 0)
-        return NULL;
-    in.bytes = buffer.buf, in.length = buffer.len;
-    if (!are_valid(&in, kind_count, pos, size))
-        PyErr_SetString(PyExc_ValueError, "an argument of scan_piece is out of range");
-    Meter m = {.object = get(in.scanner, names._activity_meter)};
-    if (m.object == Py_None) Py_CLEAR(m.object);
-    if (m.object) load_meter(&m);
-    int stop = PyErr_Occurred() ? NEED_MORE : scan(&in, &m, &pos, size);
-    if (m.object) store_meter(&m);
-    Py_XDECREF(m.layouts);
-    Py_XDECREF(m.object);
-    PyBuffer_Release(&buffer);
+static PyObject *scan_piece(PyObject *Py_UNUSED(module), PyObject *const *given, Py_ssize_t count) {
+    if (count != 9 || PyBytes_Size(given[2]) != 256 || !PyBytes_Check(given[5]))
+        return PyErr_Format(PyExc_TypeError, "scan_piece has wrong arguments");
+    Input in = {
+        .piece_type = given[0], .flag_values = given[1],
+        .kinds = (const uint8_t *)PyBytes_AsString(given[2]), .header = PyLong_AsLongLong(given[3]),
+        .scanner = given[4], .state = (Scanner *)given[4], .data = given[5], .pieces = given[8],
+        .bytes = (const uint8_t *)PyBytes_AsString(given[5]), .length = PyBytes_Size(given[5]),
+    };
+    Int pos = PyLong_AsLongLong(given[6]), size = PyLong_AsLongLong(given[7]);
+    if (!are_valid(&in, pos, size))
+        return PyErr_Format(PyExc_ValueError, "an argument of scan_piece is out of range");
+    PyObject *meter = get(in.scanner, names._activity_meter);
+    if (meter == Py_None) Py_CLEAR(meter);
+    if (meter && !PyObject_TypeCheck(meter, meter_type))
+        PyErr_SetString(PyExc_TypeError, "the meter is no ComplexitySampler");
+    int stop = PyErr_Occurred() ? NEED_MORE : scan(&in, (Meter *)meter, &pos, size);
+    Py_XDECREF(meter);
     return PyErr_Occurred() ? NULL : Py_BuildValue("Li", pos, stop);
 }
 
-static PyMethodDef functions[] = {{"scan_piece", scan_piece, METH_VARARGS, NULL}, {0}};
+static PyTypeObject *add_type(PyObject *module, const char *name, int size, PyMemberDef *members) {
+    PyType_Slot slots[] = {{Py_tp_members, members}, {0}};
+    PyType_Spec spec = {name, size, 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE, slots};
+    PyTypeObject *type = PyErr_Occurred() ? NULL : (PyTypeObject *)PyType_FromSpec(&spec);
+    if (type) PyModule_AddType(module, type);
+    return type;
+}
+
+static PyMethodDef functions[] = {
+    {"scan_piece", (PyCFunction)(void (*)(void))scan_piece, METH_FASTCALL, NULL}, {0},
+};
 static PyModuleDef definition = {
     PyModuleDef_HEAD_INIT, .m_name = "_packet_loop", .m_size = -1, .m_methods = functions,
 };
@@ -504,7 +495,10 @@ PyMODINIT_FUNC PyInit__packet_loop(void) {
 #define INTERN(name) if (!(names.name = PyUnicode_InternFromString(#name))) return NULL;
     NAMES(INTERN)
     PyObject *module = PyModule_Create(&definition);
-    /* hatch_build.py defines SOURCE_CRC. */
-    if (module && PyModule_AddIntConstant(module, "SOURCE_CRC", SOURCE_CRC) < 0) Py_CLEAR(module);
+    if (!module) return NULL;
+    PyModule_AddIntConstant(module, "SOURCE_CRC", SOURCE_CRC); /* hatch_build.py defines it */
+    scanner_type = add_type(module, "_packet_loop.ScannerState", sizeof(Scanner), scanner_members);
+    meter_type = add_type(module, "_packet_loop.SamplerState", sizeof(Meter), meter_members);
+    if (PyErr_Occurred()) Py_CLEAR(module);
     return module;
 }

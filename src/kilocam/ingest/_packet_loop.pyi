@@ -6,6 +6,9 @@ _Piece = TypeVar("_Piece", bound=tuple[object, ...])
 
 SOURCE_CRC: int
 
+class ScannerState: ...  # with the slots of its namesake in packet_scanner.py
+class SamplerState: ...  # with the slots of its namesake in frame_complexity.py
+
 def scan_piece(
     piece_type: type[_Piece],  # ScannedPiece
     flag_values: tuple[PieceFlag, ...],  # the flags with the values 0 to 15

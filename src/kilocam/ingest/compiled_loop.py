@@ -1,17 +1,12 @@
 """Loads the scanner's compiled packet loop, `_packet_loop.c`, if the installation has built it."""
 
-import os
-import zlib
 from collections.abc import Callable
-from functools import cache, lru_cache
-from pathlib import Path
-from typing import NamedTuple
+from functools import cache
+from typing import NamedTuple, TypeVar
 
-from kilocam.ingest.frame_complexity import SkippablePackets
+from kilocam.core.compiled import CompiledModule, load_compiled
 
-SCANNER_VARIABLE = "KILOCAM_SCANNER"
-"""With the value `python`, this environment variable switches the compiled loop off."""
-_SOURCE = "_packet_loop.c"
+_State = TypeVar("_State", bound=type)
 
 
 class LoopChoice(NamedTuple):
@@ -23,19 +18,14 @@ class LoopChoice(NamedTuple):
 
 
 @cache
+def _load() -> CompiledModule:
+    return load_compiled("kilocam.ingest._packet_loop")
+
+
 def choose_loop() -> LoopChoice:
     """Choose the compiled loop, unless it is switched off, missing, or built from other source."""
-    if os.environ.get(SCANNER_VARIABLE) == "python":
-        return LoopChoice(None, f"Python ({SCANNER_VARIABLE} is set)")
-    try:
-        from kilocam.ingest._packet_loop import SOURCE_CRC, scan_piece
-
-        source = Path(__file__).with_name(_SOURCE).read_bytes()
-    except (ImportError, OSError):
-        return LoopChoice(None, "Python (the compiled one is not built)")
-    if zlib.crc32(source) != SOURCE_CRC:
-        return LoopChoice(None, "Python (the compiled one is out of date)")
-    return LoopChoice(scan_piece, "compiled")
+    module, name = _load()
+    return LoopChoice(module.scan_piece if module else None, name)
 
 
 def scanner_name() -> str:
@@ -43,10 +33,10 @@ def scanner_name() -> str:
     return choose_loop().name
 
 
-@lru_cache(maxsize=64)
-def byte_kinds(channels: frozenset[int], skippable: SkippablePackets) -> bytes:
-    """For each value of a byte, the sets that contain it, as the bits `IS_...` of the C source."""
-    sets = (channels, skippable.slices, skippable.fragments, skippable.parts, skippable.silent)
-    return bytes(
-        sum(1 << bit for bit, values in enumerate(sets) if byte in values) for byte in range(256)
-    )
+def shared_with_compiled_loop(state: _State) -> _State:
+    """Replace a class that has only slots for numbers by its namesake of the compiled module.
+
+    That type has the same attributes, but the loop reads them as C numbers, without a lookup.
+    """
+    module = _load().module
+    return getattr(module, state.__name__) if module else state

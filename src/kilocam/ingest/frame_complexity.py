@@ -9,6 +9,8 @@ something moves there are no such frames. An arithmetic mean would show only the
 from math import log2
 from typing import NamedTuple, Protocol
 
+from kilocam.ingest.compiled_loop import shared_with_compiled_loop
+
 UNDECIDED, OTHER, KEY, BEGIN = range(4)
 """What a packet shows about its access unit."""
 SAMPLES_PER_GOP = 15
@@ -91,17 +93,24 @@ class SliceQpReader(Protocol):
         ...
 
 
-class ComplexitySampler:
+@shared_with_compiled_loop
+class SamplerState:
+    """The numbers of a `ComplexitySampler`."""
+
+    __slots__ = (
+        "_bits", "_frames", "_onset", "_qp", "_skip_total", "_stride", "pending", "sampled", "skip",
+    )  # fmt: skip
+
+
+class ComplexitySampler(SamplerState):
     """Counts the frames of a track and samples some of those between key frames.
 
     `_packet_loop.c` repeats `add_frame_size`, `take` and `_slice`, with these attributes. For
-    codecs with `SkippablePackets` it also reads the `known_layouts` of the reader.
+    codecs with `SkippablePackets` it also reads the `known_layouts` of the reader, again after each
+    of its calls of `classify`.
     """
 
-    __slots__ = (
-        "_bits", "_frames", "_onset", "_qp", "_reader", "_skip_total", "_stride", "pending",
-        "sampled", "skip",
-    )  # fmt: skip
+    __slots__ = ("_reader",)
 
     def __init__(self) -> None:
         self._reader: SliceQpReader | None = None

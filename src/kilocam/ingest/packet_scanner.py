@@ -12,11 +12,11 @@ not counted.
 
 import struct
 from collections.abc import Callable
-from functools import partial
+from functools import lru_cache, partial
 from typing import NamedTuple
 
 from kilocam.core import PieceFlag, Track
-from kilocam.ingest.compiled_loop import byte_kinds, choose_loop
+from kilocam.ingest.compiled_loop import choose_loop, shared_with_compiled_loop
 from kilocam.ingest.frame_complexity import (
     BEGIN,
     NO_COMPLEXITY,
@@ -25,6 +25,7 @@ from kilocam.ingest.frame_complexity import (
     UNDECIDED,
     ActivityMeter,
     ComplexitySampler,
+    SkippablePackets,
 )
 from kilocam.ingest.h264_activity import H264ActivityMeter
 from kilocam.ingest.h265_activity import H265ActivityMeter
@@ -54,11 +55,14 @@ _MAX_REORDERED = 17
 """B-frames step back by fewer frames than this; a larger step back is a discontinuity, too."""
 _SETS_BYTES = 4096
 """More than the size of parameter sets and SEI before a frame."""
+_MAX_CLOCK_RATE = 1 << 40
+"""A camera may state any number. All higher ones have the same effect on timestamps of 32 bits."""
 _DOLLAR = 0x2400
 _MASK = 0xFFFFFFFF
 _HALF = 0x80000000
 
-_NONE, _KEY = PieceFlag.NONE, PieceFlag.KEY
+_KEY, _DISCONTINUITY = int(PieceFlag.KEY), int(PieceFlag.DISCONTINUITY)
+_LOST, _DAMAGED = int(PieceFlag.LOST), int(PieceFlag.DAMAGED)
 """Enum members are slow to access, and flags are slow to combine."""
 _FLAG_VALUES = tuple(PieceFlag(value) for value in range(16))
 _NEED_MORE, _FULL, _OTHER = range(3)
@@ -87,7 +91,18 @@ class ScannedPiece(NamedTuple):
     onset: float
 
 
-class PieceScanner:
+@shared_with_compiled_loop
+class ScannerState:
+    """The numbers of a `PieceScanner` that its loop uses."""
+
+    __slots__ = (
+        "_au_bytes", "_back", "_expected", "_extended", "_flags", "_gop_frames", "_jump",
+        "_last_ts", "_last_type", "_limit", "_marked_type", "_plain_type", "_reference", "_reports",
+        "_slice_search", "_usual_step",
+    )  # fmt: skip
+
+
+class PieceScanner(ScannerState):
     """Cuts the byte stream of a session into pieces of whole packets.
 
     Args:
@@ -102,11 +117,9 @@ class PieceScanner:
     """
 
     __slots__ = (
-        "_activity_meter", "_au_bytes", "_back", "_bye_prefix", "_channels", "_expected",
-        "_extended", "_flags", "_frame_starts", "_gop_frames", "_gop_ts", "_jump", "_key_spacing",
-        "_last_key", "_last_ts", "_last_type", "_limit", "_packet_filter", "_reference", "_reports",
-        "_scan", "_slice_search", "_tail", "_types", "_usual_step", "bye_received", "messages",
-        "rtcp", "skipped",
+        "_activity_meter", "_bye_prefix", "_channels", "_frame_starts", "_gop_ts", "_key_spacing",
+        "_last_key", "_packet_filter", "_scan", "_tail", "bye_received", "messages", "rtcp",
+        "skipped",
     )  # fmt: skip
 
     def __init__(
@@ -126,9 +139,10 @@ class PieceScanner:
         self._channels = channels
         self._frame_starts = frozenset(_DOLLAR | channel for channel in channels)
         self._packet_filter = packet_filter or TrackPacketFilter(None, clock_rate)
-        self._types = (-1, -1)
+        self._plain_type = self._marked_type = -1
         """Second byte of the track's packets, without and with the marker bit."""
         self._activity_meter = activity_meter
+        clock_rate = min(clock_rate, _MAX_CLOCK_RATE)
         self._limit = int(clock_rate * max_piece_s)
         self._jump = clock_rate * _JUMP_S
         self._back = _MASK - self._jump
@@ -148,7 +162,7 @@ class PieceScanner:
         """Second byte of the last packet; with the marker bit it ended its access unit."""
         self._slice_search = _SLICE_SEEN
         self._au_bytes = 0
-        self._flags = _NONE
+        self._flags = 0
         self.messages: list[bytes] = []
         """RTSP messages between the packets; the caller empties the list."""
         self.bye_received = False
@@ -172,7 +186,7 @@ class PieceScanner:
         ):
             return PieceScanner._piece
         skippable = meter.skippable if meter is not None else NO_SKIPPABLE_PACKETS
-        kinds = byte_kinds(self._channels, skippable)
+        kinds = _byte_kinds(self._channels, skippable)
         return partial(scan_piece, ScannedPiece, _FLAG_VALUES, kinds, skippable.header)
 
     def feed(self, chunk: bytes) -> list[ScannedPiece]:
@@ -208,9 +222,8 @@ class PieceScanner:
             pos, packets = end, packets + 1
         if not packets:
             return []
-        return [
-            ScannedPiece(data[:pos], False, 0, 0, -1, 0, self._flags, packets, 0, *NO_COMPLEXITY)
-        ]
+        flags = _FLAG_VALUES[self._flags]
+        return [ScannedPiece(data[:pos], False, 0, 0, -1, 0, flags, packets, 0, *NO_COMPLEXITY)]
 
     def _piece(
         self, data: bytes, pos: int, size: int, pieces: list[ScannedPiece]
@@ -224,7 +237,7 @@ class PieceScanner:
         slices, fragments, header, parts, silent = (
             meter.skippable if meter is not None else NO_SKIPPABLE_PACKETS
         )
-        plain_type, marked_type = self._types
+        plain_type, marked_type = self._plain_type, self._marked_type
         packets = frames = 0
         first_ts = au_ts = key_ts = key_offset = usual_range = loss_at = -1
         flags, before = self._flags, last_ts
@@ -255,9 +268,9 @@ class PieceScanner:
                     packets += 1
                     pos = following
                     continue
-                plain_type, marked_type = self._types
+                plain_type, marked_type = self._plain_type, self._marked_type
                 if expected >= 0:
-                    loss_at, flags_before_loss, flags = pos, flags, flags | PieceFlag.LOST
+                    loss_at, flags_before_loss, flags = pos, flags, flags | _LOST
             # The same frame continues.
             if ts == au_ts and last_type != marked_type and not slice_search:
                 last_type, expected, pos = b1, seq + 1, following
@@ -272,7 +285,7 @@ class PieceScanner:
                         packets += 1
                         pos = following
                         continue
-                    plain_type, marked_type = self._types
+                    plain_type, marked_type = self._plain_type, self._marked_type
                 if (ts != last_ts and not slice_search) or (
                     (last_type == marked_type or ts != last_ts)
                     and self._is_new(
@@ -289,7 +302,7 @@ class PieceScanner:
                             if pos > start:
                                 stop = _FULL
                                 break
-                            flags |= PieceFlag.DISCONTINUITY
+                            flags |= _DISCONTINUITY
                         usual_range = self._usual_step if 0 <= age <= self._usual_step else -1
                     frames += 1
                     if meter is not None:
@@ -320,7 +333,7 @@ class PieceScanner:
                     if result != UNDECIDED:
                         if result != OTHER and slice_search == _SLICE_EXPECTED and key_offset < 0:
                             key_offset, key_ts = au_start - start, ts
-                            flags = _KEY if flags is _NONE else flags | _KEY
+                            flags |= _KEY
                         slice_search = _KEY_EXPECTED if result == BEGIN else _SLICE_SEEN
             expected = seq + 1
             packets += 1
@@ -343,7 +356,7 @@ class PieceScanner:
         if pos == start:
             self._flags = flags
             return pos, stop
-        self._flags = _NONE
+        self._flags = 0
         first = newest = key = 0
         if first_ts >= 0:
             span, step = last_ts - first_ts, first_ts - before
@@ -368,7 +381,7 @@ class PieceScanner:
                 newest,
                 key_offset,
                 key,
-                flags,
+                _FLAG_VALUES[flags],
                 packets,
                 frames,
                 *(meter.take() if meter is not None and meter.sampled else NO_COMPLEXITY),
@@ -405,7 +418,7 @@ class PieceScanner:
         """The timestamp of the track's last packet before `end`."""
         while pos < end:
             start_of_frame, length, _, b1, _, ts = _HEAD(data, pos)
-            if start_of_frame == self._reference and b1 in self._types:
+            if start_of_frame == self._reference and b1 in (self._plain_type, self._marked_type):
                 newest = ts
             pos += 4 + length
         return newest
@@ -440,7 +453,7 @@ class PieceScanner:
         found = own.belongs(
             data[pos + 5], seq, ts, ssrc, data[payload_at:end], expected=expected, newest=newest
         )
-        self._types = own.payload_type, own.payload_type | _MARKER
+        self._plain_type, self._marked_type = own.payload_type, own.payload_type | _MARKER
         return found
 
     def _resync(self, data: bytes, pos: int) -> int:
@@ -450,8 +463,17 @@ class PieceScanner:
             self.messages.append(found.message)
         if found.skipped:
             self.skipped += found.skipped
-            self._flags |= PieceFlag.DAMAGED
+            self._flags |= _DAMAGED
         return found.pos
+
+
+@lru_cache(maxsize=64)
+def _byte_kinds(channels: frozenset[int], skippable: SkippablePackets) -> bytes:
+    """For each value of a byte, the sets that contain it, as the bits `IS_...` of the C source."""
+    sets = (channels, skippable.slices, skippable.fragments, skippable.parts, skippable.silent)
+    return bytes(
+        sum(1 << bit for bit, values in enumerate(sets) if byte in values) for byte in range(256)
+    )
 
 
 def _header_end(data: bytes, pos: int, b0: int) -> int:

@@ -31,12 +31,16 @@ log = logging.getLogger(__name__)
 
 TICK_US = 10_000
 SLOTS = 64
-COARSE = 5
-"""Intervals of 100 ms or more end at every fifth tick, so that more sockets are read together."""
+COARSE = 10
+"""Intervals of 100 ms or more end at every tenth tick, so that more sockets are read together. The
+log writer writes 50 ms after a round, so its thread does not compete with the next one."""
+FEW_TARGETS = 24
+"""With up to so many targets, a round costs more than its reads. So they move into one round."""
 READ_BUFFER_BYTES = 1 << 20
 LAG_US = 2_000_000
 MIN_POLL_INTERVAL_US = 10_000
 MAX_POLL_INTERVAL_US = 500_000
+_ROUND_TICKS = MAX_POLL_INTERVAL_US // TICK_US
 LIVE_POLL_INTERVAL_US = 50_000
 LIVE_POLL_US = 5_000_000
 START_BUFFER_US = 500_000
@@ -79,6 +83,8 @@ class PollWheel:
         self._removed: set[PollTarget] = set()
         self._buffer = memoryview(bytearray(READ_BUFFER_BYTES))
         self._tick = clock.monotonic_us() // TICK_US
+        self._wake: Callable[[], None] | None = None
+        """Ends the sleep until `_tick`."""
         self.lag_us = 0
         """Delay of the last round of reads."""
         self.last_freeze_us = (0, 0)
@@ -87,6 +93,9 @@ class PollWheel:
     def add(self, target: PollTarget) -> None:
         """Read `target` at the next tick."""
         self._removed.discard(target)
+        if self._wake is not None:
+            self._tick = min(self._tick, self._clock.monotonic_us() // TICK_US)
+            self._wake()
         self._slots[(self._tick + 1) % SLOTS].append(target)
 
     def remove(self, target: PollTarget) -> None:
@@ -112,22 +121,45 @@ class PollWheel:
             empty_ticks = 1
             while empty_ticks < SLOTS and not self._slots[(self._tick + empty_ticks) % SLOTS]:
                 empty_ticks += 1
-            # Do not skip a tick to which a new target may be added.
-            self._tick += min(empty_ticks, 5)
-            await asyncio.sleep(max(0, self._tick * TICK_US - self._clock.monotonic_us()) / 1e6)
+            self._tick += min(empty_ticks, _ROUND_TICKS)
+            await self._sleep()
+
+    async def _sleep(self) -> None:
+        """Sleep until the tick is due, or until a target is added."""
+        delay_us = self._tick * TICK_US - self._clock.monotonic_us()
+        if delay_us <= 0:
+            await asyncio.sleep(0)
+            return
+        woken = asyncio.Event()
+        timer = asyncio.get_running_loop().call_later(delay_us / 1e6, woken.set)
+        self._wake = woken.set
+        try:
+            await woken.wait()
+        finally:
+            self._wake = None
+            timer.cancel()
 
     def _poll_slot(self, slot: list[PollTarget], now_us: int) -> None:
+        are_few = sum(map(len, self._slots)) <= FEW_TARGETS
+        next_slots: dict[int, list[PollTarget]] = {}
         due = slot[:]
         slot.clear()
         for target in due:
             wait = target.poll(now_us, self._buffer)
             if wait and target not in self._removed:
-                ticks = max(1, min(wait // TICK_US, SLOTS - 1))
-                due_tick = self._tick + ticks
-                if ticks >= 10:
-                    due_tick -= due_tick % COARSE
-                self._slots[due_tick % SLOTS].append(target)
+                if wait not in next_slots:
+                    next_slots[wait] = self._slot_after(wait, are_few=are_few)
+                next_slots[wait].append(target)
         self._removed.clear()
+
+    def _slot_after(self, wait_us: int, *, are_few: bool) -> list[PollTarget]:
+        ticks = max(1, min(wait_us // TICK_US, SLOTS - 1))
+        due = self._tick + ticks
+        if ticks >= _ROUND_TICKS and are_few:
+            due -= min(due % _ROUND_TICKS, COARSE)
+        elif ticks >= COARSE:
+            due -= due % COARSE
+        return self._slots[due % SLOTS]
 
 
 class RtspSession:
@@ -400,7 +432,7 @@ class RtspSession:
         return self._media_clock.observe(media_us, arrival_us)
 
     def _emit(self, scanned: ScannedPiece, flags: PieceFlag, now_us: int) -> None:
-        # Unpacked at once and created by position: this runs for each piece.
+        # Unpacked at once, and created without `Piece.__new__`: this runs for each piece.
         (payload, media, first_ts, last_ts, key_offset, key_ts,
          _, packets, frames, complexity, sampled, onset) = scanned  # fmt: skip
         duration_us = key_us = 0
@@ -429,11 +461,11 @@ class RtspSession:
         self.packets += packets
         self.frames += frames
         session = self.session
-        piece = Piece(
+        piece = tuple.__new__(Piece, (
             session.tenant, session.camera, session.session, self._wall_us, duration_us,
             self._media_ts, key_offset, key_us, flags, packets, frames, complexity, sampled,
             payload, onset,
-        )  # fmt: skip
+        ))  # fmt: skip
         self._sink.append(piece)
 
     def _write_gap(self, now_us: int) -> None:

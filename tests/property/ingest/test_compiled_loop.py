@@ -3,6 +3,7 @@
 import struct
 from collections.abc import Callable, Iterator
 from functools import cache
+from inspect import getmembers, ismemberdescriptor
 from random import Random
 
 import numpy as np
@@ -107,8 +108,8 @@ def state_of(scanner: PieceScanner) -> dict[str, object]:
     return {
         name: getattr(owner, name, None)
         for owner, kind in owners
-        for name in kind.__slots__
-        if name not in objects
+        for name, member in getmembers(kind)
+        if ismemberdescriptor(member) and name not in objects
     }
 
 

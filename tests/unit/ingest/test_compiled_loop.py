@@ -6,12 +6,13 @@ import pytest
 from tests.fakes.packet_loops import needs_compiled_loop
 from tests.unit.ingest.rtp_frames import RATE, RtpSender
 
+from kilocam.core.compiled import COMPILED_VARIABLE
 from kilocam.core.settings import Settings
-from kilocam.ingest import SCANNER_VARIABLE, compiled_loop
+from kilocam.ingest import compiled_loop
 from kilocam.ingest.h264_activity import H264ActivityMeter
 from kilocam.ingest.packet_scanner import PieceScanner
 
-choose_again = compiled_loop.choose_loop.__wrapped__
+load_again = compiled_loop._load.__wrapped__
 
 
 def scanner(meter: H264ActivityMeter, clock_rate: int = RATE) -> PieceScanner:
@@ -21,24 +22,24 @@ def scanner(meter: H264ActivityMeter, clock_rate: int = RATE) -> PieceScanner:
 
 
 def test_variable_switches_the_compiled_loop_off(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv(SCANNER_VARIABLE, "python")
-    assert choose_again().scan_piece is None
-    assert SCANNER_VARIABLE in choose_again().name
+    monkeypatch.setenv(COMPILED_VARIABLE, "off")
+    assert load_again().module is None
+    assert COMPILED_VARIABLE in load_again().name
     Settings()  # accepts the name, although it is no setting
 
 
 def test_missing_module_is_no_error(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.delenv(SCANNER_VARIABLE, raising=False)
+    monkeypatch.delenv(COMPILED_VARIABLE, raising=False)
     monkeypatch.setitem(sys.modules, "kilocam.ingest._packet_loop", None)
-    assert choose_again().scan_piece is None
-    assert "not built" in choose_again().name
+    assert load_again().module is None
+    assert "not built" in load_again().name
 
 
 @needs_compiled_loop
 def test_module_of_other_source_is_not_used(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("kilocam.ingest._packet_loop.SOURCE_CRC", -1)
-    assert choose_again().scan_piece is None
-    assert "out of date" in choose_again().name
+    assert load_again().module is None
+    assert "out of date" in load_again().name
 
 
 def test_clock_rate_beyond_64_bits_loses_no_packet() -> None:

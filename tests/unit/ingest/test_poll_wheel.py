@@ -119,3 +119,14 @@ async def test_freeze_is_detected_and_all_targets_are_polled() -> None:
         assert abs(froze_from - at_us) < 700_000
         assert froze_to - froze_from > LAG_US
         assert all(len(target.turns) > count for target, count in zip(targets, before, strict=True))
+
+
+def test_few_targets_move_into_one_round() -> None:
+    wheel, early, late = PollWheel(Clock()), RecordingTarget(500_000), RecordingTarget(500_000)
+    early.wheel = late.wheel = wheel
+    wheel._slots[3].append(early)
+    wheel._slots[47].append(late)
+    for wheel._tick in range(400):
+        wheel._poll_slot(wheel._slots[wheel._tick % SLOTS], wheel._tick * TICK_US)
+    assert early.turns[-1] == late.turns[-1]
+    assert max(after - before for before, after in pairwise(late.turns)) == 500_000
