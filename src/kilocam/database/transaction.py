@@ -54,6 +54,12 @@ class Transaction:
         with map_driver_errors(self._where):
             await self._connection.executemany(sql, rows, timeout=self._timeout_s)
 
+    async def fetch_many(self, sql: str, rows: Iterable[tuple[object, ...]]) -> list[Row]:
+        """As `execute_many`; returns the rows of all runs."""
+        with map_driver_errors(self._where):
+            found = await self._connection.fetchmany(sql, rows, timeout=self._timeout_s)
+        return [dict(row) for row in found]
+
     @asynccontextmanager
     async def savepoint(self) -> AsyncIterator[None]:
         """Roll back only the statements inside the block if it fails."""

@@ -134,6 +134,10 @@ order by camera;
 select camera, name, definition, version, updated as updated_us from rule
 where tenant = $1 and camera = $2 order by name;
 
+-- name: cameras_with_rules
+-- Those of some cameras that have a rule.
+select distinct camera from rule where tenant = $1 and camera = any($2::text[]);
+
 -- name: put_token
 -- Projection of token_created.
 insert into token (tenant, id, role, name, hash, created, expires)

@@ -44,6 +44,14 @@ async def load_zone_names(transaction: Transaction, cameras: Sequence[str]) -> S
     return [row["name"] for row in await transaction.fetch(_SQL["zone_names"], cameras)]
 
 
+async def find_cameras_with_rules(
+    transaction: Transaction, tenant: str, cameras: Sequence[str]
+) -> Sequence[str]:
+    """Those of the cameras that have a rule, read in a transaction of their tenant."""
+    rows = await transaction.fetch(_SQL["cameras_with_rules"], tenant, cameras)
+    return [row["camera"] for row in rows]
+
+
 async def load_camera_rules(transaction: Transaction, tenant: str, camera: str) -> Sequence[Rule]:
     """The rules of a camera, read in a transaction of its tenant.
 

@@ -42,7 +42,7 @@ from kilocam.core.metrics import counts_by_label
 from kilocam.core.streams import sub_stream_key
 from kilocam.database import DatabaseError, TenantDatabase
 from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
-from kilocam.fleet import load_camera_rules
+from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules
 from kilocam.record import Archive
 from kilocam.roles.analysis_worker import analysis_worker_command, installation_worker_command
 from kilocam.roles.archives import is_plain, open_archive
@@ -110,7 +110,12 @@ class LiveResultStorage(WindowWriter):
         on_saved: Callable[[Window, Sequence[Contribution]], None],
     ) -> None:
         """`on_saved` gets the objects of each window that `write_all` has written."""
-        super().__init__(database, PIPELINE_VERSION, rules_of=load_camera_rules)
+        super().__init__(
+            database,
+            PIPELINE_VERSION,
+            rules_of=load_camera_rules,
+            with_rules=find_cameras_with_rules,
+        )
         self._disabled_classes = disabled_classes
         self._on_saved = on_saved
 

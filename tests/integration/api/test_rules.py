@@ -31,6 +31,7 @@ from kilocam.fleet import (
     SessionManager,
     load_camera_rules,
 )
+from kilocam.fleet.rules import find_cameras_with_rules
 from kilocam.roles.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
@@ -83,7 +84,14 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
                 app, catalogue, CallerAuthenticator(fleet.tokens, sessions, RateLimit())
             )
             yield GatewayFixture(
-                app, sessions, WindowWriter(database, VERSION, rules_of=load_camera_rules)
+                app,
+                sessions,
+                WindowWriter(
+                    database,
+                    VERSION,
+                    rules_of=load_camera_rules,
+                    with_rules=find_cameras_with_rules,
+                ),
             )
 
 

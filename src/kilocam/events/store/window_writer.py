@@ -8,7 +8,7 @@ commit. Events are computed from contributions, so the order and number of write
 
 import logging
 from collections import defaultdict
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from datetime import date
 from typing import TypeVar
@@ -24,7 +24,6 @@ from kilocam.core.analysis_results import (
     UnwrittenResults,
     WindowResult,
 )
-from kilocam.core.rules import Rule
 from kilocam.database import (
     SYSTEM,
     DatabaseError,
@@ -43,6 +42,7 @@ from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.ranking import use_custom_plans
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.unstorable_windows import UnstorableWindows
+from kilocam.events.store.window_rows import SavedWindow, replace_windows, save_new_windows
 from kilocam.events.store.write_groups import WriteGroups
 
 _SQL = load_queries("kilocam.events")
@@ -54,6 +54,8 @@ _RECENT_US = 70 * 60_000_000
 """The queue keeps windows for an hour, so older ones are not delivered again."""
 
 _Offered = TypeVar("_Offered", bound=OfferedWindow)
+FindCameras = Callable[[Transaction, str, Sequence[str]], Awaitable[Sequence[str]]]
+"""Finds those of a tenant's cameras that have rules; it saves loading the rules of the others."""
 
 
 class WindowWriter:
@@ -65,10 +67,12 @@ class WindowWriter:
         version: str,
         clock: Clock | None = None,
         rules_of: LoadRules | None = None,
+        with_rules: FindCameras | None = None,
     ) -> None:
         self._database = database
         self._version = version
         self._rules_of = rules_of
+        self._with_rules = with_rules
         self._clock = clock or SystemClock()
         self._unstorable = UnstorableWindows(database, self._clock)
         self._groups = WriteGroups(self._replace_group)
@@ -99,8 +103,8 @@ class WindowWriter:
             raise ResultRejected(_INVALID_DATE)
         try:
             async with self._locked_transaction(tenant, [result]) as transaction:
-                lost = await _save_analysed_window(transaction, result)
-                await self._add_objects(transaction, tenant, [(result, lost)])
+                saved = await replace_windows(transaction, [result])
+                await self._add_objects(transaction, tenant, saved)
         except UnknownTenant:
             self._unstorable.tenant_missing(tenant)
             self.missing_tenant_count += 1
@@ -229,16 +233,10 @@ class WindowWriter:
             return False
         try:
             async with self._locked_transaction(tenant, ordered) as transaction:
-                new = await _save_new_windows(transaction, tenant, ordered)
-                written = [
-                    (
-                        each,
-                        []
-                        if each.window in new
-                        else await _save_analysed_window(transaction, each),
-                    )
-                    for each in ordered
-                ]
+                new = await save_new_windows(transaction, ordered)
+                known = [each for each in ordered if each.window not in new]
+                written = await replace_windows(transaction, known)
+                written += [(each, ()) for each in ordered if each.window in new]
                 await self._add_objects(transaction, tenant, written)
         except (DatabaseUnavailable, StatementTimeout):
             raise
@@ -253,24 +251,28 @@ class WindowWriter:
         """Save new windows and return them; known ones stay unchanged."""
         ordered = sorted(group, key=_write_order)
         async with self._locked_transaction(tenant, ordered) as transaction:
-            new = await _save_new_windows(transaction, tenant, ordered)
+            new = await save_new_windows(transaction, ordered)
             if saved := [each for each in group if each.objects and each.window in new]:
                 await use_custom_plans(transaction)  # planning costs little for this many rows
                 await self._add_objects(transaction, tenant, [(each, []) for each in saved])
         return new
 
     async def _add_objects(
-        self, transaction: Transaction, tenant: str, saved: Sequence[tuple[WindowResult, list[str]]]
+        self, transaction: Transaction, tenant: str, saved: Sequence[SavedWindow]
     ) -> None:
-        """Update events and rule hits; each window comes with the events that it had added to."""
+        """Update events and rule hits."""
         added = [(result.window, each) for result, _ in saved for each in result.objects]
         all_lost = {event for _, lost in saved for event in lost}
         await add_contributions(transaction, tenant, ContributionKind.DETECTION, added, all_lost)
-        if self._rules_of is not None:
-            rules_of = _loading_once(self._rules_of)
-            for result, lost in saved:
+        if self._rules_of is None or not (added or all_lost):
+            return
+        cameras: Sequence[str] = sorted({result.window.camera for result, _ in saved})
+        if self._with_rules is not None:
+            cameras = await self._with_rules(transaction, tenant, cameras)
+        for result, lost in saved:
+            if result.window.camera in cameras:
                 touched = sorted({*lost, *(each.event_id for each in result.objects)})
-                await apply_rules(transaction, rules_of, result.window, touched)
+                await apply_rules(transaction, self._rules_of, result.window, touched)
 
     async def _skip_group(self, tenant: str, day: date, group: Sequence[SkippedWindow]) -> int:
         """Save skipped windows; returns how many can never be stored."""
@@ -364,54 +366,6 @@ def _log_refused(group: Sequence[SkippedWindow], error: Exception) -> int:
         len(group), first.tenant, first.start_us, error,
     )  # fmt: skip
     return len(group)
-
-
-def _loading_once(rules_of: LoadRules) -> LoadRules:
-    """For one transaction: loads the rules of each camera once."""
-    loaded: dict[str, Sequence[Rule]] = {}
-
-    async def load(transaction: Transaction, tenant: str, camera: str) -> Sequence[Rule]:
-        if camera not in loaded:
-            loaded[camera] = await rules_of(transaction, tenant, camera)
-        return loaded[camera]
-
-    return load
-
-
-async def _save_new_windows(
-    transaction: Transaction, tenant: str, ordered: Sequence[WindowResult]
-) -> set[Window]:
-    """Save new windows without their objects, and return them; known ones stay unchanged."""
-    rows = await transaction.fetch(
-        _SQL["put_analysed_windows"], tenant,
-        [each.window.camera for each in ordered],
-        [each.window.start_us for each in ordered],
-        [each.version for each in ordered],
-        [each.window.end_us for each in ordered],
-        [each.partition for each in ordered],
-        [each.position.epoch for each in ordered],
-        [each.position.sequence for each in ordered],
-        [each.looked_us for each in ordered],
-        [each.changed for each in ordered],
-        [_stages(each) for each in ordered],
-    )  # fmt: skip
-    new = {(row["camera"], row["start_us"]) for row in rows}
-    return {e.window for e in ordered if (e.window.camera, e.window.start_us) in new}
-
-
-async def _save_analysed_window(transaction: Transaction, result: WindowResult) -> list[str]:
-    """Save the window; returns the ids of events that lose its earlier contributions."""
-    window = result.window
-    rows = await transaction.fetch(
-        _SQL["put_analysed_window"], window.tenant, window.camera, window.start_us, result.version,
-        window.end_us, result.partition, result.position.epoch, result.position.sequence,
-        result.looked_us, result.changed, _stages(result),
-    )  # fmt: skip
-    return [row["id"] for row in rows]
-
-
-def _stages(result: WindowResult) -> dict[str, list[int]]:
-    return {name: [s.seen, s.passed, s.cost_us] for name, s in result.stages.items()}
 
 
 def _days(result: WindowResult) -> set[date]:
