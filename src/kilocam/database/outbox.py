@@ -106,7 +106,8 @@ class Outbox:
                 async with _Alarm(self._url) as alarm:
                     while True:
                         alarm.reset()
-                        while await self.drain(publish):
+                        # With fewer messages, no limit of a batch was reached.
+                        while await self.drain(publish) >= min(_TENANTS, _BATCH):
                             retry.succeeded()
                         await alarm.wait(_POLL_S)
                         retry.succeeded()
