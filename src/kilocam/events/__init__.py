@@ -51,6 +51,7 @@ from kilocam.events.search.query_parser import (
 )
 from kilocam.events.search.saved_searches import Alert, SavedSearch, SavedSearchStore
 from kilocam.events.search.similarity import SimilarityIndex
+from kilocam.events.search.warm_up import warm_up_search
 from kilocam.events.store.camera_faults import CameraFault, CameraFaultStore
 from kilocam.events.store.change_feed import ChangeFeed, ChangeNotifications
 from kilocam.events.store.change_numbers import continue_change_numbers
@@ -167,4 +168,5 @@ __all__ = [
     "stored_labels",
     "thin_positions",
     "total_stages",
+    "warm_up_search",
 ]

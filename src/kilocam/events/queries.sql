@@ -301,26 +301,31 @@ select set_config('plan_cache_mode', 'force_generic_plan', true);
 -- name: search_words
 -- The newest events that pass the filters and contain one of the words, ranked by matching words
 -- and score (`Query.score`); with the words that each contains, and the number of matches.
+-- An index has events in order of time only for `=`, not for `= any`, even of a single value.
 with asked as materialized (
   select word, plainto_tsquery('english', word) as wanted from unnest($11::text[]) word
 )
 select id::text as id, start as start_us, ends as end_us, camera, class as label, still, score,
-  box, best as best_us, colours, text, description, described_by, zones, changed, matched, rank,
-  count(*) over () as fitting
+  box, best as best_us, colours, text, description, described_by, zones, changed,
+  array(select word from asked where document @@ wanted) as matched, rank, fitting
 from (
-  select *, round((($9 + cardinality(matched))::float8 / $10 * (0.5 + 0.5 * least(score, 1)))::numeric,
-    4) as rank
+  select *, count(*) over () as fitting, round((($9 + case when cardinality($11) = 1 then 1
+      else (select count(*)::int from asked where document @@ wanted) end
+    )::float8 / $10 * (0.5 + 0.5 * least(score, 1)))::numeric, 4) as rank
   from (
-    select event.*, array(select word from asked where document @@ wanted) as matched from event
-    where tenant = $1 and ($2::text[] is null or camera = any($2))
-      and ($3::text[] is null or class = any($3)) and ($13::text[] is null or zones && $13)
+    select * from event
+    where tenant = $1
+      and ($2::text[] is null or case when cardinality($2) = 1 then camera = $2[1] else camera = any($2) end)
+      and ($3::text[] is null or case when cardinality($3) = 1 then class = $3[1] else class = any($3) end)
+      and ($13::text[] is null or zones && $13)
       and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
       and ($6::timestamptz is null or start >= $6)
       and document @@ websearch_to_tsquery('english', $12)
     order by start desc limit $7
   ) newest
+  order by rank desc, start desc, id limit $8
 ) ranked
-order by rank desc, start desc, ranked.id limit $8;
+order by rank desc, start desc, ranked.id;
 
 -- name: search_others
 -- The same for the newest events with none of the words; without words ($11 is null) for all.
@@ -330,8 +335,10 @@ select id::text as id, start as start_us, ends as end_us, camera, class as label
 from (
   select *, round(($9::float8 / $10 * (0.5 + 0.5 * least(score, 1)))::numeric, 4) as rank from (
     select event.* from event
-    where tenant = $1 and ($2::text[] is null or camera = any($2))
-      and ($3::text[] is null or class = any($3)) and ($12::text[] is null or zones && $12)
+    where tenant = $1
+      and ($2::text[] is null or case when cardinality($2) = 1 then camera = $2[1] else camera = any($2) end)
+      and ($3::text[] is null or case when cardinality($3) = 1 then class = $3[1] else class = any($3) end)
+      and ($12::text[] is null or zones && $12)
       and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
       and ($6::timestamptz is null or start >= $6)
       and ($11::text is null or not document @@ websearch_to_tsquery('english', $11))
@@ -476,6 +483,29 @@ select indisvalid from pg_index where indexrelid = to_regclass($1);
 select format('create index concurrently %I on %I using hnsw ((vector::halfvec(%s)) '
   'halfvec_cosine_ops) where tenant = %L and model = %L', $1::text, $2::text, $3::int, $4::text,
   $5::text);
+
+-- name: has_rows
+-- Whether a table had this many rows when it was last analysed; null if it does not exist.
+select reltuples >= $2::int from pg_class where oid = to_regclass($1);
+
+-- name: camera_class_index
+-- The statement that creates an index for a day's events of one camera and class.
+select format('create index concurrently %I on %I (tenant, camera, class, start desc) '
+  'with (fillfactor = 100)', $1::text, $2::text);
+
+-- name: models_to_index
+-- Models with many vectors in a time range, and the length of these; control only.
+select model, (select vector_dims(vector) from likeness
+    where model = many.model and start >= $1 and start < $2 limit 1) as length
+from (select model from likeness where start >= $1 and start < $2
+  group by model having count(*) >= $3) many
+order by model;
+
+-- name: label_index
+-- The statement that creates an index with all that `similar` reads of a day's vectors of one model.
+select format('create index concurrently %I on %I (tenant, label, start) '
+  'include (event, camera, vector) with (fillfactor = 100) where model = %L', $1::text, $2::text,
+  $3::text);
 
 -- name: old_days
 -- Partitions of some tables before a day, the oldest first; control only.

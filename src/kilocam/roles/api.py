@@ -13,12 +13,13 @@ from kilocam.api.access_log import log_only_warnings_on_terminal
 from kilocam.api.app import WebApp
 from kilocam.api.draining import Drain
 from kilocam.bus import EVENTS_STREAM, Bus
-from kilocam.core import CameraKey
+from kilocam.core import CameraKey, now_us
 from kilocam.core.rules import Redactions
 from kilocam.database import TenantDatabase
 from kilocam.events import (
     ChangeFeed,
     ChangeNotifications,
+    warm_up_search,
 )
 from kilocam.fleet import (
     Fleet,
@@ -35,6 +36,8 @@ from kilocam.supervisor.role_process import RoleProcess
 
 _FINISH_S, _SHARED_FINISH_S = 5, 25
 """For running requests at a stop; longer if other servers take the new ones meanwhile."""
+_WARM_UP_WAITS_S = (1, 2, 4, 8, 16)
+"""Before each attempt to prepare searches; the database may still be starting."""
 
 
 class _Server(uvicorn.Server):
@@ -78,6 +81,7 @@ async def main(child: RoleProcess) -> None:
             application.notifications.run(),
             application.health.run(),
             _choose_decoder(stores.decoders),
+            _warm_up_search(database),
         ]
         if shared:
             stack.push_async_callback(shared.leave)
@@ -95,6 +99,13 @@ async def main(child: RoleProcess) -> None:
 
 async def _choose_decoder(decoders: DecoderSelector) -> None:
     decoders.choose(await try_devices())
+
+
+async def _warm_up_search(database: TenantDatabase) -> None:
+    for wait_s in _WARM_UP_WAITS_S:
+        await asyncio.sleep(wait_s)
+        if await warm_up_search(database, now_us()):
+            return
 
 
 async def _load_masks(fleet: Fleet) -> Mapping[CameraKey, Redactions]:

@@ -26,7 +26,7 @@ from kilocam.bench.search.synthetic_events import (
     SyntheticTenant,
 )
 from kilocam.core import SystemClock
-from kilocam.events import EventQueries, HybridSearch, SimilarityIndex
+from kilocam.events import EventQueries, HybridSearch, SimilarityIndex, warm_up_search
 
 _RECALL_AT = 10
 _RECALL_QUESTIONS = 20
@@ -134,6 +134,7 @@ async def _measure(
     state = await asyncio.to_thread(read_state, folder, fleet)
     async with open_bench_database(folder) as bench:
         await load_events(bench, folder, fleet, state, report)
+        await warm_up_search(bench.database, NOW_US)  # as a starting API server does
         report("first round of searches")
         first = await _ask(bench, fleet.questions(questions))
         report("second round of searches")

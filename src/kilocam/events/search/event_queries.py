@@ -138,11 +138,13 @@ class EventQueries:
         *,
         limit: int = 20,
         access_filter: AccessFilter[SearchMatch] | None = None,
+        on_parsed: Callable[[SearchQuery, EventFilter], None] | None = None,
     ) -> SearchResult:
         """Return the events that match a question best; `wanted` restricts them further.
 
         Only events that pass `access_filter` count. Otherwise missing results would show that
-        hidden text contains a word.
+        hidden text contains a word. `on_parsed` gets the question and all filters before events are
+        read, unless no event can pass them.
 
         Raises:
             InvalidEventRequest: the question has a time that cannot be read, or excludes something.
@@ -154,6 +156,8 @@ class EventQueries:
             query = await self._parse_query(transaction, tenant, text, wanted.cameras)
             narrowed = query.narrow(wanted)
             if narrowed is not None:
+                if on_parsed:
+                    on_parsed(query, narrowed)
                 find_matches = search_phrases if query.phrases else rank_events
                 if asks_for_cyclists(narrowed.labels):
                     found = await find_matches(transaction, tenant, query, narrowed, MAX_PAGE_SIZE)

@@ -1,14 +1,16 @@
 """Search by text and by pictures, with a model whose embeddings of both can be compared.
 
 Full-text search and similarity search each return a list, the best first. Their scores cannot be
-compared, so the lists are merged by rank.
+compared, so the lists are merged by rank. Both searches run at the same time, each with a
+connection of its own. Neither holds its connection while it waits for the other.
 """
 
+import asyncio
 from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.events.search.event_queries import EventQueries
-from kilocam.events.search.query_parser import TEXT_AND_AUDIO_CLASSES
+from kilocam.events.search.query_parser import TEXT_AND_AUDIO_CLASSES, SearchQuery
 from kilocam.events.search.similarity import SimilarityIndex
 from kilocam.events.types import (
     AccessFilter,
@@ -51,27 +53,51 @@ class HybridSearch:
         Raises:
             InvalidEventRequest: the question has a time that cannot be read.
         """
-        answer = await self._event_queries.search(
-            tenant, text, wanted, limit=limit, access_filter=access_filter
-        )
-        if not answer.words or answer.phrases or answer.wanted is None:
+        by_pictures: asyncio.Task[Sequence[SimilarEvent] | None] | None = None
+
+        def search_pictures(query: SearchQuery, narrowed: EventFilter) -> None:
+            nonlocal by_pictures
+            if _may_match_pictures(query, narrowed):
+                by_pictures = asyncio.create_task(self._find_similar(tenant, text, narrowed, limit))
+
+        try:
+            answer = await self._event_queries.search(
+                tenant, text, wanted, limit=limit, access_filter=access_filter,
+                on_parsed=search_pictures,
+            )  # fmt: skip
+        except BaseException:
+            if by_pictures:
+                by_pictures.cancel()
+                await asyncio.gather(by_pictures, return_exceptions=True)
+            raise
+        similar = await by_pictures if by_pictures else None
+        if similar is None:
             return answer
-        if answer.wanted.labels and TEXT_AND_AUDIO_CLASSES.issuperset(answer.wanted.labels):
-            return answer  # OCR text and transcripts have no embedding
-        embedding = await self._encode_text(text)
-        if embedding is None:
-            return answer
-        similar = await self._similarity_index.find_by_text_embedding(
-            tenant, embedding, answer.wanted, limit=limit
-        )
-        if zones := set(answer.wanted.zones):
-            similar = tuple(each for each in similar if zones.intersection(each.event.zones))
         merged = merge_by_rank(answer, similar, limit)
         return (
             replace(merged, found=tuple(await access_filter(merged.found)))
             if access_filter
             else merged
         )
+
+    async def _find_similar(
+        self, tenant: str, text: str, wanted: EventFilter, limit: int
+    ) -> Sequence[SimilarEvent] | None:
+        """Return the events whose pictures match; None if the text gets no embedding now."""
+        embedding = await self._encode_text(text)
+        if embedding is None:
+            return None
+        similar = await self._similarity_index.find_by_text_embedding(
+            tenant, embedding, wanted, limit=limit
+        )
+        zones = set(wanted.zones)
+        return [each for each in similar if not zones or zones.intersection(each.event.zones)]
+
+
+def _may_match_pictures(query: SearchQuery, wanted: EventFilter) -> bool:
+    if wanted.labels and TEXT_AND_AUDIO_CLASSES.issuperset(wanted.labels):
+        return False  # OCR text and transcripts have no embedding
+    return bool(query.words) and not query.phrases
 
 
 def merge_by_rank(

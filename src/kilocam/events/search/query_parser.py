@@ -414,7 +414,7 @@ def normalise_characters(text: str) -> str:
 
 def split_name(name: str) -> list[str]:
     """Return the words of a camera's or a rule's name: `front`, `yard` for `front-yard`."""
-    return [part for part in re.split("[-_]+", name) if part]
+    return [part for part in name.replace("_", "-").split("-") if part]
 
 
 def correct_spelling(text: str, names: Collection[str]) -> str:

@@ -25,6 +25,8 @@ CANDIDATES_WITHOUT_WORDS = 500
 """Newest events that pass the filters and contain no word."""
 LAST_DAYS_US = 2 * DAY_US
 """These days before the end of the searched time are read first; they answer most questions."""
+_SPARE = 1.1
+"""Slightly more days are read than seem needed, because each query is planned anew."""
 LONG_EVENT_US = DAY_US
 """Longer events are searched separately (`search_lasting`)."""
 
@@ -109,11 +111,11 @@ async def _fetch_newest(
     """Return the best among the newest events that match.
 
     The last days are read first. If they have too few events, their number tells how many more days
-    to read. All other days are read only if that was not enough.
+    to read, and so on. After days without any match, all other days are read at once.
     """
     *filters, until_us = bounds
-    from_us: int | None = _last_days_start(since_us, until_us)
-    first_us = from_us
+    last_us = now_us() if until_us is None else min(until_us, now_us())
+    from_us: int | None = max(last_us // DAY_US * DAY_US - LAST_DAYS_US, since_us or 0)
     rows: list[Row] = []
     while True:
         found = await transaction.fetch(_SQL[name], *filters, until_us, from_us, wanted, *rest)
@@ -123,14 +125,10 @@ async def _fetch_newest(
         if wanted <= 0 or from_us is None or from_us == since_us:
             return rows
         until_us, from_us = from_us, since_us
-        if until_us == first_us and fitting:
-            more_us = ceil(1.5 * wanted / fitting) * (LAST_DAYS_US + DAY_US)
-            from_us = max(until_us - more_us, since_us or 0) or None
-
-
-def _last_days_start(since_us: int | None, to_us: int | None) -> int:
-    last_us = now_us() if to_us is None else min(to_us, now_us())
-    return max(last_us // DAY_US * DAY_US - LAST_DAYS_US, since_us or 0)
+        if fitting:
+            more_us = ceil(_SPARE * wanted / fitting * (last_us - until_us) / DAY_US) * DAY_US
+            from_us = max(until_us - max(more_us, DAY_US), since_us or 0) or None
+        last_us = until_us
 
 
 async def find_misspelt(

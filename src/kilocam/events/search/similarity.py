@@ -143,7 +143,7 @@ class SimilarityIndex:
                     to_us=to_us,
                 )
                 query_vector = stored["vector"], stored["model"]
-                return await _find_nearest(
+                return await find_nearest(
                     transaction, tenant, query_vector, wanted, limit, excluded_id=event.id
                 )
 
@@ -182,7 +182,7 @@ class SimilarityIndex:
                 if not await self._stores_vectors(transaction):
                     raise NoVectorSupport(NO_VECTORS_MESSAGE)
                 query_vector = _vector_literal(embedding.vector), embedding.model
-                return await _find_nearest(transaction, tenant, query_vector, wanted, limit)
+                return await find_nearest(transaction, tenant, query_vector, wanted, limit)
 
     def _search_range(self, wanted: EventFilter) -> tuple[int, int]:
         """Return start and end of the search; by default, the last week."""
@@ -204,7 +204,7 @@ def _check_time(from_us: int, to_us: int) -> None:
         )
 
 
-async def _find_nearest(
+async def find_nearest(
     transaction: Transaction,
     tenant: str,
     query_vector: tuple[str, str],

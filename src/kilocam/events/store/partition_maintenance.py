@@ -1,13 +1,18 @@
-"""Vacuums the partitions of past days and builds vector indexes for them.
+"""Vacuums the partitions of past days and builds indexes for searches in them.
 
 The control process runs this for each day that ended two hours ago, the newest first.
 
 1. Vacuum and analyse the tables, so that index-only scans work and the planner has statistics.
-2. Build an index for each tenant with many vectors of one model. Builds run concurrently with
-   writers, one at a time, with a pause as long as the build after each.
+2. For a day with many events, build an index by camera and class.
+3. For a model with many vectors, build an index by class that holds copies of the vectors. An exact
+   search then reads only the wanted class, from neighbouring pages.
+4. Build a vector index (HNSW) for each tenant with many vectors of one model.
 
-An index that a crash left half built is dropped and built again. Each tenant has an index of its
-own: in a shared graph a search for one tenant in a hundred found only 9 of 20 results.
+Today's tables have none of these indexes, so they cost the writers of new events nothing. Builds
+run concurrently with writers, one at a time, with a pause as long as the build after each.
+
+An index that a crash left half built is dropped and built again. Each tenant has a vector
+index of its own: in a shared graph a search for one tenant in a hundred found only 9 of 20 results.
 """
 
 import asyncio
@@ -33,6 +38,12 @@ _log = logging.getLogger(__name__)
 MIN_INDEXED_VECTORS = 2_000
 """Minimum number of vectors of one tenant, model and day for an index. Fewer are compared within a
 millisecond, and each additional index slows down all queries of that day."""
+MIN_COPIED_VECTORS = 5_000
+"""Minimum number of vectors of one model and day for the index by class."""
+MIN_INDEXED_EVENTS = 50_000
+"""Minimum number of events of a day for the index by camera and class."""
+_MAX_COPIED_DIMENSIONS = 1_024
+"""An entry of a B-tree has 2704 bytes at most, and a dimension takes two."""
 _WRITE_GRACE_US = 2 * 3_600_000_000
 """Windows are still written for an hour after the day has ended."""
 _VACUUMED_TABLES = ("event", "contribution", "window_count", "likeness")
@@ -54,7 +65,7 @@ class PartitionMaintenance:
         self._finished_days: set[tuple[SchemaLocation, date]] = set()
 
     async def run(self, now_us: int, since_us: int) -> int:
-        """Maintain the past days between two times; returns the number of new indexes.
+        """Maintain the past days between two times; returns the number of new vector indexes.
 
         Raises:
             DatabaseError: the database is unavailable or a step failed; call it again later.
@@ -83,45 +94,65 @@ class PartitionMaintenance:
                 is False
             ):
                 await session.execute(f"vacuum (analyze) {name}")
+        await self._index_events(session, day)
         if not await session.fetchval(_SQL["has_vectors"]):
             return 0
+        await self._index_labels(session, day, (from_us, until_us))
         groups = await session.fetch(
             _SQL["groups_to_index"], from_us, until_us, MIN_INDEXED_VECTORS
         )
         made = 0
         for group in groups:
-            started = time.monotonic()
-            made += await self._index(
+            made += await self._index_vectors(
                 session, day, group["tenant"], group["model"], (from_us, until_us)
             )
-            if self._pausing:
-                await asyncio.sleep(min(time.monotonic() - started, _LONGEST_PAUSE_S))
         return made
 
-    async def _index(
+    async def _index_events(self, session: Transaction, day: date) -> None:
+        table = f"event_{day:%Y%m%d}"
+        if await session.fetchval(_SQL["has_rows"], table, MIN_INDEXED_EVENTS):
+            name = f"{table}_camera_class"
+            statement = await session.fetchval(_SQL["camera_class_index"], name, table)
+            await self._build(session, name, statement)
+
+    async def _index_labels(self, session: Transaction, day: date, within: tuple[int, int]) -> None:
+        table = f"likeness_{day:%Y%m%d}"
+        for row in await session.fetch(_SQL["models_to_index"], *within, MIN_COPIED_VECTORS):
+            if row["length"] <= _MAX_COPIED_DIMENSIONS:
+                name = f"{table}_label_{blake3(row['model'].encode()).hexdigest(8)}"
+                statement = await session.fetchval(_SQL["label_index"], name, table, row["model"])
+                await self._build(session, name, statement)
+
+    async def _index_vectors(
         self, session: Transaction, day: date, tenant: str, model: str, within: tuple[int, int]
     ) -> bool:
-        name = index_name(day, tenant, model)
+        length = await session.fetchval(_SQL["vector_length"], tenant, model, *within)
+        if length > _DIMENSIONS_MOST:
+            return False
+        name, table = index_name(day, tenant, model), f"likeness_{day:%Y%m%d}"
+        statement = await session.fetchval(_SQL["vector_index"], name, table, length, tenant, model)
+        return await self._build(session, name, statement)
+
+    async def _build(self, session: Transaction, name: str, statement: str) -> bool:
+        """Build an index unless it is complete; returns whether it is new."""
         whole = await session.fetchval(_SQL["is_index_whole"], name)
         if whole:
             return False
         if whole is False:
             await session.execute(f"drop index concurrently {name}")
-        length = await session.fetchval(_SQL["vector_length"], tenant, model, *within)
-        if length > _DIMENSIONS_MOST:
-            return False
-        table = f"likeness_{day:%Y%m%d}"
-        statement = await session.fetchval(_SQL["vector_index"], name, table, length, tenant, model)
+        started = time.monotonic()
         try:
             await session.execute(statement)
         except DatabaseError as error:
             # A failed build leaves an invalid index, which would only slow down writers.
             await session.execute(f"drop index concurrently if exists {name}")
-            _log.warning(
-                "table %s: building the vector index for model %s failed: %s", table, model, error
-            )
-            return False
-        return True
+            _log.warning("building the index %s failed, so search is slower: %s", name, error)
+            is_built = False
+        else:
+            is_built = True
+        if self._pausing:
+            await asyncio.sleep(min(time.monotonic() - started, _LONGEST_PAUSE_S))
+        return is_built
 
 
 def index_name(day: date, tenant: str, model: str) -> str:

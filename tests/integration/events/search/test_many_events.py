@@ -19,6 +19,7 @@ from tests.integration.events.store.test_window_writer import outbox, state
 from kilocam.analysis import WindowResult
 from kilocam.core import CameraKey
 from kilocam.events import EventChange, EventFilter, create_partitions
+from kilocam.events.search import ranking
 from kilocam.events.search.ranking import CANDIDATES
 
 pytestmark = pytest.mark.asyncio
@@ -100,6 +101,23 @@ async def test_words_are_found_beyond_the_newest_candidates(env: EventsFixture) 
     assert (len(answer.found), answer.unmatched_words) == (20, ())
     assert answer.found[0].event.colours == ("red",)
     assert answer.found[1].event.start_us == window_at(number - 1).start_us
+
+
+async def test_candidates_are_the_newest_however_they_are_spread_over_days(
+    env: EventsFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(ranking, "CANDIDATES", 6)
+    days_ago = (0, 1, 1, 2, 3, 5, 8, 9, 9)  # fewer than the last days promise
+    numbers = [-days * DAY // (2 * S) - n for n, days in enumerate(days_ago)]
+    for days in (4, 8):
+        await create_partitions(env.control, T0 - days * DAY)
+    await create_partitions(env.control, T0 - 9 * DAY)
+    results = [make_result(n, make_contribution(n, n, colours=("red",))) for n in numbers]
+    assert await env.windows.write_many(results) == ([], [])
+    for wanted in (ALL, EventFilter(cameras=("gate",), from_us=T0 - 20 * DAY, to_us=NOW_US)):
+        answer = await env.queries.search("default", "red", wanted)
+        starts = [each.event.start_us for each in answer.found]
+        assert starts == [window_at(n).start_us for n in numbers[:6]]
 
 
 @pytest.mark.parametrize(

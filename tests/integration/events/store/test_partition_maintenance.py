@@ -17,8 +17,9 @@ from tests.integration.events.sample_windows import (
 
 from kilocam.analysis import ObjectEmbedding, event_id
 from kilocam.core import CameraKey
-from kilocam.events import PartitionMaintenance, SimilarityIndex
+from kilocam.events import EventFilter, PartitionMaintenance, SimilarityIndex
 from kilocam.events.partitions import day_of
+from kilocam.events.store import partition_maintenance
 from kilocam.events.store.partition_maintenance import MIN_INDEXED_VECTORS, index_name
 
 pytestmark = pytest.mark.asyncio
@@ -40,11 +41,12 @@ def portraits(count: int, key: CameraKey = GATE, model: str = "eye@1") -> list[O
     ]  # fmt: skip
 
 
-async def indexes(env: EventsFixture) -> dict[str, bool]:
+async def indexes(env: EventsFixture, pattern: str = "%_near_%") -> dict[str, bool]:
     async with env.control.all_tenants() as transaction:
         rows = await transaction.fetch(
             "select indexrelid::regclass::text as name, indisvalid from pg_index"
-            " where indexrelid::regclass::text like '%_near_%'"
+            " where indexrelid::regclass::text like $1",
+            pattern,
         )
     return {row["name"]: row["indisvalid"] for row in rows}
 
@@ -82,6 +84,39 @@ async def test_vector_index_finds_the_same_events(env: EventsFixture) -> None:
     await likeness.save_all("default", crowd + portraits(MIN_INDEXED_VECTORS, model="other@1"))
     assert await close(env) >= 1
     assert await likeness.find_similar("default", make_contribution(0, 0).event_id) == before
+
+
+async def test_busy_past_day_gets_indexes_by_class(
+    env: EventsFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    likeness = SimilarityIndex(env.database)
+
+    async def save(number: int, model: str, vector: tuple[float, ...]) -> None:
+        one = make_contribution(number, number)
+        await env.windows.write(make_result(number, one))
+        await likeness.save(
+            ObjectEmbedding(
+                window=window_at(number), event_id=one.event_id, label="person", model=model,
+                at_us=T0, vector=vector,
+            )
+        )  # fmt: skip
+
+    for number in range(4):  # the second model's vectors are too long for an index entry
+        length = 1_024 if number < 2 else 1_500
+        await save(number, f"eye's@{length}", tuple(math.cos(n + number) for n in range(length)))
+    await close(env)
+    assert await indexes(env, "%_camera_class") == await indexes(env, "likeness%_label_%") == {}
+    monkeypatch.setattr(partition_maintenance, "MIN_INDEXED_EVENTS", 4)
+    monkeypatch.setattr(partition_maintenance, "MIN_COPIED_VECTORS", 2)
+    await close(env)
+    assert await indexes(env, "%_camera_class") == {f"event_{TODAY:%Y%m%d}_camera_class": True}
+    assert list((await indexes(env, "likeness%_label_%")).values()) == [True]
+
+    await save(4, "eye's@1024", tuple(math.cos(n) for n in range(1_024)))  # a late window
+    similar = await likeness.find_similar("default", make_contribution(0, 0).event_id)
+    assert [each.event.start_us for each in similar] == [window_at(n).start_us for n in (4, 1)]
+    answer = await env.queries.search("default", "person at the gate", EventFilter())
+    assert len(answer.found) == 5
 
 
 async def test_incomplete_index_is_rebuilt(env: EventsFixture) -> None:
