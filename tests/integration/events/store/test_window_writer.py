@@ -38,6 +38,7 @@ from kilocam.events import (
     estimate_miss_rate,
 )
 from kilocam.events.partitions import PARTITIONED_TABLES
+from kilocam.events.store.window_rows import replace_windows
 
 pytestmark = pytest.mark.asyncio
 ALL = EventFilter()
@@ -463,6 +464,18 @@ async def test_concurrent_calls_store_the_same_as_single_writes(env: EventsFixtu
             await env.windows.write(each)
     assert len((await env.queries.events("default", ALL)).items) == 2
     assert await state(env) == await state(env, "other")
+
+
+async def test_rewriting_a_window_reads_only_its_own_counts(env: EventsFixture) -> None:
+    stages = {"decode": StageCount(seen=1, passed=1, cost_us=5)}
+    results = [replace(moved(make_result(0), T0, f"cam{n}"), stages=stages) for n in range(100)]
+    await env.windows.write_many(results)
+    rows_read = """select sum(seq_tup_read + idx_tup_fetch) from pg_stat_xact_user_tables
+        where relname like 'stage_count_%'"""
+    async with env.database.for_tenant("default") as transaction:
+        before = await transaction.fetchval(rows_read)
+        await replace_windows(transaction, results[:1])
+        assert await transaction.fetchval(rows_read) - before < 10
 
 
 async def test_invalid_window_fails_only_its_own_call(env: EventsFixture) -> None:
