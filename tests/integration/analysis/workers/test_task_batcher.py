@@ -6,32 +6,33 @@ from pathlib import Path
 import pytest
 from tests.integration.analysis.workers.test_worker_pool import _pool, _task
 
+from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.errors import FootageError, WorkerError
 from kilocam.analysis.workers.task_batcher import TaskBatcher
 
 pytestmark = pytest.mark.asyncio
 
 
-async def _run_together(tmp_path: Path, cameras: list[str]) -> tuple[list[object], int]:
-    """The camera of each outcome or the type of its error, and the number of crashes."""
+async def _run_together(
+    batcher: TaskBatcher[AnalysisTask, AnalysisOutcome], *cameras: str
+) -> list[object]:
+    """The camera of each outcome, or the type of its error."""
+    tasks = [batcher.do(_task(each)) for each in cameras]
+    return [
+        type(each) if isinstance(each, BaseException) else each.findings.window.camera
+        for each in await asyncio.gather(*tasks, return_exceptions=True)
+    ]
+
+
+async def test_failure_in_a_batch_costs_one_task(tmp_path: Path) -> None:
     async with _pool(tmp_path) as pool:
         batcher = TaskBatcher(pool)
         running = asyncio.create_task(batcher.run())
-        tasks = [batcher.do(_task(each)) for each in cameras]
-        outcomes = await asyncio.gather(*tasks, return_exceptions=True)
-        running.cancel()
-        await asyncio.wait([running])
-    return [
-        type(each) if isinstance(each, BaseException) else each.findings.window.camera
-        for each in outcomes
-    ], pool.counts.crashed
-
-
-async def test_each_task_of_a_batch_gets_its_own_answer(tmp_path: Path) -> None:
-    found = await _run_together(tmp_path, ["gate", "unreadable", "yard"])
-    assert found == (["gate", FootageError, "yard"], 0)
-
-
-async def test_crash_in_a_batch_costs_one_task(tmp_path: Path) -> None:
-    found = await _run_together(tmp_path, ["gate", "crash", "yard"])
-    assert found == (["gate", WorkerError, "yard"], 2)
+        try:
+            found = await _run_together(batcher, "gate", "unreadable", "yard")
+            assert (found, pool.counts.crashed) == (["gate", FootageError, "yard"], 0)
+            found = await _run_together(batcher, "gate", "yard", "crash")
+            assert (found, pool.counts.crashed) == (["gate", "yard", WorkerError], 2)
+        finally:
+            running.cancel()
+            await asyncio.wait([running])
