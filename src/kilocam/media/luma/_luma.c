@@ -30,7 +30,7 @@ static PyObject *decode_slice_for_python(PyObject *Py_UNUSED(module), PyObject *
     if (is_valid(&slice, data.len, plane.len, weight_count)) {
         slice.pixels = (uint8_t *)plane.buf + MARGIN_ROWS * 16 * slice.width_mbs;
         slice.allows_8x8 = allows_8x8;
-        slice.input = (Input){data.buf, (size_t)data.len - PADDING_BYTES, 0};
+        slice.input = (Input){.data = data.buf, .size = (size_t)data.len - PADDING_BYTES};
         Py_BEGIN_ALLOW_THREADS
         next_mb = decode_slice(&slice);
         Py_END_ALLOW_THREADS

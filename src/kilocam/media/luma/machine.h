@@ -8,6 +8,7 @@
 #include <string.h>
 
 #if defined(__x86_64__)
+#include <cpuid.h>
 #include <tmmintrin.h>
 #define TARGET __attribute__((target("avx2,bmi,bmi2,lzcnt")))
 #elif defined(__aarch64__) && defined(__AARCH64EL__)
@@ -27,11 +28,17 @@ typedef uint64_t Halves __attribute__((vector_size(16)));
 
 #ifdef __x86_64__
 
-/* Every processor with these three has lzcnt, too. */
+/* Not `__builtin_cpu_supports`, which finds nothing in a module that Zig has linked. */
 static bool processor_is_supported(void)
 {
-    return __builtin_cpu_supports("avx2") && __builtin_cpu_supports("bmi")
-           && __builtin_cpu_supports("bmi2");
+    const unsigned wanted = bit_AVX2 | bit_BMI | bit_BMI2, sse_and_avx_state = 6;
+    unsigned a, b, c, d;
+    if (!__get_cpuid(1, &a, &b, &c, &d) || !(c & bit_OSXSAVE))
+        return false;
+    __asm__ volatile("xgetbv" : "=a"(a), "=d"(d) : "c"(0));
+    return (a & sse_and_avx_state) == sse_and_avx_state
+           && __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & wanted) == wanted
+           && __get_cpuid(0x80000001, &a, &b, &c, &d) && c & bit_LZCNT;
 }
 
 /* `condition ? yes : no`, but never as a branch. */
@@ -41,12 +48,12 @@ INLINE uint64_t choose(uint64_t condition, uint64_t yes, uint64_t no)
     return no;
 }
 
+/* An index with its highest bit set gives 0. */
 INLINE Bytes look_up_16(Bytes table, Bytes indexes)
 {
     return (Bytes)_mm_shuffle_epi8((__m128i)table, (__m128i)indexes);
 }
 
-/* An index with its highest bit set gives 0. */
 INLINE Bytes look_up_32(Bytes low, Bytes high, Bytes indexes)
 {
     return look_up_16(low, indexes + 0x70) | look_up_16(high, indexes - 16);
@@ -61,6 +68,9 @@ INLINE Shorts widen_low(Bytes a) { return (Shorts)_mm_unpacklo_epi8((__m128i)a, 
 INLINE Shorts widen_high(Bytes a) { return (Shorts)_mm_unpackhi_epi8((__m128i)a, (__m128i){0}); }
 INLINE Bytes mean_up(Bytes a, Bytes b) { return (Bytes)_mm_avg_epu8((__m128i)a, (__m128i)b); }
 INLINE Bytes mean_down(Bytes a, Bytes b) { return mean_up(a, b) - ((a ^ b) & 1); }
+
+/* The first element is the sum of the first 8 bytes. */
+INLINE Shorts sum_of_low(Bytes a) { return (Shorts)_mm_sad_epu8((__m128i)a, (__m128i){0}); }
 
 /* The elements of the lower or the upper halves, alternately from `a` and `b`. */
 INLINE Shorts zip_low(Shorts a, Shorts b)
@@ -99,6 +109,7 @@ INLINE Shorts widen_low(Bytes a) { return (Shorts)vmovl_u8(vget_low_u8(a)); }
 INLINE Shorts widen_high(Bytes a) { return (Shorts)vmovl_high_u8(a); }
 INLINE Bytes mean_up(Bytes a, Bytes b) { return vrhaddq_u8(a, b); }
 INLINE Bytes mean_down(Bytes a, Bytes b) { return vhaddq_u8(a, b); }
+INLINE Shorts sum_of_low(Bytes a) { return (Shorts){(int16_t)vaddlv_u8(vget_low_u8(a))}; }
 INLINE Shorts zip_low(Shorts a, Shorts b) { return vzip1q_s16(a, b); }
 INLINE Shorts zip_high(Shorts a, Shorts b) { return vzip2q_s16(a, b); }
 

@@ -63,7 +63,8 @@ INLINE void read_modes(Cabac *cabac, Context *contexts, Border *left, Border *to
         int8_t *beside = left->modes + BLOCK_Y[block], *above = top->modes + BLOCK_X[block];
         int mode = *beside < *above ? *beside : *above;
         mode = mode == NO_MODE ? MEAN : mode;
-        fill(cabac);
+        if (block % 4 == 0)
+            fill(cabac);
         if (!read_bin(cabac, &same)) {
             int code = (int)read_bin(cabac, &other);
             code += 2 * (int)read_bin(cabac, &other);

@@ -138,8 +138,7 @@ INLINE Bytes filter_32(const Filter *filter, Bytes low, Bytes high)
 
 INLINE unsigned sum_of_bytes(uint64_t bytes)
 {
-    const uint64_t even = 0x00FF00FF00FF00FF;
-    return (unsigned)(((bytes & even) + (bytes >> 8 & even)) * 0x0001000100010001 >> 48);
+    return (unsigned)sum_of_low((Bytes)(Halves){bytes})[0];
 }
 
 /* The prediction of mode MEAN, from the sums of the `n` pixels at each side. */
@@ -150,24 +149,28 @@ INLINE uint8_t mean_of(unsigned left, unsigned top, unsigned n, unsigned neighbo
     return (uint8_t)((left + top + n) / (2 * n));
 }
 
-/* Up to 8 pixels left of a block, with the lowest one in the first byte. */
-INLINE uint64_t left_column(const uint8_t *block, ptrdiff_t stride, int n)
+/* Takes whole blocks, row by row: this is faster than reading single pixels of the plane. */
+INLINE Bytes predict_4x4(Bytes left, Bytes corner, Bytes top, Bytes top_right, int mode,
+                         unsigned neighbours)
 {
-    uint64_t column = 0;
-#pragma GCC unroll 8
-    for (int y = 0; y < n; y++)
-        column |= (uint64_t)block[y * stride - 1] << 8 * (n - 1 - y);
-    return column;
-}
-
-INLINE Bytes predict_4x4(const uint8_t *block, ptrdiff_t stride, int mode, unsigned neighbours)
-{
-    const uint8_t *above = block - stride;
-    uint64_t left = left_column(block, stride, 4), top = load_4(above), right = load_4(above + 4);
-    uint64_t mean = mean_of(sum_of_bytes(left), sum_of_bytes(top), 4, neighbours);
-    Halves edge = {left | (uint64_t)above[-1] << 32 | top << 40,
-                   top >> 24 | right << 8 | mean << 40};
-    return filter_16(&filters_4x4[neighbours / HAS_TOP_RIGHT][mode], (Bytes)edge);
+    enum { _ = 0x80 }; /* no pixel */
+    const Bytes from_left = {15, 11, 7, 3, _, _, _, _, _, _, _, _, _, _, _, _};
+    const Bytes from_corner = {_, _, _, _, 15, _, _, _, _, _, _, _, _, _, _, _};
+    const Bytes from_top = {_, _, _, _, _, 12, 13, 14, 15, _, _, _, _, _, _, _};
+    const Bytes from_top_right = {_, _, _, _, _, _, _, _, _, 12, 13, 14, 15, _, _, _};
+    const Bytes from_mean = {_, _, _, _, _, _, _, _, _, _, _, _, _, 0, _, _};
+    const Bytes grey = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 128, 0};
+    static const Bytes IN_MEAN[4] = {
+        {14, 14, 14, 14, 14, 14, 14, 14},
+        [HAS_LEFT] = {0, 1, 2, 3, 0, 1, 2, 3},
+        [HAS_TOP] = {5, 6, 7, 8, 5, 6, 7, 8},
+        [HAS_LEFT | HAS_TOP] = {0, 1, 2, 3, 5, 6, 7, 8},
+    };
+    Bytes edge = look_up_16(left, from_left) | look_up_16(corner, from_corner)
+                 | look_up_16(top, from_top) | look_up_16(top_right, from_top_right) | grey;
+    Shorts sum = sum_of_low(look_up_16(edge, IN_MEAN[neighbours & (HAS_LEFT | HAS_TOP)]));
+    edge |= look_up_16((Bytes)((sum + 4) >> 3), from_mean);
+    return filter_16(&filters_4x4[neighbours / HAS_TOP_RIGHT][mode], edge);
 }
 
 /* Gives four pairs of rows. */
@@ -175,8 +178,11 @@ INLINE void predict_8x8(const uint8_t *block, ptrdiff_t stride, int mode, unsign
                         Bytes *pixels)
 {
     const uint8_t *above = block - stride;
-    uint64_t top = load_8(above), right = load_8(above + 8);
-    Bytes raw_low = (Bytes)(Halves){left_column(block, stride, 8), above[-1] | top << 8};
+    uint64_t left = 0, top = load_8(above), right = load_8(above + 8);
+#pragma GCC unroll 8
+    for (int y = 0; y < 8; y++)
+        left |= (uint64_t)block[y * stride - 1] << 8 * (7 - y);
+    Bytes raw_low = (Bytes)(Halves){left, above[-1] | top << 8};
     Bytes raw_high = (Bytes)(Halves){top >> 56 | right << 8, right >> 56};
     const Filter *smooth = edge_filters[neighbours / HAS_CORNER];
     Bytes low = filter_32(smooth, raw_low, raw_high);

@@ -72,18 +72,19 @@ INLINE bool read_coded(Cabac *cabac, Contexts *contexts, Category category, uint
     return coded;
 }
 
-/* Bit 63 - i is set if coefficient i is not zero. The loop branches only at its end, and both
- * contexts that can follow a bin are loaded while that bin is decoded. */
-INLINE uint64_t read_significance(Cabac *cabac, Contexts *contexts, Category category)
+/* Lists the step of each coefficient that is not zero, and returns their number. The loop branches
+ * only at its end, and both contexts that can follow a bin are loaded while that bin is decoded. */
+INLINE size_t read_significance(Cabac *cabac, Contexts *contexts, Category category, uint8_t *steps)
 {
-    uint64_t map = 0, step = 0;
+    size_t count = 0, step = 0;
     Context context = *context_of_step(contexts, category, 0);
     for (;;) {
         uint64_t bin = read_bin(cabac, &context);
         *context_of_step(contexts, category, step) = context;
         if (bin & step)
-            return map;
-        map |= bin << (63 - step / 2);
+            return count;
+        steps[count] = (uint8_t)step;
+        count += bin;
         uint64_t after_one = step + 1, after_zero = (step | 1) + 1;
         context = choose(bin, *context_of_step(contexts, category, after_one),
                          *context_of_step(contexts, category, after_zero));
@@ -109,37 +110,40 @@ INLINE int read_large_level(Cabac *cabac, Context *home)
     return level + suffix - 1;
 }
 
-/* Read the sign of the last coefficient of the map, and store it. Returns the rest of the map. */
-INLINE uint64_t finish_coefficient(Cabac *cabac, Category category, uint64_t map, int level,
-                                   int16_t *out, const int32_t *scales)
+/* Read the sign of a coefficient, and store it. */
+INLINE void finish_coefficient(Cabac *cabac, Category category, int step, int level, int16_t *out,
+                               const int32_t *scales)
 {
-    int negative = -read_bypass(cabac), i = 63 - __builtin_ctzll(map) + (category == LUMA_AC);
+    int negative = -read_bypass(cabac), i = step / 2 + (category == LUMA_AC);
     level = (level ^ negative) - negative;
     if (category == LUMA_DC)
         out[ZIGZAG_4X4[i]] = (int16_t)level;
     else if (category != CHROMA_DC && category != CHROMA_AC)
         out[(category == LUMA_8X8 ? ZIGZAG_8X8 : ZIGZAG_4X4)[i]] =
             (int16_t)((level * scales[i] + 32) >> 6);
-    return map & (map - 1);
 }
 
 /* Chroma is dropped, so it needs no `out`. LUMA_DC is not scaled, so it needs no `scales`. */
 INLINE void read_block(Cabac *cabac, Contexts *contexts, Category category, int16_t *out,
                        const int32_t *scales)
 {
-    uint64_t map = read_significance(cabac, contexts, category);
+    uint8_t steps[64 + 1];
+    size_t count = read_significance(cabac, contexts, category, steps);
     fill(cabac);
     /* Contexts 1 to 4 tell the first level above 1, and context 0 tells the later ones. */
     Context *levels = contexts->by_index + CATEGORIES[category].level;
-    for (Context *first = levels + 1; !read_bin(cabac, first); first += first < levels + 4)
-        if (!(map = finish_coefficient(cabac, category, map, 1, out, scales)))
+    for (Context *first = levels + 1; !read_bin(cabac, first); first += first < levels + 4) {
+        finish_coefficient(cabac, category, steps[--count], 1, out, scales);
+        if (count == 0)
             return;
+    }
     Context later = levels[0], *last = levels + (category == CHROMA_DC ? 8 : 9);
-    for (Context *large = levels + 5; map; large += large < last) {
+    for (Context *large = levels + 5; count > 0; large += large < last) {
         int level = read_large_level(cabac, large);
-        while ((map = finish_coefficient(cabac, category, map, level, out, scales))
-               && !read_bin(cabac, &later))
+        do {
+            finish_coefficient(cabac, category, steps[--count], level, out, scales);
             level = 1;
+        } while (count > 0 && !read_bin(cabac, &later));
     }
     levels[0] = later;
 }

@@ -50,6 +50,12 @@ INLINE uint8_t *block_at(uint8_t *origin, ptrdiff_t stride, int block)
     return origin + 4 * (BLOCK_Y[block] * stride + BLOCK_X[block]);
 }
 
+INLINE Bytes load_4x4(const uint8_t *at, ptrdiff_t stride)
+{
+    return (Bytes)(Words){load_4(at), load_4(at + stride), load_4(at + 2 * stride),
+                          load_4(at + 3 * stride)};
+}
+
 INLINE void store_4x4(uint8_t *at, ptrdiff_t stride, Bytes pixels)
 {
 #pragma GCC unroll 4
@@ -60,14 +66,26 @@ INLINE void store_4x4(uint8_t *at, ptrdiff_t stride, Bytes pixels)
 /* Each of the three returns the neighbours that a mode needs, but that are missing. */
 INLINE unsigned draw_4x4(Macroblock *mb, uint8_t *origin, ptrdiff_t stride, unsigned outer)
 {
+    /* The blocks by row and column, with one more row above and one more column at each side. */
+    Bytes grid[5][6];
+#pragma GCC unroll 6
+    for (int x = 0; x < 6; x++)
+        grid[0][x] = (Bytes)((Words){0} + load_4(origin - stride + 4 * (x - 1)));
+#pragma GCC unroll 4
+    for (int y = 0; y < 4; y++)
+        grid[y + 1][0] = load_4x4(origin + 4 * y * stride - 4, stride);
     unsigned missing = 0;
-    for (int block = 0; block < 16; block++) {
-        uint8_t *at = block_at(origin, stride, block);
+#pragma GCC unroll 16
+    for (int i = 0; i < 16; i++) {
+        int y = i / 4, x = i % 4, block = y / 2 * 8 + x / 2 * 4 + y % 2 * 2 + x % 2;
         unsigned neighbours = block_neighbours[INTRA_4X4][outer][block];
         missing |= NEEDS[mb->modes[block]] & ~neighbours;
-        Bytes pixels = predict_4x4(at, stride, mb->modes[block], neighbours);
+        Bytes top_right = y == 0 || x < 3 ? grid[y][x + 2] : (Bytes){0};
+        Bytes pixels = predict_4x4(grid[y + 1][x], grid[y][x], grid[y][x + 1], top_right,
+                                   mb->modes[block], neighbours);
         /* Adding zeros costs less than a mispredicted branch. */
-        store_4x4(at, stride, add_4x4(pixels, mb->coefficients + 16 * block));
+        grid[y + 1][x + 1] = add_4x4(pixels, mb->coefficients + 16 * block);
+        store_4x4(block_at(origin, stride, block), stride, grid[y + 1][x + 1]);
     }
     return missing;
 }
@@ -96,9 +114,7 @@ INLINE unsigned draw_16x16(Macroblock *mb, uint8_t *origin, ptrdiff_t stride, un
     for (unsigned coded = mb->coded; coded; coded &= coded - 1) {
         int block = __builtin_ctz(coded);
         uint8_t *at = block_at(origin, stride, block);
-        Words pixels = {load_4(at), load_4(at + stride), load_4(at + 2 * stride),
-                        load_4(at + 3 * stride)};
-        store_4x4(at, stride, add_4x4((Bytes)pixels, mb->coefficients + 16 * block));
+        store_4x4(at, stride, add_4x4(load_4x4(at, stride), mb->coefficients + 16 * block));
     }
     return NEEDS_16X16[mb->modes[0]] & ~outer;
 }
