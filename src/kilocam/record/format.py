@@ -27,6 +27,7 @@ _FIXED = struct.Struct("<4sBBHIIQQQqQqqiIIIdQ12s32sBBH")
 _PACK = struct.Struct("<8sIIQ16sqQqqiIIId20s32s")
 _START = struct.Struct("<4sBBH")
 _ORIGIN = struct.Struct("<QQ")
+_SEQUENCE, _SEQUENCE_AT = struct.Struct("<Q"), 16
 _CRC = struct.Struct("<I")
 HEADER_MIN = _FIXED.size + _CRC.size
 HEADER_MAX = HEADER_MIN + 2 * 255
@@ -308,7 +309,7 @@ def gap_of(payload: bytes) -> Gap:
 class PackedSession:
     """A session with its payload and header parts, packed once."""
 
-    __slots__ = ("blank_header", "header_template", "payload", "session")
+    __slots__ = ("_header", "blank_header", "header_template", "payload", "session")
 
     def __init__(self, session: CameraSession) -> None:
         key = CameraKey(session.tenant, session.camera)
@@ -317,8 +318,11 @@ class PackedSession:
         self.payload = session_payload(session)
         self.blank_header = pack_record(self.header_template, RecordKind.PIECE, 0, b"")
         """The header of an empty piece, for compiled code to fill in."""
+        self._header = pack_record(
+            self.header_template, RecordKind.SESSION, 0, self.payload, wall_us=session.started_us
+        )
 
     def header(self, sequence: int) -> bytes:
         """The header of the session's record; `payload` follows it."""
-        template, started_us = self.header_template, self.session.started_us
-        return pack_record(template, RecordKind.SESSION, sequence, self.payload, wall_us=started_us)
+        before, after = self._header[:_SEQUENCE_AT], self._header[_SEQUENCE_AT + 8 : -_CRC.size]
+        return _sealed(before + _SEQUENCE.pack(sequence) + after)

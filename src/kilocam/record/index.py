@@ -6,12 +6,14 @@ each piece. `IndexHead` finds a camera in a stored index.
 
 import struct
 from collections.abc import Iterator
-from functools import lru_cache
+from functools import cache, lru_cache
+from types import ModuleType
 from typing import NamedTuple
 
 from blake3 import blake3
 
 from kilocam.core import CameraKey, PieceFlag
+from kilocam.core.compiled import load_compiled
 from kilocam.record.errors import FormatError
 from kilocam.record.format import (
     HEADER_MIN,
@@ -101,6 +103,12 @@ class FileFooter(NamedTuple):
 
 EntryFields = tuple[int, int, int, int, int, int, int, int, int]
 """An `IndexEntry` or a plain tuple: a writer creates 2000 a second and needs no names."""
+
+
+@cache
+def compiled_records() -> ModuleType | None:
+    """`_piece_records.c`, which packs and indexes the usual pieces; None if it is not built."""
+    return load_compiled("kilocam.record._piece_records").module
 
 
 def unpack_entries(data: bytes) -> list[IndexEntry]:
@@ -230,7 +238,9 @@ def entry_of(offset: int, header: RecordHeader) -> IndexEntry:
 
 def _row(digest: bytes, key: CameraKey, start: int, name_at: int, data: bytes) -> bytes:
     """The row of a camera with the entries `data`."""
-    first_us, last_us, is_whole = _summarise(data)
+    compiled = compiled_records()
+    summary = compiled.summarise(data, JITTER_TOLERANCE_US) if compiled else None
+    first_us, last_us, is_whole = summary or _summarise(data)
     return _ROW.pack(
         digest,
         first_us,

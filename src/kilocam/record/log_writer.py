@@ -190,19 +190,20 @@ class LogWriter:
         Raises:
             ValueError: this session was not opened.
         """
-        state = self._cameras.get((piece.tenant, piece.camera))
+        # Unpacked at once: this runs for each piece.
+        tenant, camera, number, wall_us, duration_us = piece[:5]
+        state = self._cameras.get((tenant, camera))
         packed = None if state is None else state.session
-        if state is None or packed is None or packed.session.session != piece.session:
+        if state is None or packed is None or packed.session.session != number:
             raise ValueError(
-                f"camera {piece.tenant}/{piece.camera}: session {piece.session} is not open; "
-                "call open_session first"
+                f"camera {tenant}/{camera}: session {number} is not open; call open_session first"
             )
         if self._late_recoveries:
             self._merge_late_recoveries()
         if not state.restart_gap_written:
-            self._write_restart_gap(state, piece.wall_us)
+            self._write_restart_gap(state, wall_us)
         sequence = self._next_sequence()
-        end = piece.wall_us + piece.duration_us
+        end = wall_us + duration_us
         if state.last_us is None or end > state.last_us:
             state.last_us = end
         self._push(state, PendingRecord(state, packed, sequence, piece))

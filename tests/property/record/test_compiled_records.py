@@ -26,13 +26,13 @@ EDGES = (-1, 0, 2**31 - 1, 2**31, -(2**31) - 1, 2**32 - 1, 2**32, 2**61 + 1, 2**
 
 
 def random_value(key: CameraKey, number: int, random: Random) -> Piece | Gap:
-    wall_us = START_US + random.randrange(10**7)
+    wall_us = START_US + random.randrange(4 * 10**6)
     if random.random() < 0.1:
         return Gap(start_us=wall_us, end_us=wall_us + 5, cause=GapCause.STALLED)
     made = piece(key, payload=random.randbytes(random.choice((0, 30, 3000))))._replace(
         session=number,
         wall_us=wall_us,
-        flags=PieceFlag(random.randrange(16)),
+        flags=PieceFlag(random.randrange(16)) if random.random() < 0.9 else PieceFlag.STILL,
         complexity=random.random(),
         **{name: random.randrange(10**6) for name in NUMBERS},
     )
@@ -69,7 +69,10 @@ def written(seed: int) -> object:
 @settings(derandomize=True, max_examples=60)
 @given(seed=st.integers(0, 2**32))
 def test_both_versions_write_the_same_file(seed: int) -> None:
-    with patch.object(active_file, "compiled_records", lambda: None):
+    with (
+        patch.object(active_file, "compiled_records", lambda: None),
+        patch("kilocam.record.index.compiled_records", lambda: None),
+    ):
         reference = written(seed)
     assert written(seed) == reference
 

@@ -12,14 +12,11 @@ import time
 import zlib
 from collections.abc import Callable
 from dataclasses import replace
-from functools import cache
 from pathlib import Path
-from types import ModuleType
 
 from blake3 import blake3
 
 from kilocam.core import Clock, Gap, GapCause, Piece
-from kilocam.core.compiled import load_compiled
 from kilocam.record.disk import Disk, write_all
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.file_names import DISK_FULL_ERRNOS, FileName
@@ -32,7 +29,13 @@ from kilocam.record.format import (
     pack_piece,
     pack_record,
 )
-from kilocam.record.index import DURABLE_MARK, EntryFields, IndexBuilder, seal_tail
+from kilocam.record.index import (
+    DURABLE_MARK,
+    EntryFields,
+    IndexBuilder,
+    compiled_records,
+    seal_tail,
+)
 from kilocam.record.options import LogOptions
 from kilocam.record.write.recovery import RecoveryResult, recover_file
 from kilocam.record.write.write_buffer import (
@@ -46,12 +49,6 @@ _PIECE, _SESSION, _GAP = int(RecordKind.PIECE), int(RecordKind.SESSION), int(Rec
 _FIRST_SEAL_WAIT_S, _MAX_SEAL_WAIT_S = 0.5, 60.0
 _MAX_DURABLE_DELAY_S = 60.0
 _log = logging.getLogger(__name__)
-
-
-@cache
-def compiled_records() -> ModuleType | None:
-    """`_piece_records.c`, which packs and indexes the usual pieces; None if it is not built."""
-    return load_compiled("kilocam.record.write._piece_records").module
 
 
 class WriteBatch:
@@ -161,9 +158,7 @@ class ActiveFile:
             entry = (offset, sequence, wall, duration, 0, number, length, 0, _GAP)
         else:
             assert packed is not None
-            number, payload = content.session, content.payload
-            wall, duration = content.wall_us, content.duration_us
-            key_us, flags = content.key_us, content.flags
+            _, _, number, wall, duration, _, _, key_us, flags, _, _, _, _, payload, _ = content
             if self._encrypt is None:
                 header = pack_piece(packed.header_template, sequence, content)
             else:  # only the encrypted payload is hashed

@@ -1,10 +1,10 @@
-/* The usual case of `ActiveFile._add` and `ActiveFile._index` of active_file.py: a piece that is not
- * encrypted, in a file that has its session.
+/* The usual case of `ActiveFile._add` and `ActiveFile._index` of write/active_file.py: a piece that
+ * is not encrypted, in a file that has its session. Also `_summarise` of index.py.
  *
  * The Python methods are the reference. Change both together:
  * tests/property/record/test_compiled_records.py compares the files that they write.
  *
- * Both functions stop before the first item that is unusual or causes an error. The Python method
+ * The first two stop before the first item that is unusual or causes an error. The Python method
  * takes that one, and raises the error again. docs/reference/log-format.md has the bytes.
  */
 #define Py_LIMITED_API 0x030B0000
@@ -19,13 +19,14 @@ typedef long long Int;
 #define MAX_TIME (1LL << 61) /* the sum of two times does not overflow */
 enum { KIND_PIECE = 1, KIND_SESSION = 2 };
 enum { LEAF_AT = 116, LEAF_BYTES = 32, CRC_BYTES = 4, HEADER_MIN = 156, HEADER_MAX = 666 };
-enum { ENTRY_BYTES = 56 };
+enum { ENTRY_BYTES = 56, FLAG_STILL = 16 };
 enum { /* the fields of a Piece */
     SESSION = 2, WALL_US, DURATION_US, MEDIA_TS, KEY_OFFSET, KEY_US, FLAGS, PACKETS, FRAMES,
     COMPLEXITY, SAMPLED, PAYLOAD,
 };
 enum { /* the fields of an IndexEntry */
-    ENTRY_SEQUENCE = 1, ENTRY_WALL_US, ENTRY_DURATION_US, ENTRY_KIND = 8, ENTRY_FIELDS,
+    ENTRY_SEQUENCE = 1, ENTRY_WALL_US, ENTRY_DURATION_US, ENTRY_FLAGS = 7, ENTRY_KIND,
+    ENTRY_FIELDS,
 };
 
 typedef struct { /* a number of a tuple, its bytes in a record, and the values that fit */
@@ -251,11 +252,42 @@ static PyObject *index_records(PyObject *Py_UNUSED(module), PyObject *arguments)
     return PyErr_Occurred() ? NULL : PyLong_FromSsize_t(at);
 }
 
+static Int entry_number(const uint8_t *entry, int index) {
+    uint64_t value = 0;
+    const Field *field = &entry_fields[index];
+    for (int i = field->bytes; i--;) value = value << 8 | entry[field->at + i];
+    return value;
+}
+
+/* None for unusual entries: only sessions, or times that could overflow. */
+static PyObject *summarise(PyObject *Py_UNUSED(module), PyObject *arguments) {
+    const uint8_t *entry;
+    Py_ssize_t left;
+    Int tolerance_us, first = 0, last = 0;
+    bool is_whole = true, has_time = false;
+    if (!PyArg_ParseTuple(arguments, "y#L", &entry, &left, &tolerance_us)) return NULL;
+    for (; left >= ENTRY_BYTES; left -= ENTRY_BYTES, entry += ENTRY_BYTES) {
+        Int start = entry_number(entry, ENTRY_WALL_US), kind = entry_number(entry, ENTRY_KIND);
+        Int duration = entry_number(entry, ENTRY_DURATION_US);
+        if (kind == KIND_SESSION) continue;
+        if (start < 0 || start > MAX_TIME || duration < 0 || duration > MAX_TIME) Py_RETURN_NONE;
+        if (!has_time) first = last = start, has_time = true;
+        if (kind != KIND_PIECE || entry_number(entry, ENTRY_FLAGS) & FLAG_STILL ||
+            start - last > tolerance_us)
+            is_whole = false;
+        if (start < first) first = start;
+        if (start + duration > last) last = start + duration;
+    }
+    if (!has_time) Py_RETURN_NONE;
+    return Py_BuildValue("LLN", first, last, PyBool_FromLong(is_whole));
+}
+
 /* ---- The module; _piece_records.pyi describes the arguments ---- */
 
 static PyMethodDef functions[] = {
     {"pack_pieces", pack_pieces, METH_VARARGS, NULL},
     {"index_records", index_records, METH_VARARGS, NULL},
+    {"summarise", summarise, METH_VARARGS, NULL},
     {0},
 };
 static PyModuleDef definition = {

@@ -24,3 +24,4 @@ def pack_pieces(
 def index_records(
     index: IndexBuilder, entries: list[tuple[BufferedCamera, EntryFields]], start: int, /
 ) -> int: ...  # the first entry that is not added
+def summarise(data: bytes, tolerance_us: int, /) -> tuple[int, int, bool] | None: ...
