@@ -12,6 +12,7 @@ length, kind and checksum.
 import json
 from collections.abc import Iterable
 from dataclasses import asdict
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -24,7 +25,9 @@ from kilocam.record.format import HeaderTemplate, PackedSession, RecordKind, pac
 LINE_LIMIT = 64 << 10
 PAYLOAD_LIMIT = 64 << 20
 Json = dict[str, Any]  # Any: decoded JSON, checked field by field below
-_ENCODER = json.JSONEncoder(separators=(",", ":"))
+_ENCODER = json.JSONEncoder(separators=(",", ":"), check_circular=False)
+_path_of = lru_cache(maxsize=64)(Path)
+"""Answers name the same few files again and again, and making a `Path` is slow."""
 
 
 def encode_line(values: Json) -> bytes:
@@ -101,7 +104,7 @@ class LivePacker:
 def answer_to_json(answer: UnsealedFileList) -> Json:
     """Encode the answer to `where`."""
     files = [
-        {"path": str(file.path), "epoch": file.epoch, "entries": [list(e) for e in file.entries]}
+        {"path": str(file.path), "epoch": file.epoch, "entries": file.entries}
         for file in answer.files
     ]
     return {"ok": True, "files": files}
@@ -117,9 +120,9 @@ def answer_from_json(values: Json) -> UnsealedFileList:
         return UnsealedFileList(
             files=tuple(
                 UnsealedFile(
-                    path=Path(file["path"]),
+                    path=_path_of(file["path"]),
                     epoch=int(file["epoch"]),
-                    entries=tuple(IndexEntry(*map(int, entry)) for entry in file["entries"]),
+                    entries=tuple(IndexEntry._make(map(int, entry)) for entry in file["entries"]),
                 )
                 for file in values["files"]
             )

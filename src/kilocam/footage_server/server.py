@@ -202,6 +202,8 @@ class FootageServer:
 
     async def _send(self, writer: asyncio.StreamWriter, data: bytes) -> None:
         writer.write(data)
+        if not writer.transport.get_write_buffer_size() and not writer.is_closing():
+            return  # the kernel has all of it, and a timer costs as much as a short answer
         async with asyncio.timeout(_SEND_S):
             await writer.drain()
 
