@@ -45,6 +45,14 @@ class _Watched(Collector):
         return [family]
 
 
+class _OneFamily(Collector):
+    def __init__(self, family: Metric) -> None:
+        self._family = family
+
+    def collect(self) -> Iterable[Metric]:
+        return [self._family]
+
+
 class Metrics:
     """Metrics of one subject, named `kilocam_<subject>_<name>`; counters end in `_total`."""
 
@@ -98,6 +106,8 @@ class MetricsPage:
         self._process = process
         self._labels = f'process="{process}",role="{role}"'
         self._registry = CollectorRegistry()
+        self._texts: dict[str, tuple[Metric, str]] = {}
+        """The last text of each metric. Most do not change, and formatting is slow."""
 
     def metrics(self, subject: str) -> Metrics:
         """The metrics of one subject; call it once for each."""
@@ -105,8 +115,15 @@ class MetricsPage:
 
     def text(self) -> str:
         """All metrics as text; every sample has the labels `process` and `role`."""
-        lines = generate_latest(self._registry).decode().splitlines()
-        return "".join(f"{_labelled(line, self._labels)}\n" for line in lines)
+        return "".join(map(self._text_of, self._registry.collect()))
+
+    def _text_of(self, family: Metric) -> str:
+        before, text = self._texts.get(family.name, (None, ""))
+        if before is None or before.samples != family.samples:
+            lines = generate_latest(_OneFamily(family)).decode().splitlines()
+            text = "".join(f"{_labelled(line, self._labels)}\n" for line in lines)
+            self._texts[family.name] = family, text
+        return text
 
     def write(self, folder: Path, text: str) -> None:
         """Write the file of this process (blocking)."""
