@@ -72,7 +72,7 @@ static Int call(PyObject *object, PyObject *name, const char *format, ...) {
 
 typedef struct { /* ScannerState */
     PyObject_HEAD
-    Int reference, reports, limit, jump, back, usual_step, plain_type, marked_type;
+    Int reference, reports, limit, jump, back, plain_type, marked_type;
     Int expected, last_ts, last_type, slice_search, au_bytes, flags, extended, gop_frames;
 } Scanner;
 
@@ -89,7 +89,7 @@ typedef struct { /* SamplerState */
 #define PRIVATE(type, name) {"_" #name, T_LONGLONG, offsetof(type, name)}
 static PyMemberDef scanner_members[] = {
     PRIVATE(Scanner, reference), PRIVATE(Scanner, reports), PRIVATE(Scanner, limit),
-    PRIVATE(Scanner, jump), PRIVATE(Scanner, back), PRIVATE(Scanner, usual_step),
+    PRIVATE(Scanner, jump), PRIVATE(Scanner, back),
     PRIVATE(Scanner, plain_type), PRIVATE(Scanner, marked_type), PRIVATE(Scanner, expected),
     PRIVATE(Scanner, last_ts), PRIVATE(Scanner, last_type), PRIVATE(Scanner, slice_search),
     PRIVATE(Scanner, au_bytes), PRIVATE(Scanner, flags), PRIVATE(Scanner, extended),
@@ -111,10 +111,10 @@ typedef struct { /* the arguments of `scan_piece` */
     Int length, header;
 } Input;
 
-typedef struct { /* the local variables of `_piece` */
+typedef struct { /* _Scan */
     Int expected, last_ts, last_type, slice_search, au_bytes, flags;
     Int start, pos, size, before, packets, frames, flags_before_loss;
-    Int au_start, au_ts, first_ts, key_ts, key_offset, usual_range, loss_at;
+    Int au_start, au_ts, first_ts, key_ts, key_offset, loss_at;
 } Scan;
 
 typedef struct {
@@ -127,8 +127,7 @@ static Scan begin_scan(const Scanner *state, Int start, Int size) {
         .last_type = state->last_type, .slice_search = state->slice_search,
         .au_bytes = state->au_bytes, .flags = state->flags, .flags_before_loss = state->flags,
         .start = start, .pos = start, .au_start = start, .size = size,
-        .au_ts = -1, .first_ts = -1, .key_ts = -1, .key_offset = -1, .usual_range = -1,
-        .loss_at = -1,
+        .au_ts = -1, .first_ts = -1, .key_ts = -1, .key_offset = -1, .loss_at = -1,
     };
 }
 
@@ -298,15 +297,11 @@ static bool is_new_frame(const Input *in, const Scan *s, const Packet *p) {
 
 /* Begin an access unit; false if it belongs to the next piece. */
 static bool begin_frame(const Input *in, Meter *m, Scan *s, Int ts) {
-    Int age = ts - s->first_ts, step = (ts - s->last_ts) & MASK;
-    if (age < 0 || age > s->usual_range) {
-        if (s->first_ts >= 0 && in->state->limit < (age & MASK) && (age & MASK) < HALF)
-            return false;
-        if (s->last_ts >= 0 && in->state->jump < step && step < in->state->back) {
-            if (s->pos > s->start) return false;
-            s->flags |= FLAG_DISCONTINUITY;
-        }
-        s->usual_range = 0 <= age && age <= in->state->usual_step ? in->state->usual_step : -1;
+    Int age = (ts - s->first_ts) & MASK, step = (ts - s->last_ts) & MASK;
+    if (s->first_ts >= 0 && in->state->limit < age && age < HALF) return false;
+    if (s->last_ts >= 0 && in->state->jump < step && step < in->state->back) {
+        if (s->pos > s->start) return false;
+        s->flags |= FLAG_DISCONTINUITY;
     }
     s->frames++;
     if (m) {
@@ -338,7 +333,7 @@ static bool follow_track(const Input *in, Meter *m, Scan *s, const Packet *p) {
             s->last_ts = p->ts;
             if (s->key_offset == s->au_start - s->start) s->key_ts = p->ts;
         }
-        if (s->first_ts < 0) s->first_ts = p->ts, s->usual_range = in->state->usual_step;
+        if (s->first_ts < 0) s->first_ts = p->ts;
         s->au_ts = p->ts;
     }
     s->last_type = p->b1;

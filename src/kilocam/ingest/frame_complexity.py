@@ -6,6 +6,7 @@ something moves there are no such frames. An arithmetic mean would show only the
 (docs/design/analysis.md).
 """
 
+from dataclasses import dataclass
 from math import log2
 from typing import NamedTuple, Protocol
 
@@ -32,7 +33,8 @@ class PieceComplexity(NamedTuple):
 NO_COMPLEXITY = PieceComplexity(0.0, 0, 0.0)
 
 
-class SkippablePackets(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class SkippablePackets:
     """First bytes of packets with a slice of an ordinary frame, for skipping such frames."""
 
     slices: frozenset[int]

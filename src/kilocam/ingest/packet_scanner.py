@@ -1,17 +1,17 @@
-"""The hot loop: cuts the data of one read into pieces, by packet headers only.
+"""Cuts the data of one read into pieces, by packet headers only.
 
-1000 cameras send 30,000 packets a second, so the loop over valid data is inlined. It reads the
-framing (RFC 2326 section 10.12), RTP headers (RFC 3550 section 5.1), and starts of access units. It
-recognises key frames with the codec's activity meter, which also samples the quantiser of some
-other frames. `rtsp.resync` handles everything else: RTSP messages, garbage, unknown channels.
-Packets on the video's channel that do not belong to it (`rtsp.TrackPacketFilter`) are stored but
-not counted.
+It reads the framing (RFC 2326 section 10.12), RTP headers (RFC 3550 section 5.1), and starts of
+access units. It recognises key frames with the codec's activity meter, which also samples the
+quantiser of some other frames. `rtsp.resync` handles everything else: RTSP messages, garbage,
+unknown channels. Packets on the video's channel that do not belong to it (`rtsp.TrackPacketFilter`)
+are stored but not counted.
 
 `_packet_loop.c` is the same loop in C, used where it is built. The loop here is its reference.
 """
 
 import struct
 from collections.abc import Callable
+from dataclasses import dataclass
 from functools import lru_cache, partial
 from typing import NamedTuple
 
@@ -91,6 +91,39 @@ class ScannedPiece(NamedTuple):
     onset: float
 
 
+@dataclass(slots=True)
+class _Scan:
+    """A piece while it is scanned. The scanner takes over its first six values at its end."""
+
+    expected: int
+    last_ts: int
+    last_type: int
+    slice_search: int
+    au_bytes: int
+    """Bytes of the current access unit in earlier pieces."""
+    flags: int
+    data: bytes
+    start: int
+    pos: int
+    au_start: int
+    packets: int = 0
+    frames: int = 0
+    au_ts: int = -1
+    first_ts: int = -1
+    key_ts: int = -1
+    key_offset: int = -1
+    loss_at: int = -1
+    flags_before_loss: int = 0
+
+    def au_size(self) -> int:
+        """Bytes of the current access unit so far."""
+        return self.au_bytes + self.pos - self.au_start
+
+    def is_in_key_frame(self) -> bool:
+        """Whether the current access unit is the piece's first key frame."""
+        return self.key_offset == self.au_start - self.start
+
+
 @shared_with_compiled_loop
 class ScannerState:
     """The numbers of a `PieceScanner` that its loop uses."""
@@ -98,7 +131,7 @@ class ScannerState:
     __slots__ = (
         "_au_bytes", "_back", "_expected", "_extended", "_flags", "_gop_frames", "_jump",
         "_last_ts", "_last_type", "_limit", "_marked_type", "_plain_type", "_reference", "_reports",
-        "_slice_search", "_usual_step",
+        "_slice_search",
     )  # fmt: skip
 
 
@@ -148,8 +181,6 @@ class PieceScanner(ScannerState):
         self._back = _MASK - self._jump
         self._gop_frames = self._gop_ts = 0
         """Frames since the last piece with a key frame, and the timestamp at its end."""
-        self._usual_step = min(self._limit, self._jump)
-        """A step of media time that is certainly no discontinuity and fills no piece."""
         is_jpeg = isinstance(activity_meter, JpegKeyFrames)
         self._key_spacing = int(clock_rate * KEY_SPACING_S) if is_jpeg else 0
         """Least media time between marked key frames, where each picture is one."""
@@ -229,165 +260,164 @@ class PieceScanner(ScannerState):
         self, data: bytes, pos: int, size: int, pieces: list[ScannedPiece]
     ) -> tuple[int, int]:
         """Scan one piece from `pos` and add it to `pieces`; return its end and why it ended."""
-        start = au_start = pos
-        reference, frame_starts, meter = self._reference, self._frame_starts, self._activity_meter
-        reports = self._reports
-        expected, last_ts, last_type = self._expected, self._last_ts, self._last_type
-        slice_search, limit, au_bytes = self._slice_search, self._limit, self._au_bytes
-        slices, fragments, header, parts, silent = (
-            meter.skippable if meter is not None else NO_SKIPPABLE_PACKETS
-        )
-        plain_type, marked_type = self._plain_type, self._marked_type
-        packets = frames = 0
-        first_ts = au_ts = key_ts = key_offset = usual_range = loss_at = -1
-        flags, before = self._flags, last_ts
-        flags_before_loss = flags
-        stop = _NEED_MORE
-        last = size - _HEAD_SIZE
-        while pos <= last:
+        scan = _Scan(
+            self._expected, self._last_ts, self._last_type, self._slice_search, self._au_bytes,
+            self._flags, data, pos, pos, pos,
+        )  # fmt: skip
+        stop = self._scan_packets(scan, size)
+        if scan.loss_at == scan.pos:  # the loss is at the start of the next piece
+            scan.flags = scan.flags_before_loss
+        if stop == _NEED_MORE and self._awaits_key_frame(scan):
+            if self._activity_meter is not None and self._activity_meter.sampled:
+                self._activity_meter.take()
+            if scan.au_start == pos:
+                return pos, stop
+            return self._piece(data, pos, scan.au_start, pieces)  # without the parameter sets
+        if scan.pos > pos:
+            pieces.append(self._end_piece(scan))
+            scan.flags = 0
+        self._expected, self._last_ts, self._last_type = scan.expected, scan.last_ts, scan.last_type
+        self._slice_search, self._au_bytes = scan.slice_search, scan.au_size()
+        self._flags = scan.flags
+        return scan.pos, stop
+
+    def _scan_packets(self, scan: _Scan, size: int) -> int:
+        """Add packets to the piece; returns why it ends."""
+        data, pos, reference = scan.data, scan.pos, self._reference
+        while pos + _HEAD_SIZE <= size:
             start_of_frame, length, b0, b1, seq, ts = _HEAD(data, pos)
-            following = pos + 4 + length
-            if start_of_frame != reference or b0 != 0x80:
-                if start_of_frame not in frame_starts or b0 & 0xC0 != 0x80:
-                    stop = _OTHER
-                    break
-                if start_of_frame != reference:
-                    if following > size:
-                        break
-                    if start_of_frame == reports:
-                        self._read_report(data, pos + 4, following)
-                    packets += 1
-                    pos = following
-                    continue
-            if following > size:
-                # Redundant, but it keeps the jump of this test short, which makes the test faster.
-                stop = _NEED_MORE
+            if start_of_frame not in self._frame_starts or b0 & 0xC0 != 0x80:
+                return _OTHER
+            end = pos + _FRAME_SIZE + length
+            if end > size:
                 break
-            if seq != expected and seq != expected & 0xFFFF:  # or the number wrapped
-                if not self._belongs(data, pos, following, expected, last_ts):
-                    packets += 1
-                    pos = following
-                    continue
-                plain_type, marked_type = self._plain_type, self._marked_type
-                if expected >= 0:
-                    loss_at, flags_before_loss, flags = pos, flags, flags | _LOST
-            # The same frame continues.
-            if ts == au_ts and last_type != marked_type and not slice_search:
-                last_type, expected, pos = b1, seq + 1, following
-                packets += 1
-                continue
-            # The second condition is also true for the first packet of each piece.
-            if last_type == marked_type or ts != au_ts:
-                if b1 != plain_type and b1 != marked_type:  # noqa: PLR1714 - faster
-                    if not self._belongs(data, pos, following, expected, last_ts):
-                        if b1 not in RTCP:  # Geovision numbers RTCP like video (quirk 25)
-                            expected = seq + 1
-                        packets += 1
-                        pos = following
-                        continue
-                    plain_type, marked_type = self._plain_type, self._marked_type
-                if (ts != last_ts and not slice_search) or (
-                    (last_type == marked_type or ts != last_ts)
-                    and self._is_new(
-                        data, pos, slice_search, au_bytes + pos - au_start, ts - last_ts
-                    )
-                ):
-                    age = ts - first_ts
-                    # The usual case needs no arithmetic modulo 2^32.
-                    if not 0 <= age <= usual_range:
-                        if first_ts >= 0 and limit < age & _MASK < _HALF:
-                            stop = _FULL
-                            break
-                        if last_ts >= 0 and self._jump < (ts - last_ts) & _MASK < self._back:
-                            if pos > start:
-                                stop = _FULL
-                                break
-                            flags |= _DISCONTINUITY
-                        usual_range = self._usual_step if 0 <= age <= self._usual_step else -1
-                    frames += 1
-                    if meter is not None:
-                        if meter.pending:
-                            meter.add_frame_size(au_bytes + pos - au_start)
-                        slice_search = _SLICE_EXPECTED
-                    au_start, au_bytes, last_ts = pos, 0, ts
-                elif ts != last_ts:  # parameter sets had the timestamp of the previous frame
-                    last_ts = ts
-                    if key_offset == au_start - start:
-                        key_ts = ts
-                if first_ts < 0:
-                    first_ts, usual_range = ts, self._usual_step
-                au_ts = ts
-            last_type = b1
-            if slice_search and meter is not None:
-                # The RTP header has 12 bytes, unless it has contributing sources or an extension.
-                payload_at = pos + 16 if b0 == 0x80 else pos + _header_end(data, pos, b0)
-                # A header with a wrong length, or an empty payload, is ignored.
-                kind = data[payload_at] if payload_at + header < following else -1
-                if meter.skip and (
-                    kind in slices or (kind in fragments and data[payload_at + header] in parts)
-                ):
-                    meter.skip -= 1  # a frame that is not sampled: the usual case, so it is inlined
-                    slice_search = _SLICE_SEEN
-                elif kind not in silent:
-                    result = meter.classify(data, payload_at, following)
-                    if result != UNDECIDED:
-                        if result != OTHER and slice_search == _SLICE_EXPECTED and key_offset < 0:
-                            key_offset, key_ts = au_start - start, ts
-                            flags |= _KEY
-                        slice_search = _KEY_EXPECTED if result == BEGIN else _SLICE_SEEN
-            expected = seq + 1
-            packets += 1
-            pos = following
-        if loss_at == pos:  # the loss is at the start of the next piece
-            flags = flags_before_loss
-        if slice_search == _KEY_EXPECTED and stop == _NEED_MORE and key_offset == au_start - start:
-            earlier = self._newest(data, start, au_start, before)
-            if earlier == last_ts and pos - au_start < _SETS_BYTES:
-                # Parameter sets with the timestamp of the previous frame wait for the key frame.
-                if meter is not None and meter.sampled:
-                    meter.take()
-                return (
-                    self._piece(data, start, au_start, pieces)
-                    if au_start > start
-                    else (start, stop)
-                )
-        self._expected, self._last_ts, self._last_type = expected, last_ts, last_type
-        self._slice_search, self._au_bytes = slice_search, au_bytes + pos - au_start
-        if pos == start:
-            self._flags = flags
-            return pos, stop
-        self._flags = 0
-        first = newest = key = 0
-        if first_ts >= 0:
-            span, step = last_ts - first_ts, first_ts - before
-            if before < 0:
-                first = first_ts
-            else:
-                first = self._extended + (
-                    step if 0 <= step < _HALF else signed_step(before, first_ts)
-                )
-            newest = first + (span if 0 <= span < _HALF else signed_step(first_ts, last_ts))
-            self._gop_frames += frames
-            if key_offset >= 0:
-                key = first + signed_step(first_ts, key_ts)
-                if not self._end_gop(key, newest, before):
-                    key_offset, key, flags = -1, 0, flags & ~_KEY
-            self._extended = newest
-        pieces.append(
-            ScannedPiece(
-                data[start:pos] if pos - start < len(data) else data,
-                first_ts >= 0,
-                first,
-                newest,
-                key_offset,
-                key,
-                _FLAG_VALUES[flags],
-                packets,
-                frames,
-                *(meter.take() if meter is not None and meter.sampled else NO_COMPLEXITY),
-            )
+            if start_of_frame != reference:
+                if start_of_frame == self._reports:
+                    self._read_report(data, pos + _FRAME_SIZE, end)
+            elif (
+                ts == scan.au_ts
+                and seq == scan.expected
+                and scan.last_type != self._marked_type
+                and not scan.slice_search
+            ):  # most packets just continue their frame
+                scan.last_type, scan.expected = b1, seq + 1
+            elif not self._follow_track(scan, end, b1, seq, ts):
+                return _FULL
+            scan.packets += 1
+            scan.pos = pos = end
+        return _NEED_MORE
+
+    def _follow_track(self, scan: _Scan, end: int, b1: int, seq: int, ts: int) -> bool:
+        """Follow a packet on the reference track's channel; False if it begins the next piece."""
+        if seq != scan.expected & 0xFFFF:
+            if not self._belongs(scan.data, scan.pos, end, scan.expected, scan.last_ts):
+                return True
+            if scan.expected >= 0:
+                scan.loss_at, scan.flags_before_loss = scan.pos, scan.flags
+                scan.flags |= _LOST
+        # The first condition is also true for the first packet of each piece.
+        if ts != scan.au_ts or scan.last_type == self._marked_type:
+            is_own_type = b1 in (self._plain_type, self._marked_type)
+            if not is_own_type and not self._belongs(
+                scan.data, scan.pos, end, scan.expected, scan.last_ts
+            ):
+                if b1 not in RTCP:  # Geovision numbers RTCP like video (quirk 25)
+                    scan.expected = seq + 1
+                return True
+            if (ts != scan.last_ts and not scan.slice_search) or self._is_new_frame(scan, ts):
+                if not self._begin_frame(scan, ts):
+                    return False
+            elif ts != scan.last_ts:  # parameter sets had the timestamp of the previous frame
+                scan.last_ts = ts
+                if scan.is_in_key_frame():
+                    scan.key_ts = ts
+            if scan.first_ts < 0:
+                scan.first_ts = ts
+            scan.au_ts = ts
+        scan.last_type, scan.expected = b1, seq + 1
+        if scan.slice_search and self._activity_meter is not None:
+            self._find_slice(scan, self._activity_meter, end, ts)
+        return True
+
+    def _is_new_frame(self, scan: _Scan, ts: int) -> bool:
+        """Whether a packet begins an access unit, if its timestamp does not prove that."""
+        if ts == scan.last_ts and scan.last_type != self._marked_type:
+            return False
+        step = ts - scan.last_ts
+        return self._is_new(scan.data, scan.pos, scan.slice_search, scan.au_size(), step)
+
+    def _begin_frame(self, scan: _Scan, ts: int) -> bool:
+        """Begin an access unit; False if it belongs to the next piece."""
+        if scan.first_ts >= 0 and self._limit < (ts - scan.first_ts) & _MASK < _HALF:
+            return False
+        if scan.last_ts >= 0 and self._jump < (ts - scan.last_ts) & _MASK < self._back:
+            if scan.pos > scan.start:
+                return False
+            scan.flags |= _DISCONTINUITY
+        scan.frames += 1
+        meter = self._activity_meter
+        if meter is not None:
+            if meter.pending:
+                meter.add_frame_size(scan.au_size())
+            scan.slice_search = _SLICE_EXPECTED
+        scan.au_start, scan.au_bytes, scan.last_ts = scan.pos, 0, ts
+        return True
+
+    def _find_slice(self, scan: _Scan, meter: ActivityMeter, end: int, ts: int) -> None:
+        """Look for the first slice of the access unit in a packet."""
+        data, pos = scan.data, scan.pos
+        # The RTP header has 12 bytes, unless it has contributing sources or an extension.
+        b0 = data[pos + _FRAME_SIZE]
+        at = pos + (_HEAD_SIZE if b0 == 0x80 else _header_end(data, pos, b0))
+        skippable = meter.skippable
+        if at + skippable.header < end:
+            kind = data[at]
+            if meter.skip and (
+                kind in skippable.slices
+                or (kind in skippable.fragments and data[at + skippable.header] in skippable.parts)
+            ):
+                meter.skip -= 1  # a frame that is not sampled
+                scan.slice_search = _SLICE_SEEN
+                return
+            if kind in skippable.silent:
+                return
+        result = meter.classify(data, at, end)
+        if result == UNDECIDED:
+            return
+        if result != OTHER and scan.slice_search == _SLICE_EXPECTED and scan.key_offset < 0:
+            scan.key_offset, scan.key_ts = scan.au_start - scan.start, ts
+            scan.flags |= _KEY
+        scan.slice_search = _KEY_EXPECTED if result == BEGIN else _SLICE_SEEN
+
+    def _awaits_key_frame(self, scan: _Scan) -> bool:
+        """Whether the piece ends with parameter sets that have the previous frame's timestamp."""
+        return (
+            scan.slice_search == _KEY_EXPECTED
+            and scan.is_in_key_frame()
+            and scan.pos - scan.au_start < _SETS_BYTES
+            and scan.last_ts == self._newest(scan.data, scan.start, scan.au_start, self._last_ts)
         )
-        return pos, stop
+
+    def _end_piece(self, scan: _Scan) -> ScannedPiece:
+        """Make the piece, with extended timestamps."""
+        before, meter = self._last_ts, self._activity_meter
+        first = newest = key = 0
+        if scan.first_ts >= 0:
+            first = scan.first_ts
+            if before >= 0:
+                first = self._extended + signed_step(before, scan.first_ts)
+            newest = first + signed_step(scan.first_ts, scan.last_ts)
+            self._gop_frames += scan.frames
+            if scan.key_offset >= 0:
+                key = first + signed_step(scan.first_ts, scan.key_ts)
+                if not self._end_gop(key, newest, before):
+                    scan.key_offset, key, scan.flags = -1, 0, scan.flags & ~_KEY
+            self._extended = newest
+        activity = meter.take() if meter is not None and meter.sampled else NO_COMPLEXITY
+        return tuple.__new__(ScannedPiece, (
+            scan.data[scan.start : scan.pos], scan.first_ts >= 0, first, newest, scan.key_offset,
+            key, _FLAG_VALUES[scan.flags], scan.packets, scan.frames, *activity,
+        ))  # fmt: skip
 
     def _read_report(self, data: bytes, pos: int, end: int) -> bool:
         """Keep an RTCP packet of the reference track; returns whether the track has ended."""

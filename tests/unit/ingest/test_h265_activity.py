@@ -2,6 +2,7 @@
 
 from base64 import b64encode
 from collections.abc import Callable
+from dataclasses import astuple
 from pathlib import Path
 
 import pytest
@@ -179,7 +180,7 @@ def test_activity_is_the_geometric_mean_times_the_number() -> None:
 
 
 def test_skipped_frames_are_recognised_by_their_first_bytes() -> None:
-    slices, fragments, header, parts, _ = H265ActivityMeter.skippable
+    slices, fragments, header, parts, _ = astuple(H265ActivityMeter.skippable)
     for kind in range(64):
         assert (kind << 1 in slices) == (0 < kind < 10)
         assert (fragment(kind, 0x80)[header] in parts) == (kind < 10)
