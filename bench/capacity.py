@@ -12,6 +12,9 @@ share `--busy` of the cameras shows a street with people. Half of this share are
 show people. The other half comes from twice as many cameras, which alternate: 12 s without people,
 12 s with people. The remaining cameras show the empty street with sensor noise.
 
+Real cameras send on their own processors, but the simulator takes this machine's. With `--gather`
+it takes less, and the wait of its frames counts as latency.
+
 Latency is the time from the first packet of the picture that first shows the object (by the ledger)
 until a client of `/v1/events/stream` receives the event. `appear` uses the times known from the
 footage, `event` the start of the event. If time is short, many events are only found in windows
@@ -91,13 +94,17 @@ class Result(AnalysisRun):
 
 
 def prove(
-    cameras: int, seconds: float, busy_share: float = 0.1, settling_s: float = _SETTLING_S
+    cameras: int,
+    seconds: float,
+    busy_share: float = 0.1,
+    settling_s: float = _SETTLING_S,
+    gather_s: float = 0.0,
 ) -> Result:
     """Run the test once."""
     result = Result(cameras=cameras, seconds=seconds)
     result.key_frame_ms.append(key_frame_ms())
     mix = CameraMix.of(cameras, busy_share)
-    with recording_kilocam(groups=mix.groups()) as it:
+    with recording_kilocam(groups=mix.groups(), gather_s=gather_s) as it:
         recorder = it.pid("recorder-0")
         with EventListener(it) as listener:
             time.sleep(settling_s)
@@ -215,8 +222,9 @@ def main() -> int:
         late=(0.0, "the same for events, from their own first picture; 0: as --latency"),
         missed=(0.0, "limit for the share of missed appearances"),
         settling=(_SETTLING_S, "seconds before the measurement"),
+        gather=(0.0, "seconds for which a simulated camera collects frames to send together"),
     )
-    result = prove(options.cameras, options.seconds, options.busy, options.settling)
+    result = prove(options.cameras, options.seconds, options.busy, options.settling, options.gather)
     late = options.late or options.latency
     checks = [
         *result.checks(),

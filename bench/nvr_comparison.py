@@ -110,11 +110,16 @@ class Result:
 
 
 def prove(
-    ours: int, others: int, seconds: float, busy: float, settling_s: float = _SETTLING_S
+    ours: int,
+    others: int,
+    seconds: float,
+    busy: float,
+    settling_s: float = _SETTLING_S,
+    gather_s: float = 0.0,
 ) -> Result:
     """Run the comparison once."""
     theirs = measure_nvr(small_mix(others), seconds, settling_s)
-    found = capacity.prove(ours, seconds, busy, settling_s)
+    found = capacity.prove(ours, seconds, busy, settling_s, gather_s)
     costs = {name: kind.percent for name, kind in theirs.kinds.items()}
     return Result(
         seconds=seconds,
@@ -265,11 +270,19 @@ def main() -> int:
         seconds=120.0,
         busy=(0.03, "share of cameras with people, at any time"),
         settling=(_SETTLING_S, "seconds before each measurement"),
+        gather=(0.0, "as in bench.capacity, for Kilocam's cameras"),
     )
     if options.others < MIN_OTHERS:
         sys.exit(f"--others: at least {MIN_OTHERS}, so that there is one of each kind")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that all child processes are stopped
-    result = prove(options.cameras, options.others, options.seconds, options.busy, options.settling)
+    result = prove(
+        options.cameras,
+        options.others,
+        options.seconds,
+        options.busy,
+        options.settling,
+        options.gather,
+    )
     ours, others = result.ours, result.others
     recall, reference = (
         round(1 - each.missed / max(each.appearances, 1), 3) for each in (ours, others)

@@ -307,6 +307,7 @@ def running_kilocam(
     prepare: Callable[[Path], None] | None = None,
     extra: str = "",
     roles: str = "",
+    gather_s: float = 0.0,
 ) -> Iterator[RunningKilocam]:
     """Cameras that play, and Kilocam that was just started on them.
 
@@ -316,12 +317,13 @@ def running_kilocam(
         prepare: Is handed the data directory, which exists, before anything is started.
         extra: Is added to the configuration file.
         roles: Which roles run; all when none is named.
+        gather_s: See `run_simulator`.
     """
     folder = Path(tempfile.mkdtemp(prefix="kilocam-test-"))
     folder.chmod(0o755)
     played = groups or [CameraGroup(count=cameras, source=PatternSpec(seconds=10))]
     try:
-        with simulated(played, folder) as playing:
+        with simulated(played, folder, gather_s=gather_s) as playing:
             it = RunningKilocam(folder, playing, names)
             it.data.mkdir()
             if prepare is not None:

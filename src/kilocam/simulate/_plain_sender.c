@@ -28,7 +28,7 @@ typedef struct {
     const Block *blocks;
     const Packet *packets;
     Py_ssize_t packet_count, index, until, sent_bytes;
-    double loop_due, scale;
+    double loop_due, scale, gather_s;
     int fd, track_count;
     Track tracks[MAX_TRACKS];
 } Run;
@@ -45,8 +45,8 @@ static bool fail(const char *message) {
     return false;
 }
 
-static double next_due(const Run *run) {
-    return run->loop_due + (double)run->blocks[run->index].due_us * run->scale;
+static double due_at(const Run *run, Py_ssize_t index) {
+    return run->loop_due + (double)run->blocks[index].due_us * run->scale;
 }
 
 /* `Player._stamp`; counts up the sequence numbers in `tracks`. */
@@ -81,7 +81,7 @@ static bool turn(Sender *self, Py_ssize_t row, double now, double late_s, PyObje
                  PyObject *ended) {
     Run *run = &self->runs[row];
     Py_ssize_t first = run->index, size = 0, sent = 0;
-    double first_due = self->dues[row], due = first_due;
+    double first_due = due_at(run, first), due = first_due;
     char *wire = "";
     while (due <= now && run->index < run->until && sent == size) {
         PyObject *template = PyTuple_GetItem(run->wires, run->index);
@@ -90,7 +90,9 @@ static bool turn(Sender *self, Py_ssize_t row, double now, double late_s, PyObje
         Track tracks[MAX_TRACKS];
         memcpy(tracks, run->tracks, sizeof tracks);
         if (!stamp(run, tracks, (uint8_t *)wire, size)) return false;
-        sent = size ? send(run->fd, wire, (size_t)size, MSG_NOSIGNAL | MSG_DONTWAIT) : 0;
+        bool has_more = run->gather_s > 0 && due_at(run, run->index + 1) <= now;
+        int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (has_more ? MSG_MORE : 0);
+        sent = size ? send(run->fd, wire, (size_t)size, flags) : 0;
         if (sent < 0) { /* the player tries this block again, and handles the error */
             sent = size = 0;
             break;
@@ -98,11 +100,11 @@ static bool turn(Sender *self, Py_ssize_t row, double now, double late_s, PyObje
         memcpy(run->tracks, tracks, sizeof tracks);
         run->sent_bytes += sent;
         run->index++;
-        due = next_due(run);
+        due = due_at(run, run->index);
     }
     bool has_ended = due <= now || sent < size;
-    self->dues[row] = has_ended ? INFINITY : due;
-    if (run->index > first && now - first_due > late_s &&
+    self->dues[row] = has_ended ? INFINITY : due + run->gather_s;
+    if (run->index > first && now - first_due > late_s + run->gather_s &&
         !append(late, Py_BuildValue("nn", row, first)))
         return false;
     return !has_ended || append(ended, Py_BuildValue("ny#", row, wire + sent, size - sent));
@@ -162,15 +164,16 @@ static bool read_tracks(Run *run, PyObject *tracks) {
 static PyObject *begin(Sender *self, PyObject *arguments) {
     Run run = {0};
     PyObject *tracks;
-    if (!PyArg_ParseTuple(arguments, "iO!nnddO!", &run.fd, &PyTuple_Type, &run.tables, &run.index,
-                          &run.until, &run.loop_due, &run.scale, &PyList_Type, &tracks) ||
+    if (!PyArg_ParseTuple(arguments, "iO!nnddO!|d", &run.fd, &PyTuple_Type, &run.tables, &run.index,
+                          &run.until, &run.loop_due, &run.scale, &PyList_Type, &tracks,
+                          &run.gather_s) ||
         !read_tables(&run) || !read_tracks(&run, tracks) ||
         !(run.fd >= 0 || fail("the socket is closed")) || !make_room(self, run.fd) ||
         !(!self->runs[run.fd].tables || fail("the socket already has a run")))
         return NULL;
     Py_INCREF(run.tables);
     self->runs[run.fd] = run;
-    self->dues[run.fd] = next_due(&run);
+    self->dues[run.fd] = due_at(&run, run.index) + run.gather_s;
     return Py_NewRef(Py_None);
 }
 

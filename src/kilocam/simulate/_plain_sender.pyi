@@ -12,6 +12,7 @@ class PlainRuns:
         loop_due: float,
         scale: float,
         tracks: list[tuple[int, int, int]],
+        gather_s: float = ...,
         /,
     ) -> None:
         """Take the blocks from `index` to before `until`; a track is (channel, seq, origin)."""

@@ -118,7 +118,7 @@ class CompiledPlayer(Player):
         """End the run, so that this player sends the next block by itself."""
         if self._is_in_run:
             self._end_run()
-            self._sender.wheel.add(self, self.due)
+            self._sender.wheel.add(self, self.due + self._gather_s)
 
     def stop(self) -> None:
         """Stop sending."""
@@ -144,14 +144,21 @@ class CompiledPlayer(Player):
     def _begin_run(self) -> bool:
         # The loop's last block stays with the player, which begins the next loop after it.
         until = min(self._plain_until, len(self._blocks) - 1)
-        sample_us = (self._sample_at - self._loop_due) / self._scale
+        sample_us = (self._sample_at - self._gather_s - self._loop_due) / self._scale
         if self._blocks[until].due_us > sample_us:
             until = bisect_left(self._blocks, sample_us, hi=until, key=_DUE_US)
         if self._index >= until or not self._is_undisturbed() or not self._socket.is_idle:
             return False
         tracks = [(state.channel, state.seq, state.origin) for state in self._tracks]
         self._sender.runs.begin(
-            self._fd, self._tables, self._index, until, self._loop_due, self._scale, tracks
+            self._fd,
+            self._tables,
+            self._index,
+            until,
+            self._loop_due,
+            self._scale,
+            tracks,
+            self._gather_s,
         )
         self._sender.add(self._fd, self)
         self._is_in_run = True

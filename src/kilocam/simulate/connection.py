@@ -58,6 +58,7 @@ class ConnectionServer(Protocol):
     wheel: TimerWheel
     sender: PlainSender | None
     sample_s: float
+    gather_s: float
     clock: SimulatorClock
     credentials: Credentials | None
     backlog: int
@@ -252,6 +253,7 @@ class ClientConnection:
             quirks=quirks,
             rng=camera.random,
             sample_s=self._server.sample_s,
+            gather_s=self._server.gather_s,
         )
 
     def interrupt(self) -> None:

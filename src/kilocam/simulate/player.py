@@ -80,6 +80,7 @@ class Player:
         "_clock",
         "_content",
         "_epoch",
+        "_gather_s",
         "_index",
         "_jump_base_us",
         "_jump_us",
@@ -114,8 +115,10 @@ class Player:
         quirks: frozenset[ServerQuirk],
         rng: random.Random,
         sample_s: float = SAMPLE_S,
+        gather_s: float = 0.0,
     ) -> None:
-        """`epoch` is the monotonic time of the camera's start."""
+        """`epoch` is the monotonic time of the camera's start; `Simulator` explains `gather_s`."""
+        self._gather_s = gather_s
         self.record = record
         self.wire = wire
         self._content = content
@@ -182,14 +185,14 @@ class Player:
                     self._skip_for_backlog()
             if wire.broken:  # the socket's reader ends this player
                 return now + _IDLE_S
-            if now - due > LATE_S and self._aligned:
+            if now - due > LATE_S + self._gather_s and self._aligned:
                 self.record_late(self._index, now)
             self._index = index = self._index + 1
             if index == len(self._blocks):
                 self._turn_to(self._number)
             else:
                 self.due = self._loop_due + self._blocks[index].due_us * self._scale
-        return due
+        return due + self._gather_s
 
     def sample(self, *, exact: bool = False) -> None:
         """Record how much data has arrived; `exact` also counts packets inside a block."""

@@ -38,6 +38,7 @@ async def run_simulator(
     announce: Callable[[Simulator], None] = lambda _: None,
     onvif: OnvifOptions | None = None,
     transports: SimulatedTransports | None = None,
+    gather_s: float = 0.0,
 ) -> None:
     """Play a fleet until cancelled.
 
@@ -52,6 +53,7 @@ async def run_simulator(
         announce: called once, when the cameras are ready.
         onvif: gives each camera a sub stream and an ONVIF device.
         transports: what the port serves; by default plain RTSP over TCP.
+        gather_s: a frame waits so long for the next ones, which saves the simulator's time.
 
     Raises:
         ConfigError: a file cannot be read.
@@ -66,6 +68,7 @@ async def run_simulator(
         cache=cache,
         transports=transports,
         sample_s=_SAMPLE_S,
+        gather_s=gather_s,
     )
     try:
         async with simulator, ControlSocket(simulator, control, ledger), AsyncExitStack() as stack:

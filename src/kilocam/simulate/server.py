@@ -61,8 +61,13 @@ class Simulator:
         backlog: int = BACKLOG,
         transports: SimulatedTransports | None = None,
         sample_s: float = SAMPLE_S,
+        gather_s: float = 0.0,
     ) -> None:
-        """`ledger` knows of the data that had arrived `sample_s` ago; `save` is up to date."""
+        """`ledger` knows of the data that had arrived `sample_s` ago; `save` is up to date.
+
+        With `gather_s`, a block waits so long and is sent with those that became due meanwhile.
+        """
+        self.gather_s = gather_s
         self.sample_s = sample_s
         self.transports = transports or SimulatedTransports()
         self.tls: ssl.SSLContext | None = None

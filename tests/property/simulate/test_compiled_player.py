@@ -80,6 +80,7 @@ def play(
             "quirks": frozenset(),
             "rng": random.Random(1),
             "sample_s": rng.choice([1.0, 60.0]),
+            "gather_s": rng.choice([0.0, 0.0, 0.15]),
         }
         sender = PlainSender.create(loop) if compiled else None
         player = (
