@@ -6,7 +6,7 @@ decode the whole GOP in order.
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
-from functools import cache, partial
+from functools import cached_property, partial
 from itertools import chain, groupby
 from operator import itemgetter
 from typing import TypeAlias, TypeVar
@@ -66,7 +66,7 @@ class StoredPicture:
         return self.decoded.luma()
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class LumaPicture:
     """A key frame of which only the brightness is decoded; `rgb` decodes it again, in colour."""
 
@@ -87,7 +87,7 @@ class LumaPicture:
 
     def rgb(self, width: int, height: int) -> NDArray[np.uint8]:
         """The whole picture scaled to height x width x 3; raises `FootageError`."""
-        return self.decode().rgb(width, height)
+        return self._in_colour.rgb(width, height)
 
     def grey(self, width: int, height: int) -> NDArray[np.uint8]:
         """The whole picture scaled to height x width; each cell is the mean of its pixels."""
@@ -96,6 +96,10 @@ class LumaPicture:
     def luma(self) -> NDArray[np.uint8]:
         """The brightness of each coded pixel."""
         return self.plane
+
+    @cached_property
+    def _in_colour(self) -> StoredPicture:
+        return self.decode()
 
 
 class PictureReader:
@@ -146,7 +150,7 @@ class PictureReader:
         if isinstance(picture_format, H264Format):
             plane = decode_luma(sample, picture_format)
             if plane is not None:
-                return LumaPicture(sample.pts, picture_format, plane, cache(decode))
+                return LumaPicture(sample.pts, picture_format, plane, decode)
         return decode()
 
     def _key_frame(self, sample: Sample, picture_format: PictureFormat) -> StoredPicture:

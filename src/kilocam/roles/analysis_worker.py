@@ -8,6 +8,7 @@ import json
 import logging
 import sys
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -58,18 +59,28 @@ def with_footage(
     pictures = PictureReader(deblocking=False)
 
     def read_and_analyse(task: AnalysisTask) -> AnalysisOutcome:
-        if task.footage_range is None:
+        if (times := task.footage_range) is None:
             return analyse(task)
         read = partial(_read, archive, task)
         try:
             if task.sub_stream is not None:
                 return analyse_sub_stream(task, read, pictures, analyse)
-            return analyse(replace(task, footage=read(task.key, *task.footage_range)))
+            if not task.footage:
+                task = replace(task, footage=read(task.key, *times))
+            return analyse(task)
         except FootageError:
-            _check_not_away(archive, task, task.footage_range)
+            _check_not_away(archive, task, times)
             raise
 
     return read_and_analyse
+
+
+def read_ahead(archive: Archive, task: AnalysisTask) -> AnalysisTask:
+    """Add the footage from this machine's disks; all else is left to `with_footage`."""
+    if task.footage_range is not None and task.sub_stream is None and not archive.has_sources:
+        with suppress(FootageError):
+            return replace(task, footage=_read(archive, task, task.key, *task.footage_range))
+    return task
 
 
 def _read(
@@ -106,7 +117,7 @@ def main() -> None:
     pipes = prepare_process(kind, accelerator)
     archive = Archive(log, UnsealedFileClient([ranges])) if log else _open_installation(ranges)
     load = partial(load_analyser, models, detector, accelerator=accelerator)
-    serve_tasks(lambda: with_footage(archive, load().analyse), *pipes)
+    serve_tasks(lambda: with_footage(archive, load().analyse), *pipes, partial(read_ahead, archive))
 
 
 if __name__ == "__main__":

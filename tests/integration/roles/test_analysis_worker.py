@@ -23,7 +23,7 @@ from kilocam.analysis.retry import AwayRetry
 from kilocam.core import CameraKey, CameraSession, Piece, Window
 from kilocam.footage_server import FootageServerError
 from kilocam.record import Archive
-from kilocam.roles.analysis_worker import analysis_worker_command, with_footage
+from kilocam.roles.analysis_worker import analysis_worker_command, read_ahead, with_footage
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000
@@ -99,7 +99,14 @@ class Away(Archive):
 async def test_unreadable_footage_error_has_the_reason(street: Recording, error: Exception) -> None:
     look = with_footage(Away(error), lambda _: pytest.fail("nothing to look at"))
     with pytest.raises(FootageError, match=f"default/street.*{error}"):
-        look(_task(street.key, 2))
+        look(read_ahead(Away(error), _task(street.key, 2)))
+
+
+async def test_footage_that_was_read_ahead_is_not_read_again(street: Recording, log: Path) -> None:
+    task = read_ahead(Archive([log]), _task(street.key, 2))
+    look = with_footage(Away(AssertionError()), lambda each: each.footage)
+
+    assert look(task) == task.footage != ()
 
 
 async def test_footage_that_is_away_is_tried_again(street: Recording, log: Path) -> None:

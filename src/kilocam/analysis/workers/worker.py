@@ -57,11 +57,15 @@ _STATM = "/proc/self/statm"
 
 
 def serve_tasks(
-    prepare: Callable[[], Callable[[Any], Outcome]], tasks: BinaryIO, answers: BinaryIO
+    prepare: Callable[[], Callable[[Any], Outcome]],
+    tasks: BinaryIO,
+    answers: BinaryIO,
+    first_step: Callable[[Any], object] = lambda task: task,
 ) -> None:
     """Answer tasks until standard input closes; `prepare` loads the models.
 
-    `Any`: the pool and the worker are started for the same kind of task.
+    `first_step` completes each task of a batch before any is done. Its code then stays in the
+    processor's caches. `Any`: the pool and the worker are started for the same kind of task.
     """
     # Kept open, because opening the file takes ten times as long as reading it.
     statm = os.open(_STATM, os.O_RDONLY)
@@ -86,7 +90,8 @@ def serve_tasks(
     answer(WorkerReady())
     while (batch := read_tasks(tasks)) is not None:
         try:
-            answer(BatchDone(answers=[_do_task(do, task) for task in batch], rss_bytes=rss_bytes()))
+            done = [_do_task(do, task) for task in list(map(first_step, batch))]
+            answer(BatchDone(answers=done, rss_bytes=rss_bytes()))
         except Exception as error:
             answer(WorkerFailed(text=format_error(error)))  # else the parent sees only a crash
             raise
