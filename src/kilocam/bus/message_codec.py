@@ -38,12 +38,16 @@ class MessageCodec:
     """Encodes and decodes the registered schemas."""
 
     def __init__(self, schemas: Iterable[Schema]) -> None:
+        # Imported here: workers import this package, but send no messages.
+        from kilocam.bus.record_codec import find_record_codec
+
         self._by_type: dict[type, Schema] = {}
         self._by_text: dict[str, Schema] = {}
         for schema in schemas:
             _writer(schema.type), _reader(schema.type)  # finds unsupported types at the start
             self._by_type[schema.type] = schema
             self._by_text[str(schema)] = schema
+        self._records = {kind: find_record_codec(kind) for kind in self._by_type}
 
     def encode(self, value: object) -> tuple[str, bytes]:
         """The schema header and the body of a value.
@@ -54,7 +58,9 @@ class MessageCodec:
         schema = self._by_type.get(type(value))
         if schema is None:
             raise UnencodableMessage(f"no schema is registered for {type(value).__name__}")
-        return str(schema), to_json(schema.type, value)
+        record = self._records[schema.type]
+        body = record.encode(value) if record else None
+        return str(schema), body or to_json(schema.type, value)
 
     def decode(self, schema: str | None, body: bytes) -> object:
         """The value of a message.
@@ -67,7 +73,9 @@ class MessageCodec:
         known = self._by_text.get(schema)
         if known is None:
             raise UnreadableMessage(f"schema {schema} is not known here")
-        return from_json(known.type, body)
+        record = self._records[known.type]
+        value = record.decode(body) if record else None
+        return from_json(known.type, body) if value is None else value
 
 
 def to_json(kind: type, value: object) -> bytes:
@@ -143,8 +151,6 @@ def _writer(kind: object) -> _Convert:
 def _dataclass_writer(kind: type) -> _Convert:
     hints = typing.get_type_hints(kind)
     fields = [(field.name, _writer(hints[field.name])) for field in dataclasses.fields(kind)]
-    if all(hints[name] in _PLAIN for name, _ in fields):
-        return lambda value: {name: getattr(value, name) for name, _ in fields}
     return lambda value: {name: write(getattr(value, name)) for name, write in fields}
 
 
@@ -160,7 +166,10 @@ def _exactly(kind: type, accepted: tuple[type, ...]) -> _Convert:
     def read(value: object) -> object:
         if type(value) not in accepted:
             raise _refuse(kind, value)
-        return kind(value)
+        try:
+            return kind(value)
+        except OverflowError:  # an integer too large for a float
+            raise _refuse(kind, value) from None
 
     return read
 
@@ -237,8 +246,6 @@ def _tuple_reader(kind: object, readers: list[_Convert]) -> _Convert:
 def _dataclass_reader(kind: type) -> _Convert:
     hints = typing.get_type_hints(kind)
     readers = {field.name: _reader(hints[field.name]) for field in dataclasses.fields(kind)}
-    names, kinds = list(readers), [hints[name] for name in readers]
-    as_is = all(hint in _PLAIN for hint in kinds)
     required = {
         field.name
         for field in dataclasses.fields(kind)
@@ -248,9 +255,6 @@ def _dataclass_reader(kind: type) -> _Convert:
     def read(value: object) -> object:
         given = _object(kind, value)
         try:
-            # Windows, hundreds a second, need no conversion.
-            if as_is and list(given) == names and list(map(type, given.values())) == kinds:
-                return kind(**given)
             return kind(**{name: readers[name](item) for name, item in given.items()})
         except (KeyError, ValueError, TypeError, ArithmeticError, UnreadableMessage):
             return read_slowly(given)  # nearly all values are valid, so only now find the field
