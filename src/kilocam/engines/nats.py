@@ -44,6 +44,8 @@ _UNHEALTHY_S = 3.0
 """NATS reports a new stream as damaged for a moment; only a longer problem counts."""
 _STORE_BYTES = 4 << 30
 _MEMORY_BYTES = 256 << 20
+_FEW_CORES = 2
+"""With so few, one thread of the server suffices, and saves the search for work by the others."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -112,10 +114,13 @@ class NatsEngine:
                 f"queue directory {error.filename or self._folder}: {error.strerror}; free space "
                 "or make it writable, or choose another with --data"
             ) from None
+        env = {"GOMEMLIMIT": str(_MEMORY_BYTES), "HOME": str(self._folder)}
+        if len(os.sched_getaffinity(0)) <= _FEW_CORES:
+            env["GOMAXPROCS"] = "1"
         return Command(
             argv=(str(find_server()), "-c", str(config)),
             output=self._folder / "nats.log",
-            env={"GOMEMLIMIT": str(_MEMORY_BYTES), "HOME": str(self._folder)},
+            env=env,
             cwd=self._folder,
         )
 

@@ -1,6 +1,8 @@
 """The queue for all roles: its client, and the schemas, subjects and ids of messages."""
 
+import sys
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 
 from kilocam.bus import Bus, BusTarget, Schema
 from kilocam.core import CameraKey, GopRef, GopRefs
@@ -15,11 +17,17 @@ SCHEMAS = (
     Schema("event", 1, EventChange),
     Schema("event", 2, EventChange),
 )
+_CACHED_SUBJECTS = 16_384
 
 
 def gop_subject(ref: GopRef) -> str:
     """The subject of a window: `gops.<partition>.<tenant>`."""
-    return f"gops.{CameraKey(ref.tenant, ref.camera).partition}.{ref.tenant}"
+    return _camera_subject(ref.tenant, ref.camera)
+
+
+@lru_cache(_CACHED_SUBJECTS)
+def _camera_subject(tenant: str, camera: str) -> str:
+    return sys.intern(f"gops.{CameraKey(tenant, camera).partition}.{tenant}")
 
 
 def gops_message_id(refs: Sequence[GopRef]) -> str:

@@ -35,6 +35,10 @@ _MAX_COLLECTED = 60_000
 """Windows that wait for the queue: a minute of 2000 cameras, in 20 MB."""
 _PAUSE_S = 0.01
 """Pause after each message: with 1000 cameras, 64 messages for 64 partitions every 0.6 s."""
+_LONG_PAUSE_S = 0.015
+"""The pause while windows come faster than ..."""
+_MANY_WINDOWS_PER_S = 800
+"""... this, as from 1600 cameras."""
 _SELECTOR_LEAD_US = 3 * SILENT_US
 """So much earlier a replay begins, to choose the same streams as during recording."""
 _SETTLE_S = 0.5
@@ -142,9 +146,11 @@ class WindowPublisher:
     async def _publish_on(self) -> None:
         """One round follows the other, so a slow queue gets fewer and larger messages."""
         clock = asyncio.get_running_loop().time
+        started_s = clock()
         while True:
             await self._waiting.wait()
             self._waiting.clear()
+            pause_s = _pause_s(len(self._collected), clock() - started_s)
             started_s, messages = clock(), 0
             try:
                 while self._collected and (not messages or len(self._collected) >= _BATCH):
@@ -153,7 +159,7 @@ class WindowPublisher:
                 self._fall_behind(str(error) or repr(error))
             if self._collected:
                 self._waiting.set()
-            await asyncio.sleep(started_s + messages * _PAUSE_S - clock())
+            await asyncio.sleep(started_s + messages * pause_s - clock())
 
     async def _publish_collected(self) -> int:
         """Send a message for each tenant and partition; returns the number of messages."""
@@ -282,6 +288,11 @@ class WindowPublisher:
 
     def _write(self, mark: LogPosition) -> None:
         StatusFile(self._file).write(json.dumps({"sequence": mark.sequence}))
+
+
+def _pause_s(windows: int, collected_s: float) -> float:
+    """The pause after each message for the windows that were collected in some time."""
+    return _LONG_PAUSE_S if windows > collected_s * _MANY_WINDOWS_PER_S else _PAUSE_S
 
 
 def _selected(
