@@ -8,6 +8,7 @@ A result that can never be stored is counted as skipped.
 
 import asyncio
 import logging
+from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
@@ -78,6 +79,13 @@ class _PendingResult:
     lease: LeasedPartition
 
 
+@dataclass(slots=True)
+class _StageTotal:
+    seen: int = 0
+    passed: int = 0
+    cost_us: int = 0
+
+
 class ResultWriter:
     """Holds results and skipped windows until they are stored; `run` it until it is cancelled.
 
@@ -117,11 +125,19 @@ class ResultWriter:
         self._empty_results: list[_PendingResult] = []
         self._deferred: dict[CameraKey, _PendingResult] = {}
         self._write_lock, self._settle_lock = asyncio.Lock(), asyncio.Lock()
-        self.stages: dict[str, StageCount] = {}
+        self._stages: dict[str, _StageTotal] = defaultdict(_StageTotal)
         self.whole_windows = 0
         self._failed = 0
         self.last_error = ""
         """Error of the last analyses if several in a row failed; else empty."""
+
+    @property
+    def stages(self) -> dict[str, StageCount]:
+        """Sums over all stored analyses, by stage."""
+        return {
+            stage: StageCount(seen=total.seen, passed=total.passed, cost_us=total.cost_us)
+            for stage, total in self._stages.items()
+        }
 
     @property
     def unsaved_skipped(self) -> int:
@@ -207,7 +223,10 @@ class ResultWriter:
         self._states.save(job.key, outcome)
         self.whole_windows += outcome.previous_findings is not None and job.previous is not None
         for stage, count in outcome.stages.items():
-            self.stages[stage] = self.stages.get(stage, _UNCOUNTED) + count
+            total = self._stages[stage]
+            total.seen += count.seen
+            total.passed += count.passed
+            total.cost_us += count.cost_us
         self._scheduler.complete(
             job,
             cost_us=outcome.cost_us,
@@ -277,26 +296,29 @@ class ResultWriter:
         """Write results without objects together; defer those that must be written alone."""
         async with self._write_lock:
             self._empty_results = [each for each in self._empty_results if self._is_current(each)]
-            by_window = {each.job.window: each for each in self._empty_results}
-            if not by_window:
+            batch = list(self._empty_results)
+            if not batch:
                 return
             results = [
-                self._result(each, each.outcome.findings, each.job.pending)
-                for each in by_window.values()
+                self._result(each, each.outcome.findings, each.job.pending) for each in batch
             ]
             with storing_spans(results):
                 unwritten = await self._retry.attempt("note", self._storage.write_many(results))
             if unwritten is FAILED:
                 return
             alone, deferred = ({each.window for each in some} for some in unwritten)
-            settled = {each for window, each in by_window.items() if window not in deferred}
+            settled = {
+                each: result.window
+                for each, result in zip(batch, results, strict=True)
+                if not (deferred and result.window in deferred)
+            }
             self._empty_results = [each for each in self._empty_results if each not in settled]
-            for window, each in by_window.items():
+            for each, window in settled.items():
                 # After a new lease of the partition, `_deferred` may hold a newer result of the
                 # camera.
-                if each not in settled or not self._is_current(each):
+                if not self._is_current(each):
                     continue
-                if window in alone:
+                if alone and window in alone:
                     self._deferred[each.job.key] = each
                 else:
                     self._complete(each)
@@ -324,18 +346,20 @@ class ResultWriter:
             batch, self._unsaved_skipped = unsaved[:MAX_SKIPPED_BATCH], unsaved[MAX_SKIPPED_BATCH:]
             if not batch:
                 return
-            leases = {each.partition: self._partitions.get(each.partition) for each in batch}
+            leases = dict(self._partitions)
             deferred = await self._retry.attempt("skip", self._storage.skip(batch))
-            waiting = {each.window for each in (batch if deferred is FAILED else deferred)}
-            trace_skipped(each for each in batch if each.window not in waiting)
-            for each in batch:
-                # After the lease has ended, the next reader of the partition settles this window.
-                if self._partitions.get(each.partition) is not leases[each.partition]:
-                    continue
-                if each.window in waiting:
-                    self._unsaved_skipped.append(each)  # at the end, so that others go first
-                else:
-                    self._settle_position(each.partition, each.position)
+            # After a lease has ended, the next reader of the partition settles its windows.
+            leased = {at for at, lease in leases.items() if self._partitions.get(at) is lease}
+            if waiting := {each.window for each in (batch if deferred is FAILED else deferred)}:
+                self._unsaved_skipped += [  # at the end, so that others go first
+                    each for each in batch if each.window in waiting and each.partition in leased
+                ]
+                batch = [each for each in batch if each.window not in waiting]
+            trace_skipped(batch)
+            by_message = Counter([(each.partition, each.position) for each in batch])
+            for (partition, position), count in by_message.items():
+                if partition in leased:
+                    self._settle_position(partition, position, count)
             self._on_settled()
 
     async def _checkpoint(self) -> None:
@@ -357,7 +381,7 @@ class ResultWriter:
             if lease is not None and lease.checkpoint is not None:
                 lease.checkpoint.mark_saved(position)
 
-    def _settle_position(self, partition: int, position: StreamPosition) -> None:
+    def _settle_position(self, partition: int, position: StreamPosition, windows: int = 1) -> None:
         lease = self._partitions.get(partition)
         if lease is not None and lease.checkpoint is not None:
-            lease.checkpoint.record_settled(position)
+            lease.checkpoint.record_settled(position, windows)

@@ -186,7 +186,7 @@ class AnalysisService:
         return AnalysisStatus(
             cameras=self._scheduler.cameras,
             windows=self._scheduler.totals,
-            stages=dict(self._writer.stages),
+            stages=self._writer.stages,
             gate_level=self._scheduler.gate_level,
             key_frames_only=self._scheduler.key_frames_only,
             miss_rate=self._scheduler.miss_rate,
@@ -378,13 +378,16 @@ class AnalysisService:
             return  # the lease was revoked; the backlog reader ends a moment later
         checkpoint.record_read(position, len(refs))
         trace_received(refs, partition, position)
-        now_us = self._clock.wall_us()
+        now_us, known_count = self._clock.wall_us(), 0
         for ref in refs:
             key = CameraKey(ref.tenant, ref.camera)
-            lease.first_us[key] = min(ref.start_us, lease.first_us.get(key, ref.start_us))
+            if ref.start_us <= lease.first_us.get(key, ref.start_us):
+                lease.first_us[key] = ref.start_us
             known = resume.windows and (key, ref.start_us) in resume.windows
             if known or not self._scheduler.offer(ref, position, now_us):
-                checkpoint.record_settled(position)
+                known_count += 1
+        if known_count:
+            checkpoint.record_settled(position, known_count)
         self._wake.set()
 
     async def _have_room(self, share: float = 1.0) -> None:

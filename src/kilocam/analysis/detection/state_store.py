@@ -4,10 +4,10 @@ Each camera has one background and the trackers of its last analyses. An analysi
 nearest earlier window, so that a window from the backlog joins the events of its neighbours.
 """
 
-from collections import deque
 from dataclasses import dataclass, field
 
-from kilocam.analysis.detection.pipeline import AnalysisOutcome, DetectionState
+from kilocam.analysis.detection.motion_detection import Background
+from kilocam.analysis.detection.pipeline import AnalysisOutcome, DetectionState, WindowFindings
 from kilocam.core import CameraKey
 
 MAX_STATES = 16
@@ -16,8 +16,18 @@ MAX_STATES = 16
 
 @dataclass(slots=True)
 class _CameraStates:
-    newest: DetectionState
-    recent: deque[DetectionState] = field(default_factory=lambda: deque(maxlen=MAX_STATES))
+    newest_us: int
+    """Start of the newest window, from which the next two values are."""
+    background: Background | None = None
+    detected_us: int = 0
+    starts_us: list[int] = field(default_factory=list)
+    """The windows of the last analyses ..."""
+    recent: list[tuple[bytes, WindowFindings | None]] = field(default_factory=list)
+    """... and their trackers and findings."""
+
+    def nearest_before(self, window_us: int) -> tuple[bytes, WindowFindings | None]:
+        earlier = [start_us for start_us in self.starts_us if start_us < window_us]
+        return self.recent[self.starts_us.index(max(earlier))] if earlier else (b"", None)
 
 
 class DetectionStateStore:
@@ -36,38 +46,44 @@ class DetectionStateStore:
         Such a state would never be replaced, so it is dropped.
         """
         stored = self._cameras.get(key)
-        if stored is not None and newest and _window_us(stored.newest) > window_us:
+        if stored is not None and newest and stored.newest_us > window_us:
             stored = None
             del self._cameras[key]
         if stored is None:
             return DetectionState()
-        earlier = [
-            state
-            for state in stored.recent
-            if state.last_findings is not None and state.last_findings.window.start_us < window_us
-        ]
-        nearest = max(earlier, key=_window_us, default=DetectionState())
+        tracker, findings = stored.nearest_before(window_us)
         return DetectionState(
-            background=stored.newest.background,
-            detected_us=stored.newest.detected_us,
-            tracker=nearest.tracker,
-            last_findings=nearest.last_findings,
+            background=stored.background,
+            detected_us=stored.detected_us,
+            tracker=tracker,
+            last_findings=findings,
         )
 
     def save(self, key: CameraKey, outcome: AnalysisOutcome) -> None:
         """Save the state after an analysis."""
-        stored = self._cameras.setdefault(key, _CameraStates(outcome.state))
-        if _window_us(outcome.state) >= _window_us(stored.newest):
-            stored.newest = outcome.state
-        stored.recent.append(
-            DetectionState(tracker=outcome.state.tracker, last_findings=outcome.state.last_findings)
-        )
+        state, findings = outcome.state, outcome.state.last_findings
+        window_us = findings.window.start_us if findings is not None else 0
+        stored = self._cameras.get(key)
+        if stored is None:
+            stored = self._cameras[key] = _CameraStates(window_us)
+        if window_us >= stored.newest_us:
+            stored.newest_us = window_us
+            stored.background, stored.detected_us = state.background, state.detected_us
+        if findings is None:
+            return
+        if not outcome.has_moving_object:
+            # Only the analysis of the window's rest would need the counts, and none follows.
+            findings = WindowFindings(
+                window=findings.window,
+                objects=findings.objects,
+                changed=findings.changed,
+                stages={},
+            )
+        stored.starts_us.append(window_us)
+        stored.recent.append((state.tracker, findings))
+        del stored.starts_us[:-MAX_STATES], stored.recent[:-MAX_STATES]
 
     def drop_partition(self, partition: int) -> None:
         """Remove the cameras of a partition."""
         for key in [key for key in self._cameras if key.partition == partition]:
             del self._cameras[key]
-
-
-def _window_us(state: DetectionState) -> int:
-    return state.last_findings.window.start_us if state.last_findings is not None else 0

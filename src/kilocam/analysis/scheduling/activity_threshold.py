@@ -8,9 +8,9 @@ the regular analysis of quiet cameras.
 """
 
 import math
+from array import array
 from bisect import bisect_left, insort
-from collections import deque
-from collections.abc import Sequence
+from collections.abc import Iterable, MutableSequence, Sequence
 from dataclasses import dataclass, field
 from statistics import NormalDist
 
@@ -30,26 +30,31 @@ _MAX_BETWEEN = 8
 """Windows learnt between two analyses; over a longer time motion may have gone unseen."""
 
 
-def _recent_values() -> deque[float]:
-    return deque(maxlen=_MAX_BETWEEN)
+def _packed(values: Iterable[float] = ()) -> MutableSequence[float]:
+    """Values in one piece of memory: a list would scatter a million floats for 2000 cameras."""
+    return array("d", values)
 
 
 @dataclass(slots=True)
 class ActivityThreshold:
     """The activity threshold of one camera. Values are logarithms of complexity."""
 
-    _recent: deque[float] = field(default_factory=_recent_values)
+    _recent: tuple[float, ...] = ()
     """Values since the last analysis started ..."""
-    _between: deque[float] = field(default_factory=_recent_values)
+    _between: tuple[float, ...] = ()
     """... and between that one and the one before."""
     _quiet: bool = False
     """The last analysis found no motion."""
-    _learnt: deque[float] = field(default_factory=deque)
+    _learnt: MutableSequence[float] = field(default_factory=_packed)
     """Learnt values in order of time ..."""
-    _sorted: list[float] = field(default_factory=list)
+    _sorted: MutableSequence[float] = field(default_factory=_packed)
     """... and sorted."""
     _first: list[float] = field(default_factory=list)
     """Values of the first windows, sorted; used until analyses have found quiet windows."""
+    _limit: float = field(default=0.0, compare=False)
+    """Greater values are busy ..."""
+    _limit_level: float | None = field(default=None, compare=False)
+    """... at this level; None if the limit has to be computed again."""
 
     @classmethod
     def from_levels(cls, levels: Sequence[float]) -> "ActivityThreshold":
@@ -58,7 +63,7 @@ class ActivityThreshold:
         They are in order of size, not of time. That does no harm, because new values soon outnumber
         them.
         """
-        return cls(_learnt=deque(levels), _sorted=sorted(levels))
+        return cls(_learnt=_packed(levels), _sorted=_packed(sorted(levels)))
 
     @property
     def levels(self) -> tuple[float, ...]:
@@ -73,12 +78,15 @@ class ActivityThreshold:
 
     def observe(self, complexity: float, level: float = MIN_LEVEL) -> bool:
         """Record the complexity of a window and return whether it is busy."""
-        if _is_known(complexity):
-            value = math.log(complexity)
-            self._recent.append(value)
-            if not self.is_trained and len(self._first) < _MAX_FIRST:
-                insort(self._first, value)
-        return self.exceeds(complexity, level)
+        if not _is_known(complexity):
+            return True
+        value = math.log(complexity)
+        self._recent = (*self._recent[1 - _MAX_BETWEEN :], value)
+        if self.is_trained:
+            return value > self._limit_at(level)
+        if len(self._first) < _MAX_FIRST:
+            insort(self._first, value)
+        return True
 
     def exceeds(self, complexity: float, level: float = MIN_LEVEL) -> bool:
         """Return whether a complexity is busy, without recording it.
@@ -86,18 +94,22 @@ class ActivityThreshold:
         Unknown complexity is always busy (no sample, or a codec that is not supported here).
         Everything is busy until enough quiet windows are known.
         """
-        return _exceeds(self._sorted, complexity, level)
+        if not self.is_trained or not _is_known(complexity):
+            return True
+        return math.log(complexity) > self._limit_at(level)
 
     def exceeds_first_windows(self, complexity: float, level: float = MIN_LEVEL) -> bool:
         """The same, but an untrained threshold compares with the first windows of the camera.
 
         So only part of a new camera's windows go to the backlog.
         """
-        return _exceeds(self._sorted if self.is_trained else self._first, complexity, level)
+        if self.is_trained or len(self._first) < MIN_SAMPLES or not _is_known(complexity):
+            return self.exceeds(complexity, level)
+        return math.log(complexity) > _percentile(self._first, level) + MARGIN
 
     def analysis_started(self) -> None:
         """Record that the newest window is being analysed."""
-        self._between, self._recent = self._recent, _recent_values()
+        self._between, self._recent = self._recent, ()
 
     def analysis_finished(self, *, quiet: bool) -> None:
         """Record its result. The windows between two quiet analyses are learnt as quiet.
@@ -106,25 +118,25 @@ class ActivityThreshold:
         quiet analysis is enough to learn the window right before it.
         """
         if quiet and (self._quiet or len(self._sorted) < ENOUGH_SAMPLES):
-            for value in list(self._between)[0 if self._quiet else -1 :]:
+            for value in self._between[0 if self._quiet else -1 :]:
                 self._learn(value)
-        self._between.clear()
+        self._between = ()
         self._quiet = quiet
 
+    def _limit_at(self, level: float) -> float:
+        if level != self._limit_level:
+            self._limit, self._limit_level = _percentile(self._sorted, level) + MARGIN, level
+        return self._limit
+
     def _learn(self, value: float) -> None:
+        self._limit_level = None
         self._learnt.append(value)
         insort(self._sorted, value)
         if len(self._learnt) > MAX_SAMPLES:
-            del self._sorted[bisect_left(self._sorted, self._learnt.popleft())]
+            del self._sorted[bisect_left(self._sorted, self._learnt.pop(0))]
 
 
-def _exceeds(values: list[float], complexity: float, level: float) -> bool:
-    if len(values) < MIN_SAMPLES or not _is_known(complexity):
-        return True
-    return math.log(complexity) > _percentile(values, level) + MARGIN
-
-
-def _percentile(values: list[float], level: float) -> float:
+def _percentile(values: Sequence[float], level: float) -> float:
     """The percentile; above `MIN_LEVEL` it is extrapolated as if values were normally distributed.
 
     With rare analyses, short motion between two of them may be learnt as quiet. The highest learnt
@@ -138,4 +150,4 @@ def _percentile(values: list[float], level: float) -> float:
 
 
 def _is_known(complexity: float) -> bool:
-    return complexity > 0 and math.isfinite(complexity)
+    return 0 < complexity < math.inf

@@ -57,10 +57,12 @@ class CameraQueueState:
     backlog: list[PendingWindow] = field(default_factory=list)
     """Older pending windows, in order of time."""
     in_flight: ScheduledWindow | None = None
-    known: set[int] = field(default_factory=set)
-    """Starts of pending windows and of the last settled ones ..."""
-    settled: deque[int] = field(default_factory=deque)
-    """... which are listed here in the order they were settled."""
+    unsettled: set[int] = field(default_factory=set)
+    """Starts of the pending windows ..."""
+    settled: deque[int] = field(default_factory=lambda: deque(maxlen=MAX_SETTLED))
+    """... and of the last settled ones, the last one first."""
+    latest_us: int = 0
+    """No known window starts later, so most new windows need no search."""
     queue_state: LiveQueueState = LiveQueueState.NOT
     overdue_since_us: int = 0
     """Time from which the live queue counts the wait."""
@@ -72,11 +74,16 @@ class CameraQueueState:
     """It has an entry in the backlog queue."""
     counts: WindowCounts = field(default_factory=WindowCounts)
 
+    def knows(self, start_us: int) -> bool:
+        """Whether a window is pending, or among the last settled ones."""
+        if start_us > self.latest_us:
+            return False
+        return start_us in self.unsettled or start_us in self.settled
+
     def settle(self, start_us: int) -> None:
         """Record that a window is not pending any more."""
-        self.settled.append(start_us)
-        if len(self.settled) > MAX_SETTLED:
-            self.known.discard(self.settled.popleft())
+        self.unsettled.discard(start_us)
+        self.settled.appendleft(start_us)
 
     @property
     def baseline_key(self) -> CameraKey:

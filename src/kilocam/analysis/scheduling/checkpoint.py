@@ -20,9 +20,9 @@ class _ReadRange:
         if windows:
             self._open[position] = windows
 
-    def settle(self, position: StreamPosition) -> None:
-        if self._open.get(position, 0) > 1:
-            self._open[position] -= 1
+    def settle(self, position: StreamPosition, windows: int) -> None:
+        if self._open.get(position, 0) > windows:
+            self._open[position] -= windows
         else:
             self._open.pop(position, None)
         first = next(iter(self._open), None)
@@ -74,9 +74,9 @@ class CheckpointTracker:
         """Record the number of windows read at a position."""
         self._range_of(position).read(position, windows)
 
-    def record_settled(self, position: StreamPosition) -> None:
-        """Record that one window of a position was analysed or skipped, and stored."""
-        self._range_of(position).settle(position)
+    def record_settled(self, position: StreamPosition, windows: int = 1) -> None:
+        """Record that some windows of a position were analysed or skipped, and stored."""
+        self._range_of(position).settle(position, windows)
         self._drop_finished_backlog()
 
     def unsaved_position(self) -> StreamPosition | None:

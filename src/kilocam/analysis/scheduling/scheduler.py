@@ -112,7 +112,7 @@ class Scheduler:
     @property
     def pending(self) -> int:
         """Number of windows that are neither analysed nor skipped."""
-        return self._counters.totals["pending"]
+        return self._counters.totals.get("pending", 0)
 
     @property
     def in_memory(self) -> int:
@@ -144,7 +144,7 @@ class Scheduler:
     @property
     def totals(self) -> "Counter[str]":
         """Counts over all cameras: `offered`, `looked` (analysed), `pending`, `skipped_...`."""
-        return self._counters.totals.copy()
+        return Counter(self._counters.totals)
 
     def backlog(self, now_us: int) -> tuple[int, int]:
         """Number of windows that wait behind a newer one of their camera, and the oldest's age."""
@@ -175,7 +175,7 @@ class Scheduler:
         camera = self._cameras.get(key)
         if camera is None:
             camera = self._cameras[key] = self._add_camera(key, now_us)
-        if ref.start_us in camera.known:
+        if camera.knows(ref.start_us):
             self._check_onset(camera, ref)
             return False
         late, (codec, of_sub_stream) = _is_late(camera, ref.start_us, now_us), window_stream(ref)
@@ -313,11 +313,10 @@ class Scheduler:
             pending_starts = [p.start_us for p in camera.backlog]
             pending_starts += [p.start_us for p in (camera.newest,) if p]
             pending_starts += [job.pending.start_us for job in (camera.in_flight,) if job]
-            assert sorted([*pending_starts, *camera.settled]) == sorted(camera.known)
+            assert sorted(pending_starts) == sorted(camera.unsettled)
+            assert len(set(camera.settled) - camera.unsettled) == len(camera.settled)
             assert len(pending_starts) == camera.counts.pending
-            assert [p.start_us for p in camera.backlog] == sorted(
-                p.start_us for p in camera.backlog
-            )
+            assert camera.backlog == sorted(camera.backlog, key=lambda each: each.start_us)
         self._counters.check_totals(self._cameras.values())
 
     def _add_camera(self, key: CameraKey, now_us: int) -> CameraQueueState:
@@ -356,7 +355,8 @@ class Scheduler:
                 self._live_queue.remove(camera)
                 self._enqueue(camera)
             self._latest_us = now_us
-        self._latest_us = max(self._latest_us, now_us)
+        elif now_us > self._latest_us:
+            self._latest_us = now_us
 
     def _add_live(self, camera: CameraQueueState, pending: PendingWindow, now_us: int) -> None:
         newest = camera.newest

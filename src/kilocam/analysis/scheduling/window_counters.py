@@ -1,6 +1,6 @@
 """Counts the windows of each camera; analysed + skipped + pending = offered at any time."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable
 
 from kilocam.analysis.scheduling.camera_state import CameraQueueState
@@ -8,19 +8,22 @@ from kilocam.analysis.scheduling.types import PendingWindow, WindowCounts, to_wi
 from kilocam.analysis.types import PIPELINE_VERSION
 from kilocam.core.analysis_results import SkippedWindow, SkipReason
 
+_SKIPPED_NAMES = {reason: f"skipped_{reason}" for reason in SkipReason}
+
 
 class WindowCounters:
     """Counters of all cameras of a scheduler."""
 
     def __init__(self) -> None:
-        self.totals: Counter[str] = Counter()
+        self.totals: defaultdict[str, int] = defaultdict(int)
         """Sums over all cameras: `offered`, `looked` (analysed), `pending`, `skipped_...`."""
         self.skipped: list[SkippedWindow] = []
         """Skipped windows that are not stored yet."""
 
     def record_offered(self, camera: CameraQueueState, pending: PendingWindow) -> None:
         """Count a new window."""
-        camera.known.add(pending.start_us)
+        camera.unsettled.add(pending.start_us)
+        camera.latest_us = max(camera.latest_us, pending.start_us)
         camera.counts.offered += 1
         camera.counts.pending += 1
         self.totals["offered"] += 1
@@ -38,7 +41,7 @@ class WindowCounters:
         """Count a skipped window."""
         self._close(camera, pending)
         camera.counts.skipped[reason] = camera.counts.skipped.get(reason, 0) + 1
-        self.totals[f"skipped_{reason}"] += 1
+        self.totals[_SKIPPED_NAMES[reason]] += 1
         self.skipped.append(
             SkippedWindow(
                 window=to_window(camera.key, pending),
@@ -56,7 +59,8 @@ class WindowCounters:
 
     def remove_camera(self, camera: CameraQueueState) -> None:
         """Subtract a camera whose lease has ended."""
-        self.totals.subtract(_totals(camera.counts))
+        for name, count in _totals(camera.counts).items():
+            self.totals[name] -= count
 
     def check_totals(self, cameras: Iterable[CameraQueueState]) -> None:
         """For tests: check that the sums match the cameras."""
@@ -64,7 +68,7 @@ class WindowCounters:
         for camera in cameras:
             camera.counts.check()
             expected += _totals(camera.counts)
-        assert +self.totals == +expected
+        assert +Counter(self.totals) == +expected
 
     def _close(self, camera: CameraQueueState, pending: PendingWindow) -> None:
         camera.settle(pending.start_us)
@@ -73,5 +77,5 @@ class WindowCounters:
 
 
 def _totals(counts: WindowCounts) -> "Counter[str]":
-    skipped = {f"skipped_{reason}": count for reason, count in counts.skipped.items()}
+    skipped = {_SKIPPED_NAMES[reason]: count for reason, count in counts.skipped.items()}
     return Counter(offered=counts.offered, looked=counts.looked, pending=counts.pending, **skipped)

@@ -11,6 +11,7 @@ from asyncio import StreamReader, StreamWriter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, fields, is_dataclass
 from functools import cache
+from operator import attrgetter
 from typing import Any, BinaryIO, Generic, Protocol, TypeVar
 
 from typing_extensions import override
@@ -86,9 +87,8 @@ class _ValuePickler(pickle.Pickler):
     @override
     def reducer_override(self, obj: object) -> Any:  # `Any`: as in `pickle`
         kind: type = type(obj)
-        if names := _field_names(kind):
-            return _rebuild, (kind, [getattr(obj, name) for name in names])
-        return NotImplemented
+        get_values = _values_getter(kind)
+        return (_rebuild, (kind, get_values(obj))) if get_values else NotImplemented
 
 
 @cache
@@ -96,6 +96,14 @@ def _field_names(kind: type) -> tuple[str, ...]:
     """Empty unless the class is a frozen dataclass with slots."""
     is_value = "__slots__" in vars(kind) and "__setstate__" in vars(kind)
     return tuple(each.name for each in fields(kind)) if is_value and is_dataclass(kind) else ()
+
+
+@cache
+def _values_getter(kind: type) -> Callable[[object], Sequence[object]] | None:
+    names = _field_names(kind)
+    if len(names) == 1:  # `attrgetter` would not return a tuple
+        return lambda value: (getattr(value, names[0]),)
+    return attrgetter(*names) if names else None
 
 
 @cache

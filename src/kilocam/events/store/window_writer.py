@@ -77,7 +77,7 @@ class WindowWriter:
         self._unstorable = UnstorableWindows(database, self._clock)
         self._groups = WriteGroups(self._replace_group)
         self._members: set[tuple[int, str]] = set()
-        self._cameras: dict[CameraKey, int] = {}
+        self._cameras: dict[tuple[str, str], int] = {}
         """The time of the last window saved for each camera."""
         self.missing_tenant_count = 0
         """Windows of deleted tenants; they are not stored."""
@@ -329,16 +329,16 @@ class WindowWriter:
                 ids, last = [key.camera for key in cameras], list(cameras.values())
                 await transaction.execute(_SQL["put_cameras"], tenant, ids, last)
             yield transaction
-        self._cameras.update(cameras)
+        self._cameras.update(cameras.items())
 
     def _cameras_to_update(self, windows: Iterable[OfferedWindow]) -> dict[CameraKey, int]:
         """Cameras that offer their first window of a day; it is saved once."""
         news: dict[CameraKey, int] = {}
         for offered in windows:
             window = offered.window
-            key, day = window.key, window.start_us // DAY_US
-            if day > self._cameras.get(key, -1) // DAY_US:
-                news[key] = max(window.start_us, news.get(key, 0))
+            last_us = self._cameras.get((window.tenant, window.camera), -1)
+            if window.start_us // DAY_US > last_us // DAY_US:
+                news[window.key] = max(window.start_us, news.get(window.key, 0))
         return news
 
 
