@@ -48,6 +48,19 @@ class _HeaderLayout(NamedTuple):
     """Mask of the bits from the QP on."""
 
 
+def _plain_start(head: bytes) -> tuple[int, int]:
+    """The first 16 bytes as a number, and how many of its last bits are only padding.
+
+    The bytes end at the first emulation prevention. In a quiet scene many slices have one right
+    after their header, or are shorter than 16 bytes.
+    """
+    start = head[:_LAYOUT_BYTES]
+    if 3 in start and (at := start.find(_ESCAPE)) >= 0:  # one byte first: it is faster
+        start = start[: at + 2]
+    padding = _LAYOUT_BITS - 8 * len(start)
+    return int.from_bytes(start, "big") << padding, padding
+
+
 class SliceHeaderCache:
     """The last layouts found.
 
@@ -65,33 +78,33 @@ class SliceHeaderCache:
 
     def code(self, head: bytes) -> int | None:
         """The Exp-Golomb code of a header's QP; None if the layout is unknown."""
-        start = head[:_LAYOUT_BYTES]
-        bits = int.from_bytes(start, "big")
+        bits, padding = _plain_start(head)
         for mask, pattern, width, rest in self._layouts:
             if bits & mask == pattern:
-                if 3 in start and _ESCAPE in start:  # one byte first: saves a fifth of the time
-                    return None
                 bits &= rest
                 after = 2 * bits.bit_length() - width - 1  # bits after the code
-                return (bits >> after) - 1 if after >= 0 else None
+                return (bits >> after) - 1 if after >= padding else None
         return None
 
     def learn(self, head: bytes, end: int, values: Iterable[tuple[int, int]]) -> None:
-        """Add a layout without emulation prevention, unless it is too long.
+        """Add a layout, unless it is too long or has emulation prevention before the QP.
 
         Args:
             head: the start of the slice.
             end: position of the QP in bits.
             values: position and width of each field of fixed width.
         """
-        if end > _LAYOUT_BITS or len(head) < _LAYOUT_BYTES:
+        start, padding = _plain_start(head)
+        if end >= _LAYOUT_BITS - padding:
             return
         width = _LAYOUT_BITS - end
         rest = (1 << width) - 1
         mask = (1 << _LAYOUT_BITS) - 1 - rest
         for at, bits in values:
             mask &= ~(((1 << bits) - 1) << (_LAYOUT_BITS - at - bits))
-        pattern = int.from_bytes(head[:_LAYOUT_BYTES], "big") & mask
+        pattern = start & mask
+        if (mask, pattern, width, rest) in self._layouts:
+            return  # only the QP itself could not be read
         self._layouts = [
             _HeaderLayout(mask, pattern, width, rest),
             *self._layouts[: self._max_layouts - 1],
@@ -168,13 +181,11 @@ class H264QpReader:
 
         Beyond the end of the data, a search raises ValueError and a flag IndexError.
         """
-        escaped = _ESCAPE in head
-        if escaped:
-            head = head.replace(_ESCAPE, b"\x00\x00")
+        plain = head.replace(_ESCAPE, b"\x00\x00")
         try:
             first = head[0]
             # The 1 in front of the NAL unit's header preserves the leading zero bits.
-            bits = f"{int.from_bytes(head[:64], 'big') | 1 << 8 * min(len(head), 64):b}"
+            bits = f"{int.from_bytes(plain[:64], 'big') | 1 << 8 * min(len(plain), 64):b}"
             find = bits.index
             pos = 2 * find("1", 9) - 8  # first_mb_in_slice
             end = 2 * find("1", pos) - pos + 1
@@ -212,9 +223,8 @@ class H264QpReader:
             code = int(bits[one:end], 2) - 1
         except (ValueError, IndexError, KeyError):
             return None
-        if not escaped:
-            values = ((frame_num - 1, self._frame_num_bits), (lsb - 1, self._lsb_bits))
-            self._layouts.learn(head, pos - 1, values)
+        values = ((frame_num - 1, self._frame_num_bits), (lsb - 1, self._lsb_bits))
+        self._layouts.learn(head, pos - 1, values)
         return self._qp_of_code(code)
 
     def _skip_references(self, bits: str, pos: int, kind: int) -> int:
@@ -293,7 +303,6 @@ class H265QpReader:
             header = parse_h265_slice(head, self._context, self._pps)
         except BitstreamError:
             return None
-        if _ESCAPE not in head:
-            order = (header.poc_lsb_at, self._context.poc_lsb_bits)
-            self._layouts.learn(head, header.qp_at, (order,))
+        order = (header.poc_lsb_at, self._context.poc_lsb_bits)
+        self._layouts.learn(head, header.qp_at, (order,))
         return header.qp

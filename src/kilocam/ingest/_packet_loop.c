@@ -160,21 +160,26 @@ static void clear_samples(Meter *m) {
     if (m) m->sampled = 0, m->bits = m->onset = 0;
 }
 
-/* Copy the start of the slice in a payload; false if the payload has none, or a short one.
+/* Copy the start of the slice in a payload, and return its bytes; 0 if the payload has none.
  * A fragment (RFC 6184 section 5.8, RFC 7798 section 4.4.3) gets the NAL header of its slice.
- * Bound: at most LAYOUT_BYTES + 1 of the payload's `length` bytes, and `header` is 1 or 2. */
-static bool copy_slice_head(const Input *in, const uint8_t *payload, Int length, uint8_t *head) {
-    if (length <= LAYOUT_BYTES) return false;
-    bool is_h265 = in->header == 2;
-    if (in->kinds[payload[0]] & IS_SLICE) {
-        memcpy(head, payload, LAYOUT_BYTES);
-        return !is_h265 || payload[1] != 0; /* or it is a start code (quirk 30) */
-    }
+ * Bound: at most the payload's `length` bytes, which are more than `header` (1 or 2). */
+static int copy_slice_head(const Input *in, const uint8_t *payload, Int length, uint8_t *head) {
+    bool is_h265 = in->header == 2, is_fragment = !(in->kinds[payload[0]] & IS_SLICE);
+    int count = length - is_fragment < LAYOUT_BYTES ? length - is_fragment : LAYOUT_BYTES;
+    memcpy(head, payload + is_fragment, count);
+    if (!is_fragment) return is_h265 && !payload[1] ? 0 : count; /* 0: a start code (quirk 30) */
     uint8_t part = payload[in->header];
-    memcpy(head, payload + 1, LAYOUT_BYTES);
     head[0] = is_h265 ? (payload[0] & 0x81) | (part & 63) << 1 : (payload[0] & 0xE0) | (part & 31);
     if (is_h265) head[1] = payload[1];
-    return part & 0x80;
+    return part & 0x80 ? count : 0;
+}
+
+/* `_plain_start`: end the `count` bytes of `head` at an emulation prevention, and pad with zeros. */
+static int keep_plain_start(uint8_t *head, int count) {
+    for (int i = 2; i < count; i++)
+        if (head[i] == 3 && !head[i - 1] && !head[i - 2]) count = i;
+    memset(head + count, 0, LAYOUT_BYTES - count);
+    return count;
 }
 
 static bool has_layout(const uint8_t *head, const uint8_t *mask, const uint8_t *pattern) {
@@ -185,11 +190,11 @@ static bool has_layout(const uint8_t *head, const uint8_t *mask, const uint8_t *
 
 static int bit_at(const uint8_t *head, int at) { return head[at / 8] >> (7 - at % 8) & 1; }
 
-/* The Exp-Golomb code at a bit of `head`; -1 if it is too long for the head or for a quantiser. */
-static Int golomb_code(const uint8_t *head, int at) {
+/* The Exp-Golomb code at a bit of `head`; -1 if it is too long for `bits` or for a quantiser. */
+static Int golomb_code(const uint8_t *head, int bits, int at) {
     int zeros = 0;
-    while (at + zeros < 8 * LAYOUT_BYTES && !bit_at(head, at + zeros)) zeros++;
-    if (zeros > 16 || at + 2 * zeros >= 8 * LAYOUT_BYTES) return -1;
+    while (at + zeros < bits && !bit_at(head, at + zeros)) zeros++;
+    if (zeros > 16 || at + 2 * zeros >= bits) return -1;
     Int value = 0;
     for (int i = zeros; i <= 2 * zeros; i++) value = value << 1 | bit_at(head, at + i);
     return value - 1;
@@ -211,14 +216,12 @@ static void copy_layouts(Meter *m) {
 }
 
 /* `SliceHeaderCache.code` and the reader's `qp`; negative if the layout is unknown. */
-static Int known_qp(Meter *m, const uint8_t *head) {
-    for (int i = 2; i < LAYOUT_BYTES; i++)
-        if (head[i] == 3 && !head[i - 1] && !head[i - 2]) return -1; /* emulation prevention */
+static Int known_qp(Meter *m, const uint8_t *head, int count) {
     if (!m->has_layouts) copy_layouts(m);
     for (int i = 0; i < m->layout_count; i++) {
         const uint8_t *layout = m->layouts[i];
         if (!has_layout(head, layout, layout + LAYOUT_BYTES)) continue;
-        Int code = golomb_code(head, layout[2 * LAYOUT_BYTES]);
+        Int code = golomb_code(head, 8 * count, layout[2 * LAYOUT_BYTES]);
         return code < 0 ? -1 : m->init_qp + (code & 1 ? (code + 1) / 2 : -code / 2);
     }
     return -1;
@@ -227,7 +230,8 @@ static Int known_qp(Meter *m, const uint8_t *head) {
 /* `ComplexitySampler._slice` for a known layout; false leaves the slice to `classify`. */
 static bool sample_slice(const Input *in, Meter *m, const uint8_t *payload, Int length) {
     uint8_t head[LAYOUT_BYTES];
-    Int qp = copy_slice_head(in, payload, length, head) ? known_qp(m, head) : -1;
+    int count = keep_plain_start(head, copy_slice_head(in, payload, length, head));
+    Int qp = count ? known_qp(m, head, count) : -1;
     if (qp < 0 || qp > MAX_QP) return false;
     m->frames += m->skip_total + 1;
     m->skip_total = m->skip = m->stride - 1;
