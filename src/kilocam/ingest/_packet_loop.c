@@ -72,7 +72,7 @@ static Int call(PyObject *object, PyObject *name, const char *format, ...) {
 
 typedef struct { /* ScannerState */
     PyObject_HEAD
-    Int reference, reports, limit, jump, back, plain_type, marked_type;
+    Int reference, reports, piece_limit, limit, jump, back, plain_type, marked_type;
     Int expected, last_ts, last_type, slice_search, au_bytes, flags, extended, gop_frames;
 } Scanner;
 
@@ -89,7 +89,7 @@ typedef struct { /* SamplerState */
 #define PRIVATE(type, name) {"_" #name, T_LONGLONG, offsetof(type, name)}
 static PyMemberDef scanner_members[] = {
     PRIVATE(Scanner, reference), PRIVATE(Scanner, reports), PRIVATE(Scanner, limit),
-    PRIVATE(Scanner, jump), PRIVATE(Scanner, back),
+    PRIVATE(Scanner, piece_limit), PRIVATE(Scanner, jump), PRIVATE(Scanner, back),
     PRIVATE(Scanner, plain_type), PRIVATE(Scanner, marked_type), PRIVATE(Scanner, expected),
     PRIVATE(Scanner, last_ts), PRIVATE(Scanner, last_type), PRIVATE(Scanner, slice_search),
     PRIVATE(Scanner, au_bytes), PRIVATE(Scanner, flags), PRIVATE(Scanner, extended),
@@ -302,7 +302,7 @@ static bool is_new_frame(const Input *in, const Scan *s, const Packet *p) {
 /* Begin an access unit; false if it belongs to the next piece. */
 static bool begin_frame(const Input *in, Meter *m, Scan *s, Int ts) {
     Int age = (ts - s->first_ts) & MASK, step = (ts - s->last_ts) & MASK;
-    if (s->first_ts >= 0 && in->state->limit < age && age < HALF) return false;
+    if (s->first_ts >= 0 && in->state->piece_limit < age && age < HALF) return false;
     if (s->last_ts >= 0 && in->state->jump < step && step < in->state->back) {
         if (s->pos > s->start) return false;
         s->flags |= FLAG_DISCONTINUITY;

@@ -78,6 +78,7 @@ def start_session(
     now_us: int,
     last_freeze: Callable[[], tuple[int, int]],
     on_end: Callable[[AnySession, ConnectFailed], None],
+    session_count: Callable[[], int] = lambda: 1,
 ) -> AnySession:
     """Create the reader of a connection; `RtspSession` describes the arguments."""
     if isinstance(connected, SnapshotConnection):
@@ -87,5 +88,5 @@ def start_session(
         )  # fmt: skip
     return RtspSession(
         session=session, connected=connected, sink=sink, arrival_clock=arrival_clock,
-        now_us=now_us, last_freeze=last_freeze, on_end=on_end,
+        now_us=now_us, last_freeze=last_freeze, on_end=on_end, session_count=session_count,
     )  # fmt: skip

@@ -318,6 +318,7 @@ class ConnectionManager:
             now_us=now,
             last_freeze=lambda: self._poll_wheel.last_freeze_us,
             on_end=self._handle_end,
+            session_count=self._streams.__len__,
         )
         camera.stream, camera.missing_since_us = stream, 0
         camera.running, camera.pipeline = connected.running, connected.pipeline

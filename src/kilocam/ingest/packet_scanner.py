@@ -43,6 +43,8 @@ from kilocam.rtsp import (
 )
 from kilocam.rtsp.depacketize_mpeg4 import mpeg4_parameter_sets
 
+MAX_PIECE_S = 0.5
+"""Maximum media time of a piece, unless it is changed."""
 _HEAD = struct.Struct(">HHBBHI").unpack_from
 """`$` with channel, length, and RTP up to the timestamp. Fewer values are faster to unpack."""
 _REST = struct.Struct(">HII").unpack_from
@@ -130,8 +132,8 @@ class ScannerState:
 
     __slots__ = (
         "_au_bytes", "_back", "_expected", "_extended", "_flags", "_gop_frames", "_jump",
-        "_last_ts", "_last_type", "_limit", "_marked_type", "_plain_type", "_reference", "_reports",
-        "_slice_search",
+        "_last_ts", "_last_type", "_limit", "_marked_type", "_piece_limit", "_plain_type",
+        "_reference", "_reports", "_slice_search",
     )  # fmt: skip
 
 
@@ -164,7 +166,7 @@ class PieceScanner(ScannerState):
         clock_rate: int,
         activity_meter: ActivityMeter | None,
         packet_filter: TrackPacketFilter | None = None,
-        max_piece_s: float = 0.5,
+        max_piece_s: float = MAX_PIECE_S,
     ) -> None:
         self._reference = _DOLLAR | reference
         self._reports = -1 if reports is None else _DOLLAR | reports
@@ -176,7 +178,8 @@ class PieceScanner(ScannerState):
         """Second byte of the track's packets, without and with the marker bit."""
         self._activity_meter = activity_meter
         clock_rate = min(clock_rate, _MAX_CLOCK_RATE)
-        self._limit = int(clock_rate * max_piece_s)
+        self._limit = self._piece_limit = int(clock_rate * max_piece_s)
+        """The first one is for telling frames apart, and stays if the second one is changed."""
         self._jump = clock_rate * _JUMP_S
         self._back = _MASK - self._jump
         self._gop_frames = self._gop_ts = 0
@@ -219,6 +222,10 @@ class PieceScanner(ScannerState):
         skippable = meter.skippable if meter is not None else NO_SKIPPABLE_PACKETS
         kinds = _byte_kinds(self._channels, skippable)
         return partial(scan_piece, ScannedPiece, _FLAG_VALUES, kinds, skippable.header)
+
+    def limit_pieces(self, max_piece_s: float) -> None:
+        """Change the maximum media time of the next pieces."""
+        self._piece_limit = int(self._jump // _JUMP_S * max_piece_s)
 
     def feed(self, chunk: bytes) -> list[ScannedPiece]:
         """Return the pieces that end in `chunk`; an incomplete packet waits for the next call."""
@@ -348,7 +355,7 @@ class PieceScanner(ScannerState):
 
     def _begin_frame(self, scan: _Scan, ts: int) -> bool:
         """Begin an access unit; False if it belongs to the next piece."""
-        if scan.first_ts >= 0 and self._limit < (ts - scan.first_ts) & _MASK < _HALF:
+        if scan.first_ts >= 0 and self._piece_limit < (ts - scan.first_ts) & _MASK < _HALF:
             return False
         if scan.last_ts >= 0 and self._jump < (ts - scan.last_ts) & _MASK < self._back:
             if scan.pos > scan.start:

@@ -2,7 +2,7 @@
 
 A socket is read at intervals, not whenever a packet arrives. A read costs about the same for one
 packet as for thirty, and the kernel buffers them meanwhile. So 1000 cameras need 2000 reads a
-second instead of 30,000.
+second instead of 30,000. A recorder with very many cameras reads even less often.
 
 Data becomes pieces at once, without waiting for a whole GOP. Only the first half second of a
 session is held back, because `MediaClock` needs the end of the server's first burst.
@@ -21,7 +21,12 @@ from kilocam.ingest.connect import CameraConnection
 from kilocam.ingest.errors import ConnectFailed
 from kilocam.ingest.frame_complexity import ActivityMeter
 from kilocam.ingest.media_clock import ArrivalClock, MediaClock
-from kilocam.ingest.packet_scanner import PieceScanner, ScannedPiece, activity_meter_for
+from kilocam.ingest.packet_scanner import (
+    MAX_PIECE_S,
+    PieceScanner,
+    ScannedPiece,
+    activity_meter_for,
+)
 from kilocam.ingest.piece_sink import PieceSink
 from kilocam.ingest.playable_share import PlayableShare
 from kilocam.ingest.sender_clock import clock_offset_s
@@ -30,7 +35,7 @@ from kilocam.rtsp import RECEIVER_SSRC, packet_filter_for
 log = logging.getLogger(__name__)
 
 TICK_US = 10_000
-SLOTS = 64
+SLOTS = 72
 COARSE = 10
 """Intervals of 100 ms or more end at every tenth tick, so that more sockets are read together. The
 log writer writes 50 ms after a round, so its thread does not compete with the next one."""
@@ -41,6 +46,16 @@ LAG_US = 2_000_000
 MIN_POLL_INTERVAL_US = 10_000
 MAX_POLL_INTERVAL_US = 500_000
 _ROUND_TICKS = MAX_POLL_INTERVAL_US // TICK_US
+MANY_SESSIONS = 1200
+"""With more sessions, a recorder uses `LONG_POLL_INTERVALS_US` instead of the longest interval."""
+LONG_POLL_INTERVALS_US = (700_000, 700_000, 600_000)
+"""They add up to a window of 2 s. The activity of a window comes from whole pieces, so it would
+vary with their number. A kill may lose 1 s, of which the rest is left for delays and the write."""
+_LONG_PIECE_S = 0.75
+_LONG_GOP_US = 1_900_000
+"""Cameras with shorter GOPs have shorter windows, and keep the usual intervals."""
+CLOCK_OFFSET_US = 20_000_000
+"""Time between two readings of the camera's clock."""
 LIVE_POLL_INTERVAL_US = 50_000
 LIVE_POLL_US = 5_000_000
 START_BUFFER_US = 500_000
@@ -72,7 +87,7 @@ class PollTarget(Protocol):
 
 
 class PollWheel:
-    """A timer wheel of 10 ms ticks, 640 ms around: polls each target at the intervals it wants.
+    """A timer wheel of 10 ms ticks, 720 ms around: polls each target at the intervals it wants.
 
     There is no task and no readiness event for each camera.
     """
@@ -173,17 +188,19 @@ class RtspSession:
         now_us: monotonic time.
         last_freeze: the last time in which the recorder did not run (monotonic start and end).
         on_end: called once with the cause when the session ends.
+        session_count: the number of sessions that the recorder has now.
     """
 
     __slots__ = (
-        "_arrival_clock", "_bye_us", "_clock_set_us", "_end_us", "_frame_ts", "_handshake",
-        "_has_media_arrived", "_is_decodable", "_last_data_us", "_last_freeze", "_live_until_us",
-        "_media", "_media_clock", "_media_ts", "_next_tasks_us", "_on_end", "_playable",
+        "_arrival_clock", "_bye_us", "_clock_set_us", "_end_us", "_frame_ts", "_gop_us",
+        "_handshake", "_has_long_polls", "_has_media_arrived", "_is_decodable", "_key_us",
+        "_last_data_us", "_last_freeze", "_live_until_us", "_long_poll", "_media", "_media_clock",
+        "_media_ts", "_next_offset_us", "_next_tasks_us", "_on_end", "_playable",
         "_poll_interval_us", "_rate", "_receive_buffer_bytes", "_report", "_report_end",
-        "_responses", "_rounds_without_media", "_scanner", "_sink", "_socket", "_start_buffer",
-        "_start_buffer_bytes", "_start_buffer_until_us", "_udp", "_unsent", "_wall_us",
-        "_was_clock_set", "bytes", "clock_offset_s", "frames", "last_packet_us", "packets",
-        "session", "stalls", "transport",
+        "_responses", "_rounds_without_media", "_scanner", "_session_count", "_sink", "_socket",
+        "_start_buffer", "_start_buffer_bytes", "_start_buffer_until_us", "_udp", "_unsent",
+        "_wall_us", "_was_clock_set", "bytes", "clock_offset_s", "frames", "last_packet_us",
+        "packets", "session", "stalls", "transport",
     )  # fmt: skip
 
     def __init__(
@@ -196,6 +213,7 @@ class RtspSession:
         now_us: int,
         last_freeze: Callable[[], tuple[int, int]],
         on_end: Callable[["RtspSession", ConnectFailed], None],
+        session_count: Callable[[], int] = lambda: 1,
     ) -> None:
         reference = reference_track(session.tracks)
         self.session = session
@@ -212,6 +230,7 @@ class RtspSession:
         self._arrival_clock = arrival_clock
         self._last_freeze = last_freeze
         self._on_end = on_end
+        self._session_count = session_count
         self._media_clock = MediaClock()
         self._playable = PlayableShare(has_keys=activity_meter is not None)
         self._is_decodable = False
@@ -227,6 +246,11 @@ class RtspSession:
         self._rounds_without_media = -1  # the first periodic tasks run before media can arrive
         self._report = _receiver_report(reference.rtcp_channel)
         self._poll_interval_us = LIVE_POLL_INTERVAL_US
+        self._has_long_polls = False
+        self._long_poll = 0
+        """Position in `LONG_POLL_INTERVALS_US`."""
+        self._key_us = self._gop_us = 0
+        """Wall time of the last key frame, and its distance from the one before."""
         self._live_until_us = now_us + LIVE_POLL_US
         self._start_buffer_until_us = now_us + START_BUFFER_US
         self._start_buffer: list[ScannedPiece] | None = []
@@ -241,6 +265,7 @@ class RtspSession:
         self.packets = self.bytes = self.frames = self.stalls = 0
         self.last_packet_us = 0
         self.clock_offset_s: float | None = None
+        self._next_offset_us = now_us
 
     @property
     def notice(self) -> str:
@@ -345,9 +370,9 @@ class RtspSession:
         if scanner.messages:
             self._handle_messages(scanner.messages)
         if scanner.rtcp:
-            offset_s = clock_offset_s(scanner.rtcp, self._arrival_clock.at(now_us))
+            if now_us >= self._next_offset_us:
+                self._read_camera_clock(scanner.rtcp, now_us)
             scanner.rtcp = b""
-            self.clock_offset_s = self.clock_offset_s if offset_s is None else offset_s
         if scanner.bye_received:
             scanner.bye_received = False
             self._bye_us = now_us
@@ -380,6 +405,11 @@ class RtspSession:
             self._start_buffer.append(scanned)
         if now_us >= self._start_buffer_until_us or self._start_buffer_bytes > START_BUFFER_BYTES:
             self._release_start_buffer(now_us)
+
+    def _read_camera_clock(self, rtcp: bytes, now_us: int) -> None:
+        offset_s = clock_offset_s(rtcp, self._arrival_clock.at(now_us))
+        if offset_s is not None:
+            self.clock_offset_s, self._next_offset_us = offset_s, now_us + CLOCK_OFFSET_US
 
     def _follow_clock(self) -> None:
         """Use the new time for footage after the machine's clock was set."""
@@ -447,6 +477,7 @@ class RtspSession:
             duration_us = (span_ts + self._frame_ts) * 1_000_000 // rate
             if key_offset >= 0:
                 key_us = wall_of(key_ts * 1_000_000 // rate)
+                self._gop_us, self._key_us = key_us - (self._key_us or key_us), key_us
             if wall_us - self._end_us >= MIN_GAP_US:
                 self._write_gap(now_us)
             self._end_us = wall_us + duration_us
@@ -486,6 +517,7 @@ class RtspSession:
             self._release_start_buffer(now_us)
         self._check_media_silence()
         self._playable.compare(self.frames)
+        self._choose_long_polls()
         data = self._unsent
         if not data:
             keep_alive = self._handshake.keep_alive(now_us) or b""
@@ -500,6 +532,17 @@ class RtspSession:
             raise ConnectFailed(GapCause.ENDED, f"the connection broke: {error.strerror}") from None
         # After a partial send the rest must follow, or the framing is lost.
         self._unsent = data[sent:]
+
+    def _choose_long_polls(self) -> None:
+        """Save reads in a recorder with many sessions; each read still gives one piece."""
+        is_wanted = (
+            self._session_count() > MANY_SESSIONS
+            and self._gop_us >= _LONG_GOP_US
+            and self._udp is None
+        )
+        if is_wanted != self._has_long_polls:
+            self._has_long_polls = is_wanted
+            self._scanner.limit_pieces(_LONG_PIECE_S if is_wanted else MAX_PIECE_S)
 
     def _check_media_silence(self) -> None:
         """End the session if only audio and RTCP continue, because the encoder has crashed.
@@ -534,6 +577,9 @@ class RtspSession:
             )
         if now_us < self._live_until_us:
             self._poll_interval_us = min(self._poll_interval_us, LIVE_POLL_INTERVAL_US)
+        elif self._has_long_polls and self._poll_interval_us == MAX_POLL_INTERVAL_US:
+            self._long_poll = (self._long_poll + 1) % len(LONG_POLL_INTERVALS_US)
+            return LONG_POLL_INTERVALS_US[self._long_poll]
         return self._poll_interval_us
 
     def _end_session(self, now_us: int, failure: ConnectFailed) -> None:

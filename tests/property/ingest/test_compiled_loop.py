@@ -128,7 +128,10 @@ def assert_loops_agree(codec: str, parts: list[bytes], *, is_filtered: bool = Fa
     with python_loop():
         reference = scanner()
     assert compiled._scan is not reference._scan
-    for part in parts:
+    for number, part in enumerate(parts):
+        if number == 3:
+            compiled.limit_pieces(0.75)
+            reference.limit_pieces(0.75)
         assert compiled.feed(part) == reference.feed(part)
         assert state_of(compiled) == state_of(reference)
     assert compiled.finish() == reference.finish()

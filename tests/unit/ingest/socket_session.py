@@ -114,6 +114,7 @@ class SessionOnFakeSocket:
         self.sink = sink or MemoryPieceSink()
         self.now_us = BOOT_US
         self.froze_us = (0, 0)
+        self.session_count = 1
         self.ends: list[ConnectFailed] = []
         self._buffer = memoryview(bytearray(buffer))
         handshake = playing_handshake()
@@ -132,6 +133,7 @@ class SessionOnFakeSocket:
             now_us=BOOT_US,
             last_freeze=lambda: self.froze_us,
             on_end=lambda _, failure: self.ends.append(failure),
+            session_count=lambda: self.session_count,
         )  # fmt: skip
 
     def poll(self, *data: bytes, after_us: int = 0) -> int:
