@@ -12,6 +12,7 @@ from array import array
 from bisect import bisect_left, insort
 from collections.abc import Iterable, MutableSequence, Sequence
 from dataclasses import dataclass, field
+from functools import lru_cache
 from statistics import NormalDist
 
 MIN_SAMPLES = 5
@@ -22,8 +23,9 @@ MAX_SAMPLES = 256
 MIN_LEVEL, MAX_LEVEL = 0.85, 0.99
 MARGIN = 0.01
 """Added to the logarithm, so that a constant value is never busy."""
-_NORMAL = NormalDist()
-_SPREAD = _NORMAL.inv_cdf(MIN_LEVEL)
+_normal_quantile = lru_cache(maxsize=1)(NormalDist().inv_cdf)
+"""All cameras have the same level."""
+_SPREAD = _normal_quantile(MIN_LEVEL)
 _MAX_FIRST = 64
 _SAVED_LEVELS = 32
 _MAX_BETWEEN = 8
@@ -51,10 +53,8 @@ class ActivityThreshold:
     """... and sorted."""
     _first: list[float] = field(default_factory=list)
     """Values of the first windows, sorted; used until analyses have found quiet windows."""
-    _limit: float = field(default=0.0, compare=False)
-    """Greater values are busy ..."""
-    _limit_level: float | None = field(default=None, compare=False)
-    """... at this level; None if the limit has to be computed again."""
+    _ranks: tuple[float, float, float] | None = field(default=None, compare=False)
+    """A level up to `MIN_LEVEL` with its `_median_and_upper`, until another value is learnt."""
 
     @classmethod
     def from_levels(cls, levels: Sequence[float]) -> "ActivityThreshold":
@@ -105,7 +105,8 @@ class ActivityThreshold:
         """
         if self.is_trained or len(self._first) < MIN_SAMPLES or not _is_known(complexity):
             return self.exceeds(complexity, level)
-        return math.log(complexity) > _percentile(self._first, level) + MARGIN
+        median, upper = _median_and_upper(self._first, level)
+        return math.log(complexity) > _percentile(median, upper, level) + MARGIN
 
     def analysis_started(self) -> None:
         """Record that the newest window is being analysed."""
@@ -124,29 +125,33 @@ class ActivityThreshold:
         self._quiet = quiet
 
     def _limit_at(self, level: float) -> float:
-        if level != self._limit_level:
-            self._limit, self._limit_level = _percentile(self._sorted, level) + MARGIN, level
-        return self._limit
+        rank_level = min(level, MIN_LEVEL)
+        if self._ranks is None or self._ranks[0] != rank_level:
+            self._ranks = (rank_level, *_median_and_upper(self._sorted, level))
+        _, median, upper = self._ranks
+        return _percentile(median, upper, level) + MARGIN
 
     def _learn(self, value: float) -> None:
-        self._limit_level = None
+        self._ranks = None
         self._learnt.append(value)
         insort(self._sorted, value)
         if len(self._learnt) > MAX_SAMPLES:
             del self._sorted[bisect_left(self._sorted, self._learnt.pop(0))]
 
 
-def _percentile(values: Sequence[float], level: float) -> float:
+def _median_and_upper(values: Sequence[float], level: float) -> tuple[float, float]:
+    return values[len(values) // 2], values[int(len(values) * min(level, MIN_LEVEL))]
+
+
+def _percentile(median: float, upper: float, level: float) -> float:
     """The percentile; above `MIN_LEVEL` it is extrapolated as if values were normally distributed.
 
     With rare analyses, short motion between two of them may be learnt as quiet. The highest learnt
     values would then hide the next motion.
     """
-    upper = values[int(len(values) * min(level, MIN_LEVEL))]
     if level <= MIN_LEVEL:
         return upper
-    median = values[len(values) // 2]
-    return median + (upper - median) * _NORMAL.inv_cdf(level) / _SPREAD
+    return median + (upper - median) * _normal_quantile(level) / _SPREAD
 
 
 def _is_known(complexity: float) -> bool:
