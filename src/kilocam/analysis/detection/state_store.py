@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from kilocam.analysis.detection.motion_detection import Background
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, DetectionState, WindowFindings
 from kilocam.core import CameraKey
+from kilocam.core.geometry import Box
 
 MAX_STATES = 16
 """Half a minute of analyses; an older window does not join the events of its neighbours."""
@@ -17,8 +18,9 @@ MAX_STATES = 16
 @dataclass(slots=True)
 class _CameraStates:
     newest_us: int
-    """Start of the newest window, from which the next two values are."""
+    """Start of the newest window, from which the next three values are."""
     background: Background | None = None
+    sub_stream_area: Box | None = None
     detected_us: int = 0
     starts_us: list[int] = field(default_factory=list)
     """The windows of the last analyses ..."""
@@ -54,6 +56,7 @@ class DetectionStateStore:
         tracker, findings = stored.nearest_before(window_us)
         return DetectionState(
             background=stored.background,
+            sub_stream_area=stored.sub_stream_area,
             detected_us=stored.detected_us,
             tracker=tracker,
             last_findings=findings,
@@ -67,8 +70,8 @@ class DetectionStateStore:
         if stored is None:
             stored = self._cameras[key] = _CameraStates(window_us)
         if window_us >= stored.newest_us:
-            stored.newest_us = window_us
-            stored.background, stored.detected_us = state.background, state.detected_us
+            stored.newest_us, stored.detected_us = window_us, state.detected_us
+            stored.background, stored.sub_stream_area = state.background, state.sub_stream_area
         if findings is None:
             return
         if not outcome.has_moving_object:

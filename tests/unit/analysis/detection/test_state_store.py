@@ -1,3 +1,5 @@
+from dataclasses import replace
+
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, DetectionState, WindowFindings
 from kilocam.analysis.detection.state_store import MAX_STATES, DetectionStateStore
 from kilocam.core import CameraKey, Window
@@ -37,6 +39,12 @@ def test_backlog_window_gets_its_neighbours_tracker_and_the_newest_background() 
     assert (past.tracker, past.detected_us) == (b"t4", 10)
     assert memories.load(GATE, 12 * S).tracker == b"t10"
     assert memories.load(GATE, 1 * S).tracker == b""
+
+
+def test_background_keeps_the_area_of_its_sub_stream() -> None:
+    memories, outcome, area = DetectionStateStore(), _outcome(2), (0.0, 0.0, 1.0, 1.0)
+    memories.save(GATE, replace(outcome, state=replace(outcome.state, sub_stream_area=area)))
+    assert memories.load(GATE, 4 * S).sub_stream_area == area
 
 
 def test_state_from_the_future_is_dropped() -> None:
