@@ -308,8 +308,8 @@ class _Analysis:
         """Add to the counts of a stage."""
         cost_us = (self._stopwatch_ns() - started_ns) // 1000
         more = StageCount(seen=seen, passed=passed, cost_us=cost_us)
-        for stages in (self._stages, self._spent):
-            stages[stage] = stages.get(stage, StageCount()) + more
+        for stages in (self._stages, self._spent):  # a count that they share is pickled once
+            stages[stage] = stages[stage] + more if stage in stages else more
 
     def outcome(self) -> AnalysisOutcome:
         """Return the result; raises `FootageError` without a key frame."""

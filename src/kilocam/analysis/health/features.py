@@ -80,4 +80,4 @@ def _edges(cells: NDArray[np.float32], detail: float) -> Edges:
 
 def unit_length(edges: Edges) -> Edges:
     """The same direction with length 1; zeros stay zeros."""
-    return edges * np.float32(1 / max(float(edges @ edges) ** 0.5, 1e-6))
+    return edges * np.float32(1 / max(float(edges.dot(edges)) ** 0.5, 1e-6))

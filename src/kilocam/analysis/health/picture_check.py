@@ -124,7 +124,7 @@ class PictureCheck:
                 self._usual.since_us = min(self._usual.since_us, at_us)
         self._at_us = at_us
         scene = measure_scene(grey)
-        likeness = float(self._usual.edges @ scene.edges) if self._usual else 0.0
+        likeness = float(self._usual.edges.dot(scene.edges)) if self._usual else 0.0
         if self._is_blank(scene, likeness):
             self._check_blank(scene, likeness)
         else:
