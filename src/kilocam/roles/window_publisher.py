@@ -184,7 +184,7 @@ class WindowPublisher:
                 )
         if sent:
             await asyncio.wait(sent.values())
-        stored = {subject for subject, ack in sent.items() if not ack.exception()}
+        stored = {name for name, ack in sent.items() if not (ack.cancelled() or ack.exception())}
         return {subject: refs for subject, refs in together.items() if subject not in stored}
 
     async def _repeat(self, together: _BySubject) -> None:
