@@ -19,7 +19,11 @@ def main(heard: str) -> None:
     Gst.init(None)
     factory = GstRtspServer.RTSPOnvifMediaFactory.new()
     factory.set_media_gtype(GstRtspServer.RTSPOnvifMedia)
-    factory.set_launch("( audiotestsrc is-live=true ! mulawenc ! rtppcmupay name=pay0 )")
+    # Nobody sets up this stream. Its error "not linked" would sometimes stop the back channel, too.
+    factory.set_launch(
+        "( audiotestsrc is-live=true ! errorignore ignore-notlinked=true convert-to=ok "
+        "! mulawenc ! rtppcmupay name=pay0 )"
+    )
     factory.set_backchannel_launch(
         f'( capsfilter caps="{PCMU}" name=depay_backchannel ! rtppcmudepay ! mulawdec '
         f'! filesink location="{heard}" buffer-mode=unbuffered async=false )'
