@@ -1,12 +1,12 @@
 """Compares Kilocam with a recorder that decodes every picture: cameras per core and recall.
 
-    python -m bench.nvr_comparison --cameras 400 --others 15 --seconds 120 --busy 0.03
+    python -m bench.nvr_comparison --cameras 1500 --others 15 --seconds 120 --busy 0.03
 
 The reference runs first (`ffmpeg_nvr.py`). It has one ffmpeg per camera that stores the stream and
 decodes five pictures per second, and the same detector and tracker for every picture with motion.
 Then `kilocam up` runs with queue, database and API (`capacity.py`), on the same simulated cameras.
-The simulator counts on neither side. The comparison is in CPU time. So each side has a number of
-cameras that two cores can easily handle.
+The simulator counts on neither side. The comparison is in CPU time. Kilocam uses spare time to
+analyse more often, so it gets as many cameras as fill two cores.
 
 The reference is measured separately for each kind of camera (people always, sometimes, never). The
 total uses the same mix of cameras as Kilocam. On Kilocam's side everything counts: supervisor,
@@ -49,7 +49,7 @@ from bench.report import at_least, at_most, parse_options, print_result, within
 from kilocam.bench.cpu_usage import UsageMeter
 from kilocam.core import ConfigError
 
-RATIO = 8.0
+RATIO = 15.0
 LATENCY_S = 8.0
 MIN_OTHERS = 5
 PICTURES_PER_S = 5.0
@@ -265,7 +265,7 @@ def _nvr(folder: Path, played: SimulatedCameras, numbers: range) -> Iterator[_Nv
 def main() -> int:
     options = parse_options(
         __doc__,
-        cameras=(400, "number of cameras for Kilocam"),
+        cameras=(1500, "number of cameras for Kilocam"),
         others=(15, "number of cameras for the reference"),
         seconds=120.0,
         busy=(0.03, "share of cameras with people, at any time"),

@@ -25,7 +25,7 @@ class Cost:
 
 
 # Measured by `python -m bench.sizing`; the first one by `kilocam bench record`.
-RECORDING = Cost(0.00032, 0.0017)
+RECORDING = Cost(0.00021, 0.0017)
 LIVE_CAMERA = Cost(0.017, 0.025)
 """In the API process, for the first viewer of a camera."""
 LIVE_VIEWER = Cost(0.0013, 0.0015)
@@ -42,16 +42,16 @@ MAX_MEASURED_MBITS = 4.0
 MAX_MEASURED_VIEWERS = 72
 
 # Measured by `kilocam bench analyse` and `python -m bench.analysis_cost`, as windows a second.
-# A quiet camera is analysed every 6 s, a busy one every 2 s. `python -m bench.capacity` used a
-# quarter more than that, for scheduling and for storing the results.
-QUIET_ANALYSIS = Cost(1.25 / 6 / 298, 1.25 / 6 / 71, FULL_HD_MBITS)
-BUSY_ANALYSIS = Cost(1.25 / 2 / 40, 1.25 / 2 / 26, FULL_HD_MBITS)
+# A quiet camera is analysed every 6 s, a busy one every 2 s. `python -m bench.capacity` used 1.9
+# times that, for reading, scheduling and storing; the figures of 1920x1080 need a quarter more.
+QUIET_ANALYSIS = Cost(1.9 / 6 / 539, 1.25 / 6 / 71, FULL_HD_MBITS)
+BUSY_ANALYSIS = Cost(1.9 / 2 / 77, 1.25 / 2 / 26, FULL_HD_MBITS)
 """With key frames only. Spare time goes into more pictures."""
 
 # Measured by `python -m bench.capacity` and `kilocam bench search`.
-SERVICES_PER_CAMERA = 0.23 / 1000
+SERVICES_PER_CAMERA = 0.27 / 1200
 """Queue, database and control."""
-MAX_MEASURED_CAMERAS = 1000
+MAX_MEASURED_CAMERAS = 1200
 EVENT_BYTES = 2300
 
 # Limits of the program.

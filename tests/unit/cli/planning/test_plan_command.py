@@ -23,10 +23,10 @@ def test_shop_needs_one_small_machine():
     assert found["extrapolated"] == []
 
 
-def test_plan_agrees_with_the_measured_thousand_cameras():
-    found = planned("--cameras 1000 --bitrate 256k --busy 3 --viewers 0")
+def test_plan_agrees_with_the_measured_1200_cameras():
+    found = planned("--cameras 1200 --bitrate 256k --busy 3 --viewers 0")
     assert found["machines"][0]["count"] == 1
-    assert sum(found["cores_used"].values()) == pytest.approx(1.65, rel=0.15)
+    assert sum(found["cores_used"].values()) == pytest.approx(1.66, rel=0.15)
 
 
 def test_medium_site_gets_three_equal_machines():
