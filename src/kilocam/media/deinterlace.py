@@ -7,12 +7,12 @@ combs. Only one field is shown, stretched to the full height.
 import numpy as np
 from av.video.frame import VideoFrame
 
-_PLANAR = frozenset({"yuv420p", "yuvj420p"})
+YUV420_FORMATS = frozenset({"yuv420p", "yuvj420p"})
 
 
 def deinterlace(frame: VideoFrame) -> VideoFrame:
     """Deinterlace a picture; others are returned unchanged."""
-    if not frame.interlaced_frame or frame.format.name not in _PLANAR or frame.height % 4:
+    if not frame.interlaced_frame or frame.format.name not in YUV420_FORMATS or frame.height % 4:
         return frame
     # The lines of the colour planes alternate between the fields, too.
     planes = frame.to_ndarray().reshape(-1)

@@ -21,7 +21,7 @@ from av.video.reformatter import ColorRange, VideoReformatter
 from numpy.typing import NDArray
 
 from kilocam.media.codec_config import MAX_JPEG_PIXELS
-from kilocam.media.deinterlace import deinterlace
+from kilocam.media.deinterlace import YUV420_FORMATS, deinterlace
 from kilocam.media.errors import DecodeError
 from kilocam.media.fisheye import dewarp
 from kilocam.media.grey import COMPILED, reduce_luma
@@ -37,7 +37,6 @@ DecoderFactory: TypeAlias = Callable[[PictureFormat], VideoCodecContext]
 _Packet: TypeAlias = "Packet[Stream]"
 _BEST, _WORST = 2, 31
 """Range of quantiser scales of FFmpeg's MJPEG encoder."""
-_PLANAR = frozenset({"yuv420p", "yuvj420p"})
 _DECODERS = 4
 """Decoders to keep for key frames; a fleet has few formats, because a model's cameras share one."""
 
@@ -80,7 +79,7 @@ class DecodedPicture:
         """Height x width, scaled by averaging, for motion detection."""
         frame = self._frame
         # FFmpeg's scaler is slower than the compiled code, but faster than numpy.
-        if COMPILED is None or frame.format.name not in _PLANAR:
+        if COMPILED is None or frame.format.name not in YUV420_FORMATS:
             return self._pixels("gray", width, height)
         full_range = frame.color_range == ColorRange.JPEG or frame.format.name == "yuvj420p"
         return reduce_luma(self.luma(), width, height, full_range=full_range)
@@ -89,7 +88,7 @@ class DecodedPicture:
         """The brightness of each coded pixel; for the usual formats without a copy."""
         frame = self._frame
         form = frame.format
-        if form.name not in _PLANAR and (not form.is_planar or form.components[0].bits != 8):
+        if form.name not in YUV420_FORMATS and (not form.is_planar or form.components[0].bits != 8):
             frame = _scalers.by_format["luma"].reformat(frame, format="gray")
         plane = frame.planes[0]
         rows = np.frombuffer(memoryview(plane), np.uint8, plane.line_size * frame.height)
