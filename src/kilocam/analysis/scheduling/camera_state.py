@@ -47,6 +47,8 @@ class CameraQueueState:
     """The stream that the thresholds are for; frames of the other one have other sizes."""
     active: bool = False
     """The last analysis found a change or motion."""
+    shows_objects: bool = False
+    """The last analysis found a moving object."""
     newest: PendingWindow | None = None
     """The window in the live queue."""
     last_offered: PendingWindow | None = None

@@ -58,7 +58,7 @@ class LiveQueue:
         if newest is None:
             return
         if (newest.busy or camera.active) and not newest.left_to_camera:
-            is_onset = newest.busy and not camera.previous_busy
+            is_onset = newest.has_onset or (newest.busy and not camera.previous_busy)
             since_us = camera.last_look_us - (self._onset_bonus_us if is_onset else 0)
             if (
                 camera.queue_state is not LiveQueueState.URGENT

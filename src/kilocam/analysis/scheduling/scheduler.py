@@ -269,11 +269,11 @@ class Scheduler:
         self._counters.record_analysed(camera, job.pending)
         self._load_control.record_analysed(audit=job.pending.audit, found=found, moved=moved)
         if job.queue is WindowQueue.LIVE:
-            camera.active = changed or found
+            camera.active, camera.shows_objects = changed or found, found
             self._skip_noise(camera, job.pending)
             was_trained = camera.threshold.is_trained
             camera.threshold.analysis_finished(quiet=not camera.active)
-            camera.onset_threshold.analysis_finished(quiet=not camera.active)
+            camera.onset_threshold.analysis_finished(quiet=not found)
             if camera.threshold.is_trained and not was_trained:
                 self._recheck_backlog(camera)
             camera.object_window = job.pending if found else None
@@ -444,9 +444,9 @@ class Scheduler:
             camera.onset_threshold.observe(ref.onset, MAX_LEVEL)
             and camera.onset_threshold.is_trained
         )
-        # A window that stands out is also busy.
-        if stands_out and camera.newest is last and not last.stands_out:
+        if stands_out and camera.newest is last:
             last.busy = last.stands_out = True
+            last.has_onset = not camera.shows_objects
             self._enqueue(camera)
 
     def _add_to_backlog(self, camera: CameraQueueState, pending: PendingWindow) -> None:

@@ -35,6 +35,8 @@ class PendingWindow:
     """It was offered after newer windows, and its own activity is not known yet."""
     may_be_noise: bool = False
     """Only its later packets showed activity."""
+    has_onset: bool = False
+    """Its first frames stand out, and no moving object is known that would explain it."""
     audit: bool = False
     """It was skipped as quiet, and is analysed to measure the miss rate."""
     of_sub_stream: bool = False

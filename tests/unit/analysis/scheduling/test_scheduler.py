@@ -604,6 +604,22 @@ def test_window_with_an_onset_is_due_at_once() -> None:
     assert harness.analyse_next() == ("a", 76)
 
 
+@pytest.mark.parametrize(("found", "first"), [(False, "a"), (True, "waiting")])
+def test_onset_goes_first_in_a_changed_scene_without_objects(found: bool, first: str) -> None:
+    harness = SchedulerWithClock()
+    for harness.now in range(0, 60, 2):
+        harness.offer("a", harness.now, complexity=100.0, onset=20.0)
+        harness.complete(harness.must_take(), changed=True, found=found and harness.now == 58)
+        if harness.now in (54, 56):
+            harness.offer("waiting", harness.now, complexity=100.0)
+            harness.complete(harness.must_take(), found=True)
+    harness.now = 60
+    harness.offer("waiting", 60, complexity=100.0)
+    harness.offer("a", 60, complexity=100.0, onset=500.0)
+    harness.complete(job := harness.must_take())
+    assert job.key.camera == first
+
+
 def test_second_offer_is_enough_if_the_first_was_lost() -> None:
     harness = SchedulerWithClock()
     assert harness.offer("a", 0, complexity=100.0, onset=500.0)
