@@ -17,13 +17,16 @@ from kilocam.simulate.client_socket import ClientSocket
 from kilocam.simulate.connection_history import ConnectionHistory
 from kilocam.simulate.packet_loop import PacketBlock, PacketLoop
 from kilocam.simulate.player import LATE_S, Player
-from kilocam.simulate.timer_wheel import TimerWheel
+from kilocam.simulate.timer_wheel import SLOT_S, TimerWheel
 
 if TYPE_CHECKING:
     from kilocam.simulate._plain_sender import PlainRuns
 
 MAX_TRACKS = 4
 """The compiled sender has room for this many tracks of a camera."""
+MANY_RUNS, MANY_RUNS_TICK_S = 500, 0.02
+"""With more runs the wheel ticks less often, as each tick takes the processor's cache from the
+programs beside it. Each frame still has its own `send()`."""
 _DUE_US = attrgetter("due_us")
 
 
@@ -86,6 +89,7 @@ class PlainSender:
         for fd, unsent in ended:
             self._players[fd].continue_after_run(unsent, now)
         self._is_member = bool(self._players)
+        self.wheel.tick_s = MANY_RUNS_TICK_S if len(self._players) > MANY_RUNS else SLOT_S
         return now if self._is_member else None
 
 

@@ -212,6 +212,9 @@ class Simulator:
             raise self._cannot_listen(error) from None
         try:
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            # Every user may choose Reno. It costs less than BBR, which cameras do not have either.
+            with contextlib.suppress(OSError):
+                sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"reno")
             sock.setblocking(False)
             sock.bind(address)
             sock.listen(_LISTEN_BACKLOG)

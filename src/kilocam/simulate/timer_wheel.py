@@ -32,6 +32,8 @@ class TimerWheel:
         self._timer: asyncio.TimerHandle | None = None
         self.worst_late_s = 0.0
         """Longest delay of a slot."""
+        self.tick_s = SLOT_S
+        """Time between two ticks; a tick runs all slots that are due."""
 
     def add(self, member: TimerMember, due: float) -> None:
         """Call `member` at `due`."""
@@ -66,4 +68,4 @@ class TimerWheel:
                     self._members -= 1
                 else:
                     self._place(member, again)
-        self._timer = self._loop.call_later(SLOT_S, self._tick) if self._members else None
+        self._timer = self._loop.call_later(self.tick_s, self._tick) if self._members else None
