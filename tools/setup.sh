@@ -17,6 +17,7 @@ setup() {
     echo "'$python' is missing: install Python 3.11 to 3.14, or set KILOCAM_PYTHON=/path/to/python3" >&2
     exit 1
   }
+  [ -n "${KILOCAM_PYTHON:-}" ] || python=$("$python" tools/choose_python.py)
   "$python" tools/platform_check.py || exit 1
   [ -x .venv/bin/python ] || "$python" -m venv .venv || {
     echo "cannot make .venv with '$python -m venv'; on Debian: apt-get install python3-venv" >&2
