@@ -4,12 +4,16 @@
 """
 
 import json
+import multiprocessing
+import os
 import pickle
 import subprocess
 import sys
 from collections.abc import Iterator, Sequence
+from concurrent.futures import ProcessPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from kilocam.bench.lost_packets import (
@@ -31,6 +35,7 @@ __all__ = [
 ]  # fmt: skip
 
 _ROOT = Path(__file__).resolve().parent.parent
+_CAMERAS_PER_PROCESS = 100
 
 
 class SimulatedCameras:
@@ -118,6 +123,25 @@ def compare_with_ledger(
             if sent:
                 differences.append(f"{camera_id(camera)}, connection {number}: all {sent} missing")
     return LedgerComparison(connections, count, differences)
+
+
+def compare_in_parallel(footage: Path, ledger: Ledger, numbers: Sequence[int]) -> LedgerComparison:
+    """The same for a folder of footage; many cameras are shared among all cores."""
+    count = min(os.cpu_count() or 1, len(numbers) // _CAMERAS_PER_PROCESS)
+    if count < 2:
+        return _compare_folder(footage, ledger, numbers)
+    with ProcessPoolExecutor(count, multiprocessing.get_context("spawn")) as processes:
+        shares = [numbers[first::count] for first in range(count)]
+        parts = list(processes.map(partial(_compare_folder, footage, ledger), shares))
+    return LedgerComparison(
+        sum(part.connections for part in parts),
+        sum(part.packets for part in parts),
+        [difference for part in parts for difference in part.differences],
+    )
+
+
+def _compare_folder(footage: Path, ledger: Ledger, numbers: Sequence[int]) -> LedgerComparison:
+    return compare_with_ledger(Archive([footage]), ledger, numbers)
 
 
 def gaps(archive: Archive, camera: int) -> list[Gap]:

@@ -28,17 +28,18 @@ from pathlib import Path
 from typing import Any
 
 from bench.recorder_harness import (
+    EVER,
     SimulatedCameras,
-    compare_with_ledger,
+    camera_id,
+    compare_in_parallel,
     gaps,
-    stored_sessions,
     wait_until,
 )
 from bench.recorder_harness import simulated_cameras as simulated
 from tests.fakes.process_tree import ProcessTree, process_family
 from websockets.asyncio.client import connect
 
-from kilocam.core import Gap
+from kilocam.core import CameraKey, Gap
 from kilocam.media import PatternSpec
 from kilocam.record import Archive
 from kilocam.simulate import CameraGroup, Ledger
@@ -266,7 +267,7 @@ class RunningKilocam(ProcessTree):
         assert self._ledger is not None
         archive = Archive([self.data / "footage"])
         numbers = range(self._played.count)
-        found = compare_with_ledger(archive, self._ledger, numbers)
+        found = compare_in_parallel(self.data / "footage", self._ledger, numbers)
         between_ends = [gap for n in numbers for gap in _inner_gaps(archive, n)]
         return RecordingResult(
             self._played.count, found.connections, found.packets, found.differences, between_ends
@@ -290,11 +291,11 @@ def between(from_s_ago: float, to_s_ago: float) -> str:
 
 def _inner_gaps(archive: Archive, camera: int) -> list[Gap]:
     """Gaps between the first and the last piece; before is boot, after is the end of the test."""
-    pieces = [piece for _, pieces in stored_sessions(archive, camera) for piece in pieces]
+    pieces = archive.marks(CameraKey("default", camera_id(camera)), *EVER)
     if not pieces:
         return gaps(archive, camera)
-    first = min(piece.wall_us for piece in pieces)
-    last = max(piece.wall_us for piece in pieces)
+    first = min(piece.entry.wall_us for piece in pieces)
+    last = max(piece.entry.wall_us for piece in pieces)
     return [gap for gap in gaps(archive, camera) if gap.start_us >= first and gap.end_us <= last]
 
 

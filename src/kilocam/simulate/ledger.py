@@ -182,13 +182,13 @@ class Ledger:
         content = self.content(camera)
         remaining = iter(stored)
         at = 0
-        sure = sum(1 for p in record.sent(content, record.acknowledged) if rtcp or not p.rtcp)
         for packet in record.sent(content, record.written):
             if packet.rtcp and not rtcp:
                 continue
             data = next(remaining, None)
             if data is None:
                 missing = PacketDifference(at=at, what="missing", expected=packet, stored=None)
+                sure = sum(rtcp or not p.rtcp for p in record.sent(content, record.acknowledged))
                 return missing if at < sure else None
             if data != packet.data:
                 return PacketDifference(at=at, what="differs", expected=packet, stored=data)
