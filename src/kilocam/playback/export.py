@@ -1,16 +1,23 @@
 """`kilocam export`: write a range of footage to a plain MP4 file, damaged pictures included."""
 
+from collections import deque
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from kilocam.media import Mp4Writer
-from kilocam.playback.access_units import TimedAccessUnitReader
+from kilocam.playback.access_units import TimedAccessUnit, TimedAccessUnitReader
 from kilocam.playback.audio_formats import AudioUse
 from kilocam.playback.clip_layout import find_clip_layout
 from kilocam.playback.errors import PlaybackError
 from kilocam.playback.footage_cache import FootageCache, FootageRange
 from kilocam.playback.playable_tracks import OTHER_CODECS, VIDEO_TRACK_ID, media_tracks
-from kilocam.playback.timeline_muxer import TimelineMuxer, units_until
+from kilocam.playback.timeline_muxer import REORDER_US, TimelineMuxer, units_until
+
+_RECENT_PICTURES = 64
+"""More than the pictures of one piece."""
+_SAME_PICTURE_US = 500_000
+"""The times that two recorders give one picture differ by less."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,14 +67,14 @@ def export(
             add_format=lambda entry: out.add_format(VIDEO_TRACK_ID, entry),
             use=AudioUse.EXPORTED,
         )
-        pieces = library.source.pieces(wanted.key, found.start_us, wanted.to_us)
+        pieces = library.source.pieces(wanted.key, found.start_us, wanted.to_us + REORDER_US)
         reader = TimedAccessUnitReader(
             decodable_only=False,
             transcoders=library.file_transcoders,
             view=found.view,
             use=AudioUse.EXPORTED,
         )
-        for unit in units_until(reader.read_all(pieces), wanted.to_us):
+        for unit in units_until(_without_repeats(reader.read_all(pieces)), wanted.to_us):
             if muxer.origin_us is None and unit.wall_us < wanted.from_us and not unit.unit.key:
                 continue  # before the range, and not needed to decode it
             damaged += unit.video and unit.unit.damaged
@@ -89,4 +96,27 @@ def export(
         damaged=damaged,
         before_key=muxer.before_key,
         left_out=found.left_out,
+    )
+
+
+def _without_repeats(units: Iterable[TimedAccessUnit]) -> Iterator[TimedAccessUnit]:
+    """Leave out pictures that the previous recorder had, too.
+
+    Their pieces overlap if the archive found no key frame to change at.
+    """
+    recent = deque[TimedAccessUnit](maxlen=_RECENT_PICTURES)
+    for unit in units:
+        if unit.video:
+            is_near_change = bool(recent) and recent[0].session.epoch != unit.session.epoch
+            if is_near_change and any(_is_repeat(unit, each) for each in recent):
+                continue
+            recent.append(unit)
+        yield unit
+
+
+def _is_repeat(picture: TimedAccessUnit, earlier: TimedAccessUnit) -> bool:
+    return (
+        picture.session.epoch != earlier.session.epoch
+        and abs(picture.wall_us - earlier.wall_us) < _SAME_PICTURE_US
+        and picture.unit.units == earlier.unit.units
     )

@@ -25,6 +25,8 @@ from kilocam.playback.sample_builder import (
 )
 from kilocam.rtsp import AvSync
 
+REORDER_US = 1_000_000
+"""Read this far beyond a range: a piece that begins after it may hold B-frames of the range."""
 _MAX_WAITING_AUDIO = 256
 """Audio frames that may wait for their run's first picture: 5 s."""
 

@@ -201,3 +201,18 @@ def test_range_without_footage_is_an_error(plain: PlayableLog, tmp_path: Path) -
     with pytest.raises(PlaybackError, match="no playable footage"):
         export(plain.library, FootageRange(key=GATE, from_us=0, to_us=9), tmp_path / "a.mp4")
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize(("piece_s", "last"), [(0.5, 46), (0.43, 49)])
+def test_b_frames_at_the_end_of_a_range_are_in_the_file(
+    tmp_path: Path, piece_s: float, last: int
+) -> None:
+    """They are in a piece that begins with a picture after the range."""
+    spec = FootageSpec(seconds=8, sound=True, b_frames=2, piece_s=piece_s)
+    stored = store_playable_log(tmp_path / "log", spec)
+    end_us = next(shot.wall_us for shot in stored.truth.shots if shot.number == last) + 1
+    wanted = FootageRange(key=GATE, from_us=at(3), to_us=end_us)
+    export(stored.library, wanted, tmp_path / "a.mp4")
+    (tmp_path / "b.mp4").write_bytes(b"".join(clip(stored.library, wanted).chunks))
+    for name in ("a.mp4", "b.mp4"):
+        assert {number for _, number in numbers_in(tmp_path / name)} >= {*range(30, last + 1)}

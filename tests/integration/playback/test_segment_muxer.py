@@ -156,11 +156,13 @@ def test_segments_have_no_sound_after_a_camera_stops_sending_it(tmp_path: Path) 
     [
         FootageSpec(seconds=40, sound=True, sound_lost_every=7),
         FootageSpec(seconds=40, sound=True, sound_s=(0, 22.2)),
+        # The last sound is in the piece of a segment's key frame, but before that frame.
+        FootageSpec(seconds=20, sound=True, sound_s=(0, 8), piece_s=0.72),
         # The offset between sound and pictures is measured again at 100 s.
         FootageSpec(seconds=112, sound=True, sound_ppm=900, reports=False),
         FootageSpec(seconds=112, sound=True, sound_ppm=-900, reports=False),
     ],
-    ids=["lost", "ends", "fast", "slow"],
+    ids=["lost", "ends", "ends before a key frame", "fast", "slow"],
 )
 def test_browser_shows_every_picture_with_any_sound(tmp_path: Path, spec: FootageSpec) -> None:
     stored = store_playable_log(tmp_path, spec)

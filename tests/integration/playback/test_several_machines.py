@@ -16,6 +16,8 @@ from kilocam.playback.clip import clip
 from kilocam.record import Archive, FootageAway, LogWriter
 
 WHOLE = FootageRange(key=GATE, from_us=at(0), to_us=at(30))
+OLD, NEW = FootageSpec(seconds=13, piece_s=0.43), FootageSpec(seconds=30, piece_s=0.72)
+"""The pieces of the two recorders begin neither at key frames nor together."""
 
 
 class LateSession:
@@ -35,17 +37,17 @@ class LateSession:
         raise AssertionError(gap)
 
 
-def record(path: Path, from_s: float, to_s: float) -> None:
+def record(path: Path, from_s: float, spec: FootageSpec) -> None:
     writer = open_log(path)
-    write_footage(LateSession(writer, at(from_s)), FootageSpec(seconds=to_s), epoch=writer.epoch)
+    write_footage(LateSession(writer, at(from_s)), spec, epoch=writer.epoch)
     writer.close()
 
 
 @pytest.fixture(params=[1, -1], ids=["to a higher epoch", "to a lower epoch"])
 def moved(request: pytest.FixtureRequest, tmp_path: Path) -> tuple[FootageCache, OtherMachine]:
     """Both record from 8.4 s to 13 s, which is within a GOP at either end."""
-    for name, from_s, to_s in [("here", 0, 13), ("there", 8.4, 30)][:: request.param]:
-        record(tmp_path / name, from_s, to_s)
+    for name, from_s, spec in [("here", 0, OLD), ("there", 8.4, NEW)][:: request.param]:
+        record(tmp_path / name, from_s, spec)
     other = OtherMachine(tmp_path / "there")
     return FootageCache(Archive([tmp_path / "here"], sources=[other])), other
 
@@ -57,13 +59,37 @@ def test_export_has_each_picture_once(
     assert [number for _, number in numbers_in(tmp_path / "moved.mp4")] == [*range(100)] * 3
 
 
+@pytest.mark.parametrize(
+    ("old_s", "late_us"),
+    [(7, 60_000), (7, -60_000), (7, 250_000), (3.6, 0)],
+    ids=["later", "earlier", "much later", "no key frame in the overlap"],
+)
+def test_export_has_each_picture_once_although_the_recorders_disagree(
+    tmp_path: Path, old_s: float, late_us: int
+) -> None:
+    record(tmp_path / "here", 0, replace(OLD, seconds=old_s))
+    record(tmp_path / "there", 2.4, replace(NEW, seconds=10, start_us=NEW.start_us + late_us))
+    archive = Archive([tmp_path / "here"], sources=[OtherMachine(tmp_path / "there")])
+    export(FootageCache(archive), WHOLE, tmp_path / "moved.mp4")
+    assert [number for _, number in numbers_in(tmp_path / "moved.mp4")] == [*range(100)]
+
+
+def test_clip_has_each_picture_once(
+    moved: tuple[FootageCache, OtherMachine], tmp_path: Path
+) -> None:
+    wanted = replace(WHOLE, from_us=at(8), to_us=at(16))
+    (tmp_path / "moved.mp4").write_bytes(b"".join(clip(moved[0], wanted).chunks))
+    numbers = [number for _, number in numbers_in(tmp_path / "moved.mp4")]
+    assert numbers == [n % 100 for n in range(80, 160)]
+
+
 def test_segments_cross_the_move_without_a_hole(moved: tuple[FootageCache, OtherMachine]) -> None:
     library, other = moved
     segments = library.segmenter.plan(GATE, at(0), at(30), at(1000)).segments
     assert len(other.batches) == 1, "key frames are fetched together"
     assert [segment.follows for segment in segments].count(False) == 2
     for before, after in pairwise(segments):
-        assert 0 <= before.name.end_us - after.name.start_us <= 500_000
+        assert before.name.end_us == after.name.start_us
     assert all(library.segments.make(GATE, segment.name) for segment in segments)
 
 

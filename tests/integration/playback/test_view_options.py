@@ -18,7 +18,9 @@ LATER = at(10_000)
 
 @pytest.fixture(scope="module")
 def large(tmp_path_factory: pytest.TempPathFactory) -> PlayableLog:
-    spec = FootageSpec(seconds=12, width=960, height=540, loop_s=4, b_frames=2, sound=True)
+    spec = FootageSpec(
+        seconds=12, width=960, height=540, loop_s=4, b_frames=2, sound=True, piece_s=0.72
+    )
     return store_playable_log(tmp_path_factory.mktemp("large"), spec)
 
 
@@ -39,7 +41,9 @@ def test_low_clip_shows_the_same_pictures_smaller(large: PlayableLog, tmp_path: 
         files[-1].write_bytes(b"".join(clip(large.library, wanted).chunks))
     whole, low = (pictures(file) for file in files)
     assert (whole[0], low[0]) == ((960, 540), (640, 360))
-    assert whole[1:] == low[1:]
+    assert len(low[1]) == 90
+    # The unaltered clip also holds the pictures after its end that its last B-frames need.
+    assert (whole[1][:90], whole[2]) == low[1:]
 
 
 def test_low_segments_have_own_names_and_wait_for_a_transcoder(

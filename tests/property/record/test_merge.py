@@ -3,7 +3,7 @@
 from itertools import pairwise
 from pathlib import Path
 
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from tests.fakes.pieces import GATE, START_US
 
@@ -58,6 +58,7 @@ RECORDINGS = st.lists(
 
 @settings(max_examples=100)
 @given(RECORDINGS)
+@example([recording(1, 7_700_000, 21), recording(2, 17_600_000, 1)])
 def test_each_moment_is_read_once(files: list[CameraEntries]) -> None:
     merged = marks(*files, *files)
     stored = [entry for file in files for entry in file.entries]

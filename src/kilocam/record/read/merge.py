@@ -2,14 +2,15 @@
 
 Two recorders have the same camera for some seconds when it moves, and for longer when a machine is
 cut off. The higher epoch counts. The change between them is moved to a key frame of the recorder
-that continues, so that no picture is lost.
+that continues, so that no picture is lost. The pieces with this key frame are divided there, so
+that no picture is repeated.
 
 Late footage (P13) replaces all other pieces from its first key frame to its end.
 """
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import pairwise
+from itertools import pairwise, takewhile
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -24,6 +25,8 @@ from kilocam.record.read.sources import CameraEntries
 SEAM_US = MAX_GOP_US + 2 * JITTER_TOLERANCE_US
 """Pieces within this time of a moment decide which recorder counts at that moment."""
 _SAME_KEY_US = 500_000
+_EARLIER_KEY_US = 100_000
+"""An earlier key frame counts as the same only within this time, as a mistake loses pictures."""
 _REORDERED_PIECES = 3
 """Pieces after a key frame that may begin with a picture that is shown before it."""
 _MOMENT = attrgetter("moment")
@@ -39,7 +42,7 @@ class PieceRef(NamedTuple):
     holding: CameraEntries
     entry: IndexEntry
     part: PiecePart | None = None
-    """At a seam of late footage only this part counts."""
+    """At a change of recorder, or a seam of late footage, only this part counts."""
 
 
 def pieces_by_epoch(
@@ -72,11 +75,40 @@ def merge_epochs(epochs: Sequence[list[PieceRef]]) -> list[PieceRef]:
         upper, *others = sorted(group, key=lambda pieces: -pieces[0].epoch)
         for lower in others:
             upper = _fill(upper, lower)
-        merged += upper
+        merged += _divide_changes(upper, group) if others else upper
     late = [pieces for pieces in epochs if pieces[0].epoch == LATE_EPOCH]
     for pieces in sorted(late, key=lambda pieces: pieces[0].entry.session):
         _insert_late(merged, pieces)
     return merged
+
+
+def _divide_changes(pieces: list[PieceRef], epochs: Sequence[list[PieceRef]]) -> list[PieceRef]:
+    """End one recorder before a key frame that both have, and begin the next one with it."""
+    recorded = {each[0].epoch: each for each in epochs}
+    divided: list[PieceRef] = []
+    for number, piece in enumerate(pieces):
+        before = divided[-1] if divided else piece
+        is_change = before.epoch != piece.epoch and piece.entry.key_us
+        same = _nearest_key(recorded[before.epoch], piece.entry.key_us) if is_change else None
+        if same is None or not _replaces(pieces[number:], same, _end(before)):
+            divided.append(piece)
+            continue
+        while divided and divided[-1].epoch == same.epoch and divided[-1].sequence >= same.sequence:
+            last = divided.pop()
+            if last.sequence == same.sequence and last.entry.wall_us < last.entry.key_us:
+                divided += _part(last, PiecePart.BEFORE_KEY)
+                break
+        divided += _part(piece, PiecePart.FROM_KEY)
+    return list(_ascending(divided))
+
+
+def _replaces(following: list[PieceRef], keyed: PieceRef, end_us: int) -> bool:
+    """Whether `following` has another recorder's pictures from `keyed`'s key frame to `end_us`."""
+    first = following[0]
+    late_us = keyed.entry.key_us - first.entry.key_us
+    own = takewhile(lambda piece: piece.epoch == first.epoch, following)
+    is_same_key = -_EARLIER_KEY_US <= late_us <= _SAME_KEY_US
+    return is_same_key and any(_end(piece) >= end_us - late_us for piece in own)
 
 
 def _insert_late(merged: list[PieceRef], late: list[PieceRef]) -> None:
@@ -193,11 +225,17 @@ def _same_key(run: list[PieceRef], key_us: int) -> int:
 
     Two recorders give a picture times that can differ by more than the time between two pictures.
     """
-    low = bisect_left(run, key_us - MAX_GOP_US, key=_MOMENT)
-    high = bisect_right(run, key_us + _SAME_KEY_US, key=_MOMENT)
-    keys = [piece.entry.key_us for piece in run[low:high] if piece.entry.key_us]
-    nearest = min(keys, key=lambda each: abs(each - key_us), default=key_us)
-    return nearest if 0 < nearest - key_us <= _SAME_KEY_US else key_us
+    nearest = _nearest_key(run, key_us)
+    nearest_us = nearest.entry.key_us if nearest else key_us
+    return nearest_us if 0 < nearest_us - key_us <= _SAME_KEY_US else key_us
+
+
+def _nearest_key(pieces: list[PieceRef], key_us: int) -> PieceRef | None:
+    """The piece whose key frame is nearest to a moment."""
+    low = bisect_left(pieces, key_us - MAX_GOP_US, key=_MOMENT)
+    high = bisect_right(pieces, key_us + _SAME_KEY_US, key=_MOMENT)
+    keyed = (piece for piece in pieces[low:high] if piece.entry.key_us)
+    return min(keyed, key=lambda piece: abs(piece.entry.key_us - key_us), default=None)
 
 
 def _runs(pieces: list[PieceRef]) -> Iterator[list[PieceRef]]:

@@ -1,4 +1,4 @@
-"""Divides a piece at its key frame, where late footage begins or ends (P13).
+"""Divides a piece at its key frame, where the recorder changes or late footage (P13) has a seam.
 
 The stored record stays as it is. The counts of packets and frames remain those of the whole piece.
 """
