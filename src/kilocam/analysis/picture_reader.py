@@ -7,7 +7,7 @@ decode the whole GOP in order.
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property, partial
-from itertools import chain, groupby
+from itertools import chain, groupby, islice
 from operator import itemgetter
 from typing import TypeAlias, TypeVar
 
@@ -15,7 +15,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis.errors import FootageError
+from kilocam.analysis.key_frame import read_key_frame
 from kilocam.analysis.pictures import Picture, StoredPieces
+from kilocam.core import CameraSession, PieceFlag, Track
 from kilocam.media import (
     DecodedPicture,
     DecodeError,
@@ -28,12 +30,14 @@ from kilocam.media import (
     decode_luma,
     rtp_picture_format,
 )
+from kilocam.media.footage_reader import timestamp_at
 from kilocam.media.grey import reduce_luma
 from kilocam.rtsp import AccessUnitReader, UnitKind
 
 _EncodedPicture: TypeAlias = tuple[Sample, PictureFormat]
 """The times of the sample are microseconds of wall time."""
 _KeyFrame = TypeVar("_KeyFrame", bound=Picture)
+_KEY = int(PieceFlag.KEY)
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,16 +131,12 @@ class PictureReader:
         from_us: int,
         decode_key_frame: Callable[[Sample, PictureFormat], _KeyFrame],
     ) -> Iterator[_KeyFrame | StoredPicture]:
-        run: list[_EncodedPicture] = []
         encoded = _encoded_pictures(footage)
-        for sample, picture_format in encoded:
-            if sample.key:
-                run.clear()
-            run.append((sample, picture_format))
-            if sample.pts >= from_us:
-                break
+        usual = usual_key_frame(footage)
+        if usual is not None and usual[0].pts >= from_us:
+            run, encoded = [usual], islice(encoded, 1, None)
         else:
-            return
+            run = _run_until(encoded, from_us)
         if len(run) == 1:
             first = decode_key_frame(*run[0])
             yield first
@@ -160,6 +160,47 @@ class PictureReader:
             raise FootageError(str(error)) from None
 
 
+def usual_key_frame(footage: StoredPieces) -> _EncodedPicture | None:
+    """The first encoded picture, if `read_key_frame` can read it."""
+    if not footage or footage[0][1].key_offset < 0:
+        return None
+    session, first = footage[0]
+    if (video := _video_track(session)) is None or video.clock_rate <= 0:
+        return None
+    ts = timestamp_at(first, first.key_us, video.clock_rate) if first.key_offset else first.media_ts
+    payloads, last = [first.payload], first
+    for its_session, piece in footage[1:]:
+        if piece.media_ts != ts:
+            break
+        if its_session != session or (int(piece.flags) | int(last.flags)) & ~_KEY:
+            return None
+        payloads.append(piece.payload)
+        last = piece
+    if (found := read_key_frame(video, payloads, first.key_offset, ts)) is None:
+        return None
+    data, parameter_sets = found
+    if not parameter_sets or not (picture_format := rtp_picture_format("h264", parameter_sets)):
+        return None
+    at_us = last.wall_us + (ts - last.media_ts) * 1_000_000 // video.clock_rate
+    return Sample(track=1, pts=at_us, dts=at_us, duration=0, key=True, data=data), picture_format
+
+
+def _video_track(session: CameraSession) -> Track | None:
+    return next((track for track in session.tracks if track.media == "video"), None)
+
+
+def _run_until(encoded: Iterator[_EncodedPicture], at_us: int) -> list[_EncodedPicture]:
+    """The pictures from a key frame up to the first one at or after `at_us`; empty without it."""
+    run: list[_EncodedPicture] = []
+    for sample, picture_format in encoded:
+        if sample.key:
+            run.clear()
+        run.append((sample, picture_format))
+        if sample.pts >= at_us:
+            return run
+    return []
+
+
 def _decode(encoded: Iterable[_EncodedPicture]) -> Iterator[StoredPicture]:
     """Decode in presentation order; a change of format first drains the decoder."""
     for picture_format, run in groupby(encoded, key=itemgetter(1)):
@@ -174,8 +215,7 @@ def _encoded_pictures(footage: StoredPieces) -> Iterator[_EncodedPicture]:
 
 
 def _session_pictures(footage: StoredPieces) -> Iterator[_EncodedPicture]:
-    video = next((track for track in footage[0][0].tracks if track.media == "video"), None)
-    if video is None:
+    if (video := _video_track(footage[0][0])) is None:
         return
     packets = AccessUnitReader((video,), decodable_only=True)
     reader = FootageReader(packets, video.clock_rate, from_key=True)

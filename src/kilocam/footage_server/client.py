@@ -25,6 +25,7 @@ from kilocam.record.format import (
     session_of,
     unpack_header,
 )
+from kilocam.record.read.batch_reader import CameraRange, UnsealedEntries
 
 _RECEIVE = 1 << 16
 _Socket: TypeAlias = sockets.socket
@@ -183,6 +184,20 @@ class UnsealedFileClient:
         if not answers:
             return None
         return UnsealedFileList(files=tuple(file for answer in answers for file in answer.files))
+
+    def where_many(self, ranges: Sequence[CameraRange]) -> dict[str, UnsealedEntries]:
+        """`where` for several ranges in one request; see `BatchLookup`."""
+        asked = [
+            {"tenant": key.tenant, "camera": key.camera, "from_us": from_us, "to_us": to_us}
+            for key, from_us, to_us in ranges
+        ]
+        request = protocol.encode_line({"op": "where_many", "ranges": asked})
+        files: dict[str, UnsealedEntries] = {}
+        for path in self._sockets:
+            with contextlib.suppress(OSError, FootageServerError):
+                answer = protocol.check_response(self._line(path, request))
+                files |= protocol.answers_from_json(answer, len(ranges))
+        return files
 
     def _line(self, path: Path, request: bytes) -> protocol.Json:
         with contextlib.suppress(IndexError):

@@ -4,13 +4,13 @@ r"""The protocol of the footage server: a line of JSON each way, then records as
     ← {"ok": true}\n  SESSION  PIECE  PIECE ...  END
     ← {"ok": false, "error": "..."}\n
 
-A connection can send several `where` and `status` requests. `range` and `follow` are its last
-request, and an error ends it. HTTP would add a second framing to records that already have their
-length, kind and checksum.
+A connection can send several `where`, `where_many` and `status` requests. `range` and `follow` are
+its last request, and an error ends it. HTTP would add a second framing to records that already have
+their length, kind and checksum.
 """
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import asdict
 from functools import lru_cache
 from pathlib import Path
@@ -21,9 +21,12 @@ from kilocam.core.streams import SUB_STREAM_SUFFIX
 from kilocam.footage_server.errors import InvalidResponseError, RequestRefusedError
 from kilocam.record import DiskStatus, IndexEntry, LogStatus, UnsealedFile, UnsealedFileList
 from kilocam.record.format import HeaderTemplate, PackedSession, RecordKind, pack_piece, pack_record
+from kilocam.record.read.batch_reader import CameraRange, UnsealedEntries
 
 LINE_LIMIT = 64 << 10
 PAYLOAD_LIMIT = 64 << 20
+MAX_RANGES = 128
+"""In one `where_many`; so many fit a line even with the longest names."""
 Json = dict[str, Any]  # Any: decoded JSON, checked field by field below
 _ENCODER = json.JSONEncoder(separators=(",", ":"), check_circular=False)
 _path_of = lru_cache(maxsize=64)(Path)
@@ -77,6 +80,20 @@ def time_of(request: Json, name: str) -> int:
     return value
 
 
+def ranges_of(request: Json) -> list[CameraRange]:
+    """Read the ranges of `where_many`.
+
+    Raises:
+        RequestRefusedError: they are missing, too many or not valid.
+    """
+    ranges = request.get("ranges")
+    if not isinstance(ranges, list) or len(ranges) > MAX_RANGES:
+        raise RequestRefusedError(f"ranges must be a list of at most {MAX_RANGES} items")
+    if not all(isinstance(each, dict) for each in ranges):
+        raise RequestRefusedError("each range needs tenant, camera, from_us and to_us")
+    return [(key_of(each), time_of(each, "from_us"), time_of(each, "to_us")) for each in ranges]
+
+
 def end_record() -> bytes:
     """The record after the last one of a time range."""
     return pack_record(HeaderTemplate(None, 0, 0), RecordKind.END, 0, b"")
@@ -128,6 +145,38 @@ def answer_from_json(values: Json) -> UnsealedFileList:
             )
         )
     except (KeyError, TypeError, ValueError) as error:
+        raise InvalidResponseError(f"the recorder's answer cannot be read: {error!r}") from None
+
+
+def answers_to_json(answers: Sequence[UnsealedFileList]) -> Json:
+    """Encode the answer to `where_many`, without files that were opened or sealed meanwhile."""
+    files: dict[str, Json] = {}
+    for answer in answers:
+        for file in answer.files:
+            listed = files.setdefault(file.path.name, {"epoch": file.epoch, "entries": []})
+            listed["entries"].append(file.entries)
+    whole = {name: file for name, file in files.items() if len(file["entries"]) == len(answers)}
+    return {"ok": True, "files": whole}
+
+
+def answers_from_json(values: Json, count: int) -> dict[str, UnsealedEntries]:
+    """Decode the answer to `where_many` for `count` ranges.
+
+    Raises:
+        InvalidResponseError: the answer is not valid.
+    """
+    try:
+        return {
+            name: UnsealedEntries(
+                int(file["epoch"]),
+                [
+                    [IndexEntry._make(map(int, entry)) for entry in file["entries"][number]]
+                    for number in range(count)
+                ],
+            )
+            for name, file in values["files"].items()
+        }
+    except (LookupError, AttributeError, OverflowError, TypeError, ValueError) as error:
         raise InvalidResponseError(f"the recorder's answer cannot be read: {error!r}") from None
 
 

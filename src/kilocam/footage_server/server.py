@@ -19,6 +19,7 @@ from kilocam.footage_server import protocol
 from kilocam.footage_server.errors import FootageServerError, RequestRefusedError
 from kilocam.footage_server.live_follower import QUEUE_BYTES, LiveFollower
 from kilocam.record import Archive, LogStatus, UnsealedFileList
+from kilocam.record.read.batch_reader import CameraRange
 
 _MAX_CONNECTIONS = 256
 MAX_INLINE_ENTRIES = 300
@@ -172,6 +173,8 @@ class FootageServer:
                 await self._line(writer, protocol.status_to_json(self._writer.status()))
             case "where":
                 await self._send(writer, await self._where(request))
+            case "where_many":
+                await self._send(writer, await self._where_many(protocol.ranges_of(request)))
             case "range":
                 await self._range(writer, request)
                 return False
@@ -180,7 +183,7 @@ class FootageServer:
                 return False
             case other:
                 raise RequestRefusedError(
-                    f"unknown op {other!r}; use range, follow, where or status"
+                    f"unknown op {other!r}; use range, follow, where, where_many or status"
                 )
         return True
 
@@ -196,6 +199,15 @@ class FootageServer:
         """Encode the answer to `where`."""
         answer = self._writer.where(key, from_us, to_us)
         return protocol.encode_line(protocol.answer_to_json(answer))
+
+    async def _where_many(self, ranges: list[CameraRange]) -> bytes:
+        def find() -> bytes:
+            answers = [self._writer.where(*each) for each in ranges]
+            return protocol.encode_line(protocol.answers_to_json(answers))
+
+        if sum(self._writer.unsealed(key) for key, _, _ in ranges) <= MAX_INLINE_ENTRIES:
+            return find()
+        return await asyncio.get_running_loop().run_in_executor(self._lookup_thread, find)
 
     async def _line(self, writer: asyncio.StreamWriter, values: protocol.Json) -> None:
         await self._send(writer, protocol.encode_line(values))

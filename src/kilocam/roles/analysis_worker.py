@@ -24,6 +24,7 @@ from kilocam.core import CameraKey, GapCause
 from kilocam.core.accelerators import split_accelerator
 from kilocam.footage_server import UnsealedFileClient
 from kilocam.record import Archive
+from kilocam.record.read.batch_reader import BatchReader
 
 
 def analysis_worker_command(
@@ -75,12 +76,30 @@ def with_footage(
     return read_and_analyse
 
 
+def read_batch(reader: BatchReader, tasks: Sequence[AnalysisTask]) -> list[AnalysisTask]:
+    """Add the usual footage of tasks; all else is left to `with_footage`."""
+    ranges = {
+        number: (task.key, *task.footage_range)
+        for number, task in enumerate(tasks)
+        if task.footage_range is not None and task.sub_stream is None
+    }
+    completed = list(tasks)
+    for number, footage in zip(ranges, reader.read([*ranges.values()]), strict=True):
+        if footage is not None:
+            completed[number] = replace(tasks[number], footage=footage)
+    return completed
+
+
 def read_ahead(archive: Archive, task: AnalysisTask) -> AnalysisTask:
     """Add the footage from this machine's disks; all else is left to `with_footage`."""
     if task.footage_range is not None and task.sub_stream is None and not archive.has_sources:
         with suppress(FootageError):
             return replace(task, footage=_read(archive, task, task.key, *task.footage_range))
     return task
+
+
+def _read_each_ahead(archive: Archive, tasks: Sequence[AnalysisTask]) -> list[AnalysisTask]:
+    return [read_ahead(archive, task) for task in tasks]
 
 
 def _read(
@@ -115,9 +134,15 @@ def main() -> None:
     accelerator, (_, kind, detector, *paths) = split_accelerator(sys.argv)
     models, ranges, *log = map(Path, paths)
     pipes = prepare_process(kind, accelerator)
-    archive = Archive(log, UnsealedFileClient([ranges])) if log else _open_installation(ranges)
+    if log:
+        recorder = UnsealedFileClient([ranges])
+        archive = Archive(log, recorder)
+        first_step = partial(read_batch, BatchReader(log, recorder.where_many))
+    else:
+        archive = _open_installation(ranges)
+        first_step = partial(_read_each_ahead, archive)
     load = partial(load_analyser, models, detector, accelerator=accelerator)
-    serve_tasks(lambda: with_footage(archive, load().analyse), *pipes, partial(read_ahead, archive))
+    serve_tasks(lambda: with_footage(archive, load().analyse), *pipes, first_step)
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ import os
 import resource
 import signal
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, BinaryIO
@@ -60,11 +60,11 @@ def serve_tasks(
     prepare: Callable[[], Callable[[Any], Outcome]],
     tasks: BinaryIO,
     answers: BinaryIO,
-    first_step: Callable[[Any], object] = lambda task: task,
+    first_step: Callable[[list[Any]], Sequence[object]] = lambda batch: batch,
 ) -> None:
     """Answer tasks until standard input closes; `prepare` loads the models.
 
-    `first_step` completes each task of a batch before any is done. Its code then stays in the
+    `first_step` completes the tasks of a batch before any is done. Its code then stays in the
     processor's caches. `Any`: the pool and the worker are started for the same kind of task.
     """
     # Kept open, because opening the file takes ten times as long as reading it.
@@ -90,7 +90,7 @@ def serve_tasks(
     answer(WorkerReady())
     while (batch := read_tasks(tasks)) is not None:
         try:
-            done = [_do_task(do, task) for task in list(map(first_step, batch))]
+            done = [_do_task(do, task) for task in first_step(batch)]
             answer(BatchDone(answers=done, rss_bytes=rss_bytes()))
         except Exception as error:
             answer(WorkerFailed(text=format_error(error)))  # else the parent sees only a crash

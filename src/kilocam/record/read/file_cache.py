@@ -57,9 +57,10 @@ class FileCache:
 
     def files(self) -> Sequence[LogFile]:
         """All files, oldest first."""
-        return self._current_listing().files
+        return self.current_listing().files
 
-    def _current_listing(self) -> FileListing:
+    def current_listing(self) -> FileListing:
+        """The files as they are now."""
         parts = tuple(directory.files() for directory in self._directories)
         with self._lock:
             if any(map(is_not, parts, self._parts)) or len(parts) != len(self._parts):
@@ -80,7 +81,7 @@ class FileCache:
         With `outline` a sealed file in which the camera has no hole gives a single entry. So the
         timeline of a day with 10,000 files needs no entries of these files.
         """
-        listing = self._current_listing()
+        listing = self.current_listing()
         for log_file in listing.sealed(from_us, to_us):
             found = self._sealed_entries(log_file, key, outline=outline)
             if found is not None:
@@ -115,7 +116,7 @@ class FileCache:
             scan = self.scan(log_file)
             return (scan.epoch, scan.index.entries(key)) if scan else (0, [])
         with contextlib.suppress(FileNotFoundError):
-            stored = self._checked_file(log_file.path)
+            stored = self.checked_file(log_file.path)
             if isinstance(stored, SealedFile):
                 try:
                     return stored.epoch, self._entries(stored, key)
@@ -132,7 +133,7 @@ class FileCache:
         with sealed.path.open("rb") as opened:
             return sealed.entries(opened.fileno(), row)
 
-    def _checked_file(self, path: Path) -> SealedFile | DamagedFile:
+    def checked_file(self, path: Path) -> SealedFile | DamagedFile:
         """A sealed file with a checked index, or a scan of its records if the index is damaged.
 
         Raises:
@@ -228,7 +229,7 @@ class FileCache:
             scan = self.scan(log_file)
             return scan.index.keys() if scan else []
         with contextlib.suppress(FileNotFoundError):
-            stored = self._checked_file(log_file.path)
+            stored = self.checked_file(log_file.path)
             if isinstance(stored, DamagedFile):
                 return stored.index.keys()
             return [key for key, _ in stored.index_head.rows()]
