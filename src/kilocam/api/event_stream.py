@@ -6,7 +6,7 @@ The server stores only the cursor of a client, so slow clients need no memory.
 """
 
 import asyncio
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing
 from functools import partial
 
@@ -55,7 +55,7 @@ from kilocam.fleet import Role
 
 RETRY_S = 2.0
 STREAM, SOCKET = "/v1/events/stream", "/v1/events/ws"
-_Changes = AsyncGenerator[tuple[ChangeCursor, Event | None], None]
+_Changes = AsyncGenerator[tuple[ChangeCursor, Sequence[Event]], None]
 
 
 class EventStreamRoutes:
@@ -138,9 +138,9 @@ class EventStreamRoutes:
         return caller, wanted, after
 
     async def _changes(self, caller: Caller, wanted: EventFilter, after: ChangeCursor) -> _Changes:
-        """Cursors, each with its event, or without one as a keepalive."""
+        """The events that came together and the cursor after them; no events: a keepalive."""
         with self._listeners.count():
-            yield after, None
+            yield after, ()
             while not self._feed.stopped:
                 try:
                     events = await self._feed.next(caller.tenant, after, KEEPALIVE_S)
@@ -148,30 +148,27 @@ class EventStreamRoutes:
                     await asyncio.sleep(RETRY_S)
                     events = ()
                 matching = [event for event in events if matches_filter(wanted, event)]
-                for event in await self._cameras.redact_events(caller, matching):
-                    yield event.changed, event
+                shown = await self._cameras.redact_events(caller, matching)
                 if events:
                     after = events[-1].changed
-                else:
-                    yield after, None
+                if shown or not events:
+                    yield after, shown
 
 
 async def _format_changes(changes: _Changes) -> AsyncGenerator[str, None]:
     async with aclosing(changes):
-        async for cursor, event in changes:
-            yield (
-                format_keepalive(cursor)
-                if event is None
-                else format_event("event", _json(event), cursor)
-            )
+        async for cursor, events in changes:
+            texts = [format_event("event", _json(event), event.changed) for event in events]
+            yield "".join(texts) or format_keepalive(cursor)
 
 
 async def _send_changes(socket: WebSocket, changes: _Changes) -> None:
     async with aclosing(changes):
-        async for cursor, event in changes:
-            body = "null" if event is None else _json(event)
-            async with asyncio.timeout(SEND_TIMEOUT_S):
-                await socket.send_text(f'{{"after": "{cursor}", "event": {body}}}')
+        async for last, events in changes:
+            messages = [(event.changed, _json(event)) for event in events] or [(last, "null")]
+            for cursor, body in messages:
+                async with asyncio.timeout(SEND_TIMEOUT_S):
+                    await socket.send_text(f'{{"after": "{cursor}", "event": {body}}}')
 
 
 def _json(event: Event) -> str:

@@ -1,9 +1,10 @@
 """Messages to all processes that listen now. The server does not store them: they may be lost."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import AsyncGenerator, Callable
 from contextlib import suppress
 
+import nats.errors
 from nats.aio.msg import Msg
 
 from kilocam.bus.connection import BusConnection, map_nats_errors
@@ -41,3 +42,35 @@ class Broadcast:
             except BusError:  # the connection logs it
                 pass
             await asyncio.sleep(_WAIT_S)
+
+
+async def watch_subject(connection: BusConnection, subject: str) -> AsyncGenerator[None, None]:
+    """Yield after each subscription, and once for all messages since the last time.
+
+    This needs no consumer and decodes nothing, and a stream need not have stored the message yet.
+    """
+    news = asyncio.Event()
+
+    async def receive(_: Msg) -> None:
+        news.set()
+
+    while True:
+        try:
+            session = await connection.wait(None)
+            with map_nats_errors(connection.target.redacted_url):
+                subscription = await session.client.subscribe(subject, cb=receive)
+        except BusError:  # the connection logs it
+            await asyncio.sleep(_WAIT_S)
+            continue
+        lost = asyncio.ensure_future(session.lost.wait())
+        lost.add_done_callback(lambda _: news.set())
+        try:
+            while not lost.done():
+                news.clear()
+                yield
+                await news.wait()
+        finally:
+            lost.cancel()
+            if not session.lost.is_set():
+                with suppress(OSError, nats.errors.Error):
+                    await subscription.unsubscribe()

@@ -9,7 +9,7 @@ from typing import TypeVar
 
 import nats.errors
 
-from kilocam.bus.broadcast import Broadcast
+from kilocam.bus.broadcast import Broadcast, watch_subject
 from kilocam.bus.connection import BusConnection, BusSession, BusTarget, map_nats_errors
 from kilocam.bus.dead_letters import DeadLetterQueue
 from kilocam.bus.errors import BusBusy, BusError, BusUnavailable
@@ -34,7 +34,7 @@ from kilocam.bus.ordered_consumer import (
     read_values,
 )
 from kilocam.bus.peers import PeerGroup
-from kilocam.bus.publisher import ID_HEADER, Publisher
+from kilocam.bus.publisher import EXPECTED_ID_HEADER, ID_HEADER, Publisher
 from kilocam.bus.task_restarter import TaskRestarter
 from kilocam.bus.work_queue import Job, WorkOptions, read_jobs
 from kilocam.core import Clock, StreamPosition, SystemClock
@@ -230,6 +230,30 @@ class Bus:
                 if loop.time() + _BUSY_S >= until:
                     raise
                 await asyncio.sleep(_BUSY_S)
+
+    async def send_in_order(self, messages: Iterable[tuple[str, object, str]]) -> int:
+        """Send (subject, value, id) of one stream at once; returns how many of the first it has.
+
+        The server stores each message only right after the one before it, so none overtakes a lost
+        one. Pass the others to `send`, which reports their errors.
+        """
+        acks: list[asyncio.Future[int]] = []
+        after: dict[str, str] = {}
+        with suppress(BusError):
+            if is_in_cluster(self._connection.session().client):
+                return 0  # its leader may note the id of a message that is refused afterwards
+            for subject, value, id_ in messages:
+                schema, body = self._codec.encode(value)
+                headers = {SCHEMA_HEADER: schema, ID_HEADER: id_, **after}
+                acks.append(self._publisher.publish(subject, headers, body))
+                after = {EXPECTED_ID_HEADER: id_}
+        if acks:
+            await asyncio.wait(acks)
+        return next((at for at, ack in enumerate(acks) if ack.exception()), len(acks))
+
+    def watch(self, subject: str) -> AsyncGenerator[None, None]:
+        """Yield whenever messages were sent to a subject, or may have been missed; without end."""
+        return watch_subject(self._connection, subject)
 
     def read(
         self,

@@ -21,10 +21,11 @@ from kilocam.bus.jetstream_config import is_in_cluster
 
 ID_HEADER = "Nats-Msg-Id"
 EXPECTED_REVISION_HEADER = "Nats-Expected-Last-Subject-Sequence"
+EXPECTED_ID_HEADER = "Nats-Expected-Last-Msg-Id"
 
 _SWEEP_S = 0.25
-_WRONG_REVISION = (10071, 10164)
-"""A cluster gives the second code while another write of the key is under way."""
+_WRONG_REVISION = (10070, 10071, 10164)
+"""Another last id, another last sequence; a cluster: another write of the key is under way."""
 _HEADERS_ALLOWANCE = 4096
 
 _REMEDY = (

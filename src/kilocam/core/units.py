@@ -35,7 +35,7 @@ def now_us() -> int:
 
 def format_time(wall_us: int) -> str:
     """RFC 3339 in UTC with microseconds: `2026-11-23T21:40:14.000001Z`."""
-    return (_EPOCH + wall_us * _US).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    return (_EPOCH + wall_us * _US).isoformat("T", "microseconds").removesuffix("+00:00") + "Z"
 
 
 def parse_time(text: str) -> int:

@@ -14,7 +14,7 @@ after reading another one always follows it.
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from itertools import groupby
@@ -56,6 +56,8 @@ class OutboxMessage:
 
 
 Publish = Callable[[OutboxMessage], Awaitable[None]]
+PublishTogether = Callable[[Sequence[OutboxMessage]], Awaitable[int]]
+"""Publishes the first messages of a tenant at once and returns their number; others go singly."""
 
 
 class Outbox:
@@ -66,8 +68,10 @@ class Outbox:
         self._url = url
         self.failures = 0
         """Rounds that failed since the start."""
+        self._was_full = False
+        """The last batch reached a limit, so more messages may wait."""
 
-    async def drain(self, publish: Publish) -> int:
+    async def drain(self, publish: Publish, together: PublishTogether | None = None) -> int:
         """Publish one batch; returns the number of messages, 0 if none wait.
 
         If `publish` raises, the messages published before are deleted first.
@@ -79,9 +83,13 @@ class Outbox:
             done: list[int] = []
             tenants = groupby(messages, key=attrgetter("tenant"))
             by_tenant = [list(of_one) for _, of_one in tenants]
-            await asyncio.gather(*(_publish_all(m, publish, done, failed) for m in by_tenant))
+            await asyncio.gather(
+                *(_publish_all(m, publish, together, done, failed) for m in by_tenant)
+            )
             if done:
-                async with self._pool.transaction(context) as transaction:
+                # No wait for the disk: if a power cut undoes this, messages are published again.
+                unsynced = {**context, "synchronous_commit": "off"}
+                async with self._pool.transaction(unsynced) as transaction:
                     await transaction.execute(_SQL["outbox_done"], done)
         if failed:
             raise failed[0]
@@ -95,7 +103,7 @@ class Outbox:
             row = await transaction.fetchrow(_SQL["outbox_waiting"])
         return (row["waiting"], row["oldest_us"]) if row else (0, None)
 
-    async def run(self, publish: Publish) -> None:
+    async def run(self, publish: Publish, together: PublishTogether | None = None) -> None:
         """Publish messages until cancelled, on notification and at least every second.
 
         Errors are counted and logged, and the round is repeated after up to 5 s.
@@ -106,8 +114,7 @@ class Outbox:
                 async with _Alarm(self._url) as alarm:
                     while True:
                         alarm.reset()
-                        # With fewer messages, no limit of a batch was reached.
-                        while await self.drain(publish) >= min(_TENANTS, _BATCH):
+                        while await self.drain(publish, together) and self._was_full:
                             retry.succeeded()
                         await alarm.wait(_POLL_S)
                         retry.succeeded()
@@ -127,16 +134,23 @@ class Outbox:
         if not tenants:
             return []
         rows = await transaction.fetch(_SQL["outbox_rows"], tenants, _BATCH)
+        self._was_full = len(tenants) == _TENANTS or len(rows) == _BATCH
         messages = [OutboxMessage(**row) for row in rows]
         return sorted(messages, key=attrgetter("tenant", "id"))
 
 
 async def _publish_all(
-    messages: list[OutboxMessage], publish: Publish, done: list[int], failed: list[Exception]
+    messages: list[OutboxMessage],
+    publish: Publish,
+    together: PublishTogether | None,
+    done: list[int],
+    failed: list[Exception],
 ) -> None:
     try:
         async with asyncio.timeout(_PUBLISH_S):
-            for message in messages:
+            count = await together(messages) if together else 0
+            done += [message.id for message in messages[:count]]
+            for message in messages[count:]:
                 await publish(message)
                 done.append(message.id)
     except Exception as error:  # noqa: BLE001 - handed to the caller after the commit

@@ -9,6 +9,7 @@ connection that did not answer in time is closed, never reused.
 import asyncio
 import json
 import random
+import re
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
@@ -28,6 +29,9 @@ _PG_EPOCH_US = 946_684_800_000_000
 _IDLE_IN_TRANSACTION_MS = 60_000
 _ROLLBACK_S = 1.0
 _KEEP_IDLE_S = 300.0
+_PUBLIC_SETTINGS = frozenset({"search_path", "synchronous_commit"})
+"""Their values are no secrets, so they may stand in the text of a statement."""
+_PLAIN_VALUE = re.compile(r'[\w", ]*', re.ASCII)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -121,16 +125,10 @@ class Pool:
     async def _begin(
         self, connection: "asyncpg.Connection[Any]", context: Mapping[str, str]
     ) -> None:
-        settings = ", ".join(
-            f"set_config(${2 * i + 1}, ${2 * i + 2}, true)" for i in range(len(context))
-        )
-        pairs = [part for pair in context.items() for part in pair]
         try:
             with map_driver_errors(self.where):
                 async with asyncio.timeout(self._limits.begin_s):
-                    await connection.execute("begin")
-                    # As parameters: other sessions of this login can see the text of statements.
-                    await connection.execute(f"select {settings}", *pairs)
+                    await _begin_with(connection, context)
         except BaseException as error:
             await self._undo(connection, error)
             raise
@@ -187,6 +185,19 @@ class Pool:
                     server_settings=_startup(self._application),
                 )
             return self._pool
+
+
+async def _begin_with(connection: "asyncpg.Connection[Any]", context: Mapping[str, str]) -> None:
+    """BEGIN and set the context; without secrets in one round trip."""
+    if context.keys() <= _PUBLIC_SETTINGS and all(map(_PLAIN_VALUE.fullmatch, context.values())):
+        calls = [f"set_config('{name}', '{value}', true)" for name, value in context.items()]
+        await connection.execute(f"begin; select {', '.join(calls)}")
+        return
+    await connection.execute("begin")
+    # As parameters: other sessions of this login can see the text of statements.
+    calls = [f"set_config(${2 * i + 1}, ${2 * i + 2}, true)" for i in range(len(context))]
+    pairs = [part for pair in context.items() for part in pair]
+    await connection.execute(f"select {', '.join(calls)}", *pairs)
 
 
 def _cut(connection: "asyncpg.Connection[Any]") -> None:

@@ -12,7 +12,7 @@ from typing_extensions import override
 from kilocam.api.access_log import log_only_warnings_on_terminal
 from kilocam.api.app import WebApp
 from kilocam.api.draining import Drain
-from kilocam.bus import EVENTS_STREAM, Bus
+from kilocam.bus import Bus
 from kilocam.core import CameraKey, now_us
 from kilocam.core.rules import Redactions
 from kilocam.database import TenantDatabase
@@ -32,7 +32,7 @@ from kilocam.roles.api_stores import open_stores
 from kilocam.roles.device_report_exchange import receive_device_reports
 from kilocam.roles.installation import Installation
 from kilocam.roles.message_schemas import create_bus
-from kilocam.supervisor.role_process import RoleProcess
+from kilocam.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
 _FINISH_S, _SHARED_FINISH_S = 5, 25
 """For running requests at a stop; longer if other servers take the new ones meanwhile."""
@@ -88,6 +88,7 @@ async def main(child: RoleProcess) -> None:
             work += shared.attach(installation, stores, application)
         elif installation.settings.storage.cold:
             work.append(copy_remaining_clips(application.clips))
+        freeze_garbage_collector()
         for task in work:
             stack.callback(asyncio.create_task(task).cancel)
         if shared:
@@ -119,7 +120,7 @@ async def _load_masks(fleet: Fleet) -> Mapping[CameraKey, Redactions]:
 
 def _change_notifications(bus: Bus) -> ChangeNotifications:
     """Messages about changed events of a tenant; there are none while the queue is down."""
-    return lambda tenant: bus.read(EVENTS_STREAM, f"insights.{tenant}.>", new_only=True)
+    return lambda tenant: bus.watch(f"insights.{tenant}.>")
 
 
 def _config(child: RoleProcess, installation: Installation, app: WebApp) -> uvicorn.Config:

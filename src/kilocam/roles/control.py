@@ -8,9 +8,10 @@ events and sends digests. It waits for the database; recorders need neither. Amo
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack
 from functools import partial
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from kilocam.bus import Bus
@@ -134,7 +135,7 @@ class _ControlLoop:
         await self._retry(self._prepare)
         async with asyncio.TaskGroup() as group:
             for outbox in self._control.outboxes():
-                group.create_task(outbox.run(self._publish))
+                group.create_task(outbox.run(self._publish, self._publish_together))
             if self._installation.settings.database.url:
                 group.create_task(follow_failovers(self._control))
             if self._installation.settings.mail.host:
@@ -239,12 +240,12 @@ class _ControlLoop:
             self._control, message.tenant, message.topic, message.body
         ):
             return
-        if message.topic.partition(".")[0] != EVENTS_TOPIC:
-            return
-        change = EventChange.from_body(message.body)
-        await self._bus.send(
-            event_subject(change), change, id=f"{message.tenant}/{message.id}", deadline_s=_SEND_S
-        )
+        if _is_change(message):
+            subject, change, id_ = _for_queue(message)
+            await self._bus.send(subject, change, id=id_, deadline_s=_SEND_S)
+
+    async def _publish_together(self, messages: Sequence[OutboxMessage]) -> int:
+        return await self._bus.send_in_order(map(_for_queue, takewhile(_is_change, messages)))
 
     async def _store_declared(self, declared: "DeclaredCameras") -> None:
         cameras = list(declared.cameras.values())
@@ -293,3 +294,13 @@ class _ControlLoop:
             await asyncio.to_thread(LocalAssignments(self._installation).write, self._listed)
             recorders = ", ".join(self._installation.recorder_names)
             _log.info("%d cameras are assigned to %s", len(cameras), recorders)
+
+
+def _is_change(message: OutboxMessage) -> bool:
+    return message.topic.partition(".")[0] == EVENTS_TOPIC
+
+
+def _for_queue(message: OutboxMessage) -> tuple[str, EventChange, str]:
+    """Subject, value and id of the change of an event."""
+    change = EventChange.from_body(message.body)
+    return event_subject(change), change, f"{message.tenant}/{message.id}"

@@ -223,7 +223,9 @@ class SupervisedChild:
             return "was stopped before it started"
         process = self._start_engine(spec, prepared)
         probing = asyncio.create_task(
-            probe_forever(spec.name, self._liveness, spec.probe, spec.probe_s)
+            probe_forever(
+                spec.name, self._liveness, spec.probe, spec.probe_s, spec.limits.silence_s
+            )
         )
         try:
             reason = await self._monitor(process, spec.stop_signal)

@@ -11,6 +11,8 @@ from kilocam.supervisor.child_spec import NeedsRestart, NotServing
 
 _LINE_LIMIT = 65_536
 _PROBE_EVERY_S = 1.0
+_PROBES_IN_SILENCE = 5
+"""A server that is ready is probed less often: a login to Postgres takes 10 ms of a core."""
 _FIRST_PROBES_S = 0.1
 
 _log = logging.getLogger(__name__)
@@ -99,9 +101,17 @@ class HeartbeatReader:
 
 
 async def probe_forever(
-    name: str, liveness: Liveness, probe: Callable[[], Awaitable[bool]], deadline_s: float
+    name: str,
+    liveness: Liveness,
+    probe: Callable[[], Awaitable[bool]],
+    deadline_s: float,
+    silence_s: float = 0.0,
 ) -> None:
-    """Probe a server every second; an answer after the deadline does not count."""
+    """Probe a server regularly; an answer after the deadline does not count.
+
+    After `silence_s` without an answer the server counts as frozen.
+    """
+    ready_every_s = max(_PROBE_EVERY_S, silence_s / _PROBES_IN_SILENCE)
     while True:
         try:
             async with asyncio.timeout(deadline_s):
@@ -119,4 +129,5 @@ async def probe_forever(
         except Exception as error:  # noqa: BLE001 - edge of a task; any failure is "did not answer"
             liveness.ready = False
             liveness.state = f"no answer: {str(error) or type(error).__name__}"
-        await asyncio.sleep(_PROBE_EVERY_S if liveness.alive else _FIRST_PROBES_S)
+        every_s = ready_every_s if liveness.ready else _PROBE_EVERY_S
+        await asyncio.sleep(every_s if liveness.alive else _FIRST_PROBES_S)

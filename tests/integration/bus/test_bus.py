@@ -215,6 +215,30 @@ async def test_recreated_stream_is_read_from_its_start(server: Server) -> None:
         assert delivered.value == Note(number=1)
 
 
+async def test_no_message_overtakes_a_lost_one(server: Server) -> None:
+    notes = [("gops.3.t", Note(number=number), str(number)) for number in range(6)]
+    async with connected(server.target) as bus:
+        assert await bus.send_in_order(notes[:2]) == 2
+        assert await bus.send_in_order(notes[:3]) == 3  # two are duplicates
+        assert await bus.send_in_order([notes[3], ("nowhere", *notes[4][1:]), notes[5]]) == 1
+        assert await read_numbers(bus, 3) == [0, 1, 2, 3]
+        assert await bus.send_in_order(notes[4:]) == 2
+        assert await read_numbers(bus, 3) == [0, 1, 2, 3, 4, 5]
+
+
+async def test_watcher_hears_of_messages_also_after_a_restart(server: Server) -> None:
+    async with connected(server.target) as bus, aclosing(bus.watch("insights.a.>")) as news:
+        async with asyncio.timeout(60):
+            await anext(news)
+            await bus.send("insights.a.gate", Note(number=1), id="1")
+            await anext(news)
+            server.kill()
+            await asyncio.to_thread(server.again)
+            await anext(news)
+            await bus.send("insights.a.gate", Note(number=2), id="2", deadline_s=60)
+            await anext(news)
+
+
 async def test_new_only_reader_skips_old_messages(server: Server) -> None:
     async with connected(server.target) as bus:
         await bus.send("insights.a", Note(number=1), id="1")

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from contextlib import suppress
 
 import pytest
@@ -79,6 +79,23 @@ async def test_messages_are_published_in_order_and_once(
     assert bus.numbers() == {"a": list(range(0, 600, 2)), "b": list(range(600))}
     assert await outbox.waiting() == (0, None)
     assert bus.messages[0].topic == "test"
+
+
+async def test_messages_that_were_not_published_together_follow_singly(
+    database: TenantDatabase, outbox: Outbox
+) -> None:
+    await put(database, "a", 1, 2, 3, 4)
+    bus = MemoryBus()
+    bus.refuse = {1, 2, 4}
+
+    async def first_two(messages: Sequence[OutboxMessage]) -> int:
+        bus.messages += messages[:2]
+        return 2
+
+    with pytest.raises(ConnectionError):
+        await outbox.drain(bus.publish, first_two)
+    assert (await outbox.waiting())[0] == 1
+    assert bus.numbers() == {"a": [1, 2, 3]}
 
 
 async def test_rolled_back_messages_are_not_published(
