@@ -7,11 +7,12 @@ such a window requests the partition through the outbox (`request_partitions`).
 
 import logging
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from datetime import UTC, date, datetime, timedelta
 from functools import lru_cache
 
 from kilocam.core import parse_timed_id
-from kilocam.database import SYSTEM, ControlDatabase, StatementTimeout, TenantDatabase, load_queries
+from kilocam.database import SYSTEM, ControlDatabase, SchemaLocation, StatementTimeout, TenantDatabase, load_queries
 
 _SQL = load_queries("kilocam.events")
 
@@ -28,6 +29,25 @@ DAY_US = 86_400_000_000
 DROP_WAIT_MS = 200
 """Time limit for the lock to drop a partition. Readers and writers of events wait that long at
 most."""
+_ROOM_FOR_UPDATES = "set (fillfactor = 45)"
+"""All rows of a page change in one statement. With room beside them, no index is written."""
+_TUNING = {
+    "window_count": _ROOM_FOR_UPDATES,
+    "stage_count": _ROOM_FOR_UPDATES,
+    # Windows are only read by their key. So ANALYZE samples a tenth of the usual rows, and sorts
+    # no JSON.
+    "window_state": ", ".join([
+        "set (autovacuum_analyze_scale_factor = 0.5)",
+        *(f"alter {name} set statistics 10"
+          for name in ("tenant", "camera", "start", "version", "outcome")),
+        *(f"alter {name} set statistics 0"
+          for name in ("ends", "partition", "queue_epoch", "queue_sequence", "looked", "changed",
+                       "stages")),
+    ]),
+    "contribution": "set (fillfactor = 100), alter box set statistics 0, "
+    "alter sights set statistics 0",
+}  # fmt: skip
+"""Settings that partitions do not inherit. A partition with a storage parameter is left alone."""
 _EVENT_ID_TOLERANCE_US = 60_000_000
 """Speech may begin slightly before the time in its event's id."""
 _log = logging.getLogger(__name__)
@@ -134,4 +154,14 @@ async def drop_partitions(control: ControlDatabase, before_us: int) -> list[str]
 async def _create_partitions_of_day(control: ControlDatabase, day: date) -> None:
     for location in await control.schema_locations():
         for table in PARTITIONED_TABLES:
-            await control.make_partition(location, table, day.isoformat())
+            name = await control.make_partition(location, table, day.isoformat())
+            if table in _TUNING:
+                await _tune(control, location, name, _TUNING[table])
+
+
+async def _tune(control: ControlDatabase, location: SchemaLocation, name: str, how: str) -> None:
+    with suppress(StatementTimeout):  # it is being vacuumed; the next round tries again
+        async with control.all_tenants(location) as transaction:
+            if not await transaction.fetchval(_SQL["is_tuned"], name):
+                await transaction.execute(_SQL["wait_briefly"], f"{DROP_WAIT_MS}ms")
+                await transaction.execute(f"alter table {name} {how}")

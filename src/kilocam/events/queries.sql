@@ -514,6 +514,10 @@ where i.inhparent = any(select to_regclass(name) from unnest($1::text[]) name)
   and c.relname ~ '_[0-9]{8}$' and to_date(right(c.relname, 8), 'YYYYMMDD') < $2::text::date
 order by right(c.relname, 8), 1;
 
+-- name: is_tuned
+-- Whether a table has a storage parameter.
+select reloptions is not null from pg_class where oid = $1::text::regclass;
+
 -- name: wait_briefly
 -- Limits how long this transaction waits for a lock, since later users of the table wait behind it.
 select set_config('lock_timeout', $1, true);
