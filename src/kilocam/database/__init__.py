@@ -46,7 +46,7 @@ from kilocam.database.tenant_placement import (
     SchemaLocation,
     Shard,
 )
-from kilocam.database.transaction import Row, Transaction
+from kilocam.database.transaction import Row, Transaction, integer_array, text_array
 
 __all__ = [
     "ADMIN",
@@ -82,10 +82,12 @@ __all__ = [
     "bootstrap",
     "check_url",
     "has_other_keys",
+    "integer_array",
     "load_queries",
     "map_database_errors",
     "ping",
     "redact_url",
     "scram_verifier",
     "socket_url",
+    "text_array",
 ]

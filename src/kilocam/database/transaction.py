@@ -1,6 +1,6 @@
 """An open transaction: runs statements, returns rows, raises our errors."""
 
-from collections.abc import AsyncIterator, Iterable, Mapping
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from typing import Any
 
@@ -10,6 +10,23 @@ from kilocam.database.error_mapping import map_driver_errors
 
 Row = Mapping[str, Any]
 """A row by column name. `Any`: the type depends on the query."""
+
+
+def integer_array(values: Iterable[int]) -> str:
+    """An array as text, for `$1::text::bigint[]`.
+
+    For hundreds of rows: the driver asks each element of a list whether it is another list, which
+    costs five times as much.
+    """
+    return f"{{{','.join(map(str, values))}}}"
+
+
+def text_array(values: Sequence[str]) -> str:
+    """The same for `$1::text::text[]`."""
+    joined = "".join(values)
+    if "\\" in joined or '"' in joined:
+        values = [each.replace("\\", "\\\\").replace('"', '\\"') for each in values]
+    return '{"' + '","'.join(values) + '"}' if values else "{}"
 
 
 class Transaction:

@@ -12,7 +12,14 @@ from datetime import UTC, date, datetime, timedelta
 from functools import lru_cache
 
 from kilocam.core import parse_timed_id
-from kilocam.database import SYSTEM, ControlDatabase, SchemaLocation, StatementTimeout, TenantDatabase, load_queries
+from kilocam.database import (
+    SYSTEM,
+    ControlDatabase,
+    SchemaLocation,
+    StatementTimeout,
+    TenantDatabase,
+    load_queries,
+)
 
 _SQL = load_queries("kilocam.events")
 

@@ -32,16 +32,19 @@ returning event::text as id, camera, start as start_us;
 
 -- name: put_analysed_windows
 -- Saves and counts new analysed windows; returns these and ignores known ones. One JSON text for
--- all rows is faster than one for each.
+-- all rows is faster than one for each. Seconds are multiplied apart, as the product is a float.
 with put as (
   insert into window_state (tenant, camera, start, version, ends, outcome, partition, queue_epoch,
     queue_sequence, looked, changed, stages)
-  select $1, camera, start, version, ends, 'looked', partition, epoch, sequence, looked,
+  select $1, camera, start, version, start + length_us * interval '1 microsecond', 'looked',
+    partition, epoch, sequence, timestamptz 'epoch' + looked_us * interval '1 microsecond',
     nullif(changed, 'null'), stages
-  from rows from (unnest($2::text[], $3::timestamptz[], $4::text[], $5::timestamptz[],
-    $6::smallint[], $7::bigint[], $8::bigint[], $9::timestamptz[]),
+  from rows from (unnest($2::text::text[], $3::text::bigint[], $4::text::text[], $5::text::bigint[],
+    $6::text::smallint[], $7::text::bigint[], $8::text::bigint[], $9::text::bigint[]),
     jsonb_array_elements($10::jsonb), jsonb_array_elements($11::jsonb))
-    each (camera, start, version, ends, partition, epoch, sequence, looked, changed, stages)
+    each (camera, start_us, version, length_us, partition, epoch, sequence, looked_us, changed, stages)
+  cross join lateral (select timestamptz 'epoch' + start_us / 1000000 * interval '1 second'
+    + start_us % 1000000 * interval '1 microsecond' as start) exact
   on conflict (tenant, camera, start, version) do nothing
   returning camera, start, version, partition
 ), counted as (
@@ -61,8 +64,13 @@ select camera, start as start_us from put;
 with put as (
   insert into window_state (tenant, camera, start, version, ends, outcome, partition, queue_epoch,
     queue_sequence)
-  select $1, each.* from unnest($2::text[], $3::timestamptz[], $4::text[], $5::timestamptz[],
-    $6::text[], $7::smallint[], $8::bigint[], $9::bigint[]) each
+  select $1, camera, start, version, start + length_us * interval '1 microsecond', outcome,
+    partition, epoch, sequence
+  from unnest($2::text::text[], $3::text::bigint[], $4::text::text[], $5::text::bigint[],
+    $6::text::smallint[], $7::text::bigint[], $8::text::bigint[], $9::text::text[])
+    each (camera, start_us, version, length_us, partition, epoch, sequence, outcome)
+  cross join lateral (select timestamptz 'epoch' + start_us / 1000000 * interval '1 second'
+    + start_us % 1000000 * interval '1 microsecond' as start) exact
   on conflict (tenant, camera, start, version) do nothing
   returning camera, start, version, outcome, partition
 )

@@ -146,11 +146,11 @@ class CameraHealthMonitor:
             for label in lasting[camera]
         ]  # fmt: skip
         for camera, check in state.checks.items():
-            report, known = statuses.get(CameraKey(tenant, camera)), lasting.get(camera, set())
+            report, known = statuses.get(check.key), lasting.get(camera, ())
             for verdict in check.observe(now_us, report, offsets.get(camera), known):
-                if verdict.label in known or (verdict.is_present and verdict.label != "offline"):
+                if verdict.label in known or verdict.label != "offline":
                     verdicts.append(verdict)
-                elif verdict.is_present:
+                else:
                     verdicts += await self._from_last_footage(state, verdict)
         if verdicts:
             await self._store.apply(tenant, verdicts)

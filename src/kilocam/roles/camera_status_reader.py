@@ -114,8 +114,8 @@ def _parse(text: str) -> dict[CameraKey, ReportedCameraStatus]:
         return {}  # damaged by a power cut; the recorder soon replaces it
     parsed = {}
     for line in lines:
-        key = CameraKey(str(line["tenant"]), str(line["camera"]))
-        # A machine with a newer release may report more.
-        values = {name: value for name, value in line.items() if name in _FIELDS}
+        key, values = CameraKey(str(line.pop("tenant")), str(line.pop("camera"))), line
+        if not _FIELDS.issuperset(line):  # a machine with a newer release may report more
+            values = {name: value for name, value in line.items() if name in _FIELDS}
         parsed[key] = ReportedCameraStatus(**values)  # type: ignore[arg-type]  # written by CameraStatusWriter
     return parsed

@@ -6,7 +6,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH
-from kilocam.analysis.health.features import MEASURES, measure_grey, strongest_contrast
+from kilocam.analysis.health.features import (
+    MEASURES,
+    blend_edges,
+    measure_grey,
+    multiply_edges,
+    strongest_contrast,
+)
 from kilocam.analysis.health.frozen_picture import count_changed, count_equal
 
 pytestmark = pytest.mark.skipif(MEASURES is None, reason="the compiled module is not built")
@@ -29,6 +35,10 @@ def test_measures_of_a_picture(seed, contrast, step):
     assert compiled == pytest.approx(expected, rel=1e-5, abs=1e-4)
     difference = np.frombuffer(edges, np.float32) - np.frombuffer(expected_edges, np.float32)
     assert np.abs(difference).max() < 1e-5
+    both = edges, measure_grey(other)[-1]
+    assert MEASURES.multiply_edges(*both) == pytest.approx(multiply_edges(*both), abs=1e-5)
+    blends = (blend(*both, step / 255) for blend in (MEASURES.blend_edges, blend_edges))
+    assert np.allclose(*(np.frombuffer(each, np.float32) for each in blends), atol=1e-5)
     assert MEASURES.count_changed(grey, other, step) == count_changed(grey, other, step)
 
 

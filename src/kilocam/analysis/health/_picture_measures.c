@@ -90,6 +90,42 @@ static PyObject *measure_grey(PyObject *Py_UNUSED(module), PyObject *arguments) 
                          (const char *)edges, (Py_ssize_t)sizeof edges);
 }
 
+static double product_of(const float *one, const float *other) {
+    enum { SUMS = 2 * LANES };
+    float sums[SUMS] = {0};
+    for (int i = 0; i < 2 * EDGES; i += SUMS)
+        for (int k = 0; k < SUMS; k++) sums[k] += one[i + k] * other[i + k];
+    double product = 0;
+    for (int k = 0; k < SUMS; k++) product += sums[k];
+    return product;
+}
+
+static int are_edges(const char *bytes, Py_ssize_t size) {
+    return size == sizeof(float[2 * EDGES]) && (uintptr_t)bytes % _Alignof(float) == 0;
+}
+
+static PyObject *multiply_edges(PyObject *Py_UNUSED(module), PyObject *arguments) {
+    const char *one, *other;
+    Py_ssize_t one_size, other_size;
+    if (!PyArg_ParseTuple(arguments, "y#y#", &one, &one_size, &other, &other_size)) return NULL;
+    if (!are_edges(one, one_size) || !are_edges(other, other_size)) return wrong_size();
+    return PyFloat_FromDouble(product_of((const float *)one, (const float *)other));
+}
+
+static PyObject *blend_edges(PyObject *Py_UNUSED(module), PyObject *arguments) {
+    const char *usual, *new;
+    Py_ssize_t usual_size, new_size;
+    float rate, edges[2 * EDGES];
+    if (!PyArg_ParseTuple(arguments, "y#y#f", &usual, &usual_size, &new, &new_size, &rate))
+        return NULL;
+    if (!are_edges(usual, usual_size) || !are_edges(new, new_size)) return wrong_size();
+    const float *one = (const float *)usual, *other = (const float *)new;
+    for (int i = 0; i < 2 * EDGES; i++) edges[i] = one[i] + rate * (other[i] - one[i]);
+    float scale = (float)(1 / fmax(sqrt(product_of(edges, edges)), 1e-6));
+    for (int i = 0; i < 2 * EDGES; i++) edges[i] *= scale;
+    return PyBytes_FromStringAndSize((const char *)edges, sizeof edges);
+}
+
 static PyObject *count_changed(PyObject *Py_UNUSED(module), PyObject *arguments) {
     const uint8_t *before, *now;
     Py_ssize_t before_size, size;
@@ -148,6 +184,8 @@ static PyObject *strongest_contrast(PyObject *Py_UNUSED(module), PyObject *argum
 
 static PyMethodDef functions[] = {
     {"measure_grey", measure_grey, METH_VARARGS, NULL},
+    {"multiply_edges", multiply_edges, METH_VARARGS, NULL},
+    {"blend_edges", blend_edges, METH_VARARGS, NULL},
     {"count_changed", count_changed, METH_VARARGS, NULL},
     {"count_equal", count_equal, METH_VARARGS, NULL},
     {"strongest_contrast", strongest_contrast, METH_VARARGS, NULL},

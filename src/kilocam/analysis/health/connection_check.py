@@ -1,6 +1,6 @@
 """Finds the faults of one camera in its recorder's reports: offline, wrong clock, low rates."""
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Mapping
 from typing import Any, Protocol
 
 from kilocam.analysis.health.usual_rate import RateLimits, UsualRate
@@ -47,7 +47,7 @@ class ConnectionCheck:
     """
 
     def __init__(self, key: CameraKey, saved: Mapping[str, Any], lasting: Collection[str]) -> None:
-        self._key = key
+        self.key = key
         self._rates = {
             label: UsualRate(limits, saved.get(label, {}), is_low=label in lasting)
             for label, limits in _RATES.items()
@@ -64,8 +64,10 @@ class ConnectionCheck:
         report: RecorderReport | None,
         onvif_offset_us: int | None,
         lasting: Collection[str],
-    ) -> Iterator[FaultVerdict]:
-        """Yield what is certain now. `offline` begins when it was noticed; the caller knows better.
+    ) -> tuple[FaultVerdict, ...]:
+        """The faults that are certainly present, and those of `lasting` that have certainly ended.
+
+        `offline` begins when it was noticed; the caller knows better.
 
         Args:
             now_us: the time.
@@ -78,41 +80,46 @@ class ConnectionCheck:
             is_known = report is not None and report.state != "unknown"
             text = "the camera sends no video" if is_known else "no recorder reports the camera"
             self._seen.pop("wrong_clock", None)
-            yield from self._confirm("offline", now_us, _OFFLINE_US, text)
-            return
-        yield from self._confirm("offline", now_us, _OFFLINE_US, "")
+            return self._confirm("offline", now_us, _OFFLINE_US, text, lasting)
+        verdicts = self._confirm("offline", now_us, _OFFLINE_US, "", lasting)
         offset_s = report.clock_offset_s if onvif_offset_us is None else onvif_offset_us / S
         if offset_s is not None or now_us - report.since_us > _CLOCK_US:
             limit_s = _CLOCK_RIGHT_S if "wrong_clock" in lasting else _CLOCK_WRONG_S
             text = _clock_text(offset_s) if offset_s and abs(offset_s) > limit_s else ""
-            yield from self._confirm("wrong_clock", now_us, _CLOCK_US, text)
+            verdicts += self._confirm("wrong_clock", now_us, _CLOCK_US, text, lasting)
         if now_us - report.since_us >= _SETTLING_US:
-            yield from self._check_rate("low_frame_rate", now_us, report.fps)
+            verdicts += self._check_rate("low_frame_rate", now_us, report.fps, lasting)
             if "low_bit_rate" in lasting or _EXPLAIN_LOW_BIT_RATE.isdisjoint(lasting):
-                yield from self._check_rate("low_bit_rate", now_us, report.bitrate_bps / 1000)
+                kbit_s = report.bitrate_bps / 1000
+                verdicts += self._check_rate("low_bit_rate", now_us, kbit_s, lasting)
+        return verdicts
 
     def _confirm(
-        self, label: FaultLabel, now_us: int, wait_us: int, text: str
-    ) -> Iterator[FaultVerdict]:
+        self, label: FaultLabel, now_us: int, wait_us: int, text: str, lasting: Collection[str]
+    ) -> tuple[FaultVerdict, ...]:
         """`text` describes the fault, and is empty without it."""
         is_present, since_us = self._seen.get(label, (None, now_us))
         if is_present != bool(text) or since_us > now_us:
             self._seen[label] = bool(text), now_us
-        elif now_us - since_us >= wait_us:
-            yield FaultVerdict(
-                key=self._key, label=label, is_present=bool(text), since_us=since_us, at_us=now_us,
+        elif now_us - since_us >= wait_us and (text or label in lasting):
+            return (FaultVerdict(
+                key=self.key, label=label, is_present=bool(text), since_us=since_us, at_us=now_us,
                 text=text,
-            )  # fmt: skip
+            ),)  # fmt: skip
+        return ()
 
-    def _check_rate(self, label: FaultLabel, now_us: int, value: float) -> Iterator[FaultVerdict]:
+    def _check_rate(
+        self, label: FaultLabel, now_us: int, value: float, lasting: Collection[str]
+    ) -> tuple[FaultVerdict, ...]:
         rate = self._rates[label]
-        if rate.observe(now_us, value):
-            unit, digits = ("fps", 1) if label == "low_frame_rate" else ("kbit/s", 0)
-            usual = rate.usual(now_us)
-            yield FaultVerdict(
-                key=self._key, label=label, is_present=rate.is_low, since_us=rate.since_us,
-                at_us=now_us, text=f"{rate.rate:.{digits}f} {unit}, usually {usual:.{digits}f}",
-            )  # fmt: skip
+        if not rate.observe(now_us, value) or not (rate.is_low or label in lasting):
+            return ()
+        unit, digits = ("fps", 1) if label == "low_frame_rate" else ("kbit/s", 0)
+        usual = rate.usual(now_us)
+        return (FaultVerdict(
+            key=self.key, label=label, is_present=rate.is_low, since_us=rate.since_us,
+            at_us=now_us, text=f"{rate.rate:.{digits}f} {unit}, usually {usual:.{digits}f}",
+        ),)  # fmt: skip
 
 
 def _clock_text(offset_s: float) -> str:

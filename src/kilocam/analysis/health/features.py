@@ -1,6 +1,6 @@
 """Measures the reduced picture of motion detection: light, detail and edges."""
 
-from dataclasses import dataclass
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -9,13 +9,14 @@ from kilocam.analysis.detection.motion_detection import WIDTH, Grey
 from kilocam.analysis.detection.pixel_blocks import OVERLAY_ROWS
 from kilocam.core.compiled import load_compiled
 
-Edges = NDArray[np.float32]
+Edges = bytes
+"""Values of type float32. Compiled code handles them faster than numpy begins to."""
+_Values = NDArray[np.float32]
 MEASURES = load_compiled("kilocam.analysis.health._picture_measures").module
 """Has the functions here and in `frozen_picture.py` that take bytes."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class SceneFeatures:
+class SceneFeatures(NamedTuple):
     """Measures of the reduced picture, in grey levels."""
 
     brightness: float
@@ -31,14 +32,24 @@ class SceneFeatures:
 def measure_scene(grey: Grey) -> SceneFeatures:
     """Measure the picture of motion detection."""
     measure = MEASURES.measure_grey if MEASURES else measure_grey
-    brightness, peak, spread, detail, edges = measure(grey.tobytes())
-    return SceneFeatures(
-        brightness=brightness,
-        peak=peak,
-        spread=spread,
-        detail=detail,
-        edges=np.frombuffer(edges, np.float32),
-    )
+    return SceneFeatures._make(measure(grey.tobytes()))
+
+
+def likeness_of(one: Edges, other: Edges) -> float:
+    """1 for the same edges, about 0 for unrelated ones."""
+    product: float = (MEASURES.multiply_edges if MEASURES else multiply_edges)(one, other)
+    return product
+
+
+def multiply_edges(one: Edges, other: Edges, /) -> float:
+    """The scalar product."""
+    return float(np.frombuffer(one, np.float32) @ np.frombuffer(other, np.float32))
+
+
+def blend_edges(usual: Edges, new: Edges, rate: float, /) -> Edges:
+    """A weighted mean, of length 1."""
+    one, other = np.frombuffer(usual, np.float32), np.frombuffer(new, np.float32)
+    return _unit_length(one + np.float32(rate) * (other - one)).tobytes()
 
 
 def measure_grey(pixels: bytes, /) -> tuple[float, float, float, float, bytes]:
@@ -64,7 +75,7 @@ def strongest_contrast(contrasts: bytes, /) -> float:
     return float(strongest.sum()) / strongest.size
 
 
-def _edges(cells: NDArray[np.float32], detail: float) -> Edges:
+def _edges(cells: _Values, detail: float) -> _Values:
     """The doubled angle of each gradient, so that it does not matter which side is brighter.
 
     Strong edges count little more than weak ones. So lamps and infra-red light change little.
@@ -75,9 +86,9 @@ def _edges(cells: NDArray[np.float32], detail: float) -> Edges:
     edges = np.stack((across_2 - down_2, 2 * across * down)).reshape(2, -1)
     edges /= (across_2 + down_2).ravel() + np.float32(0.25 + (detail / 8) ** 2)
     edges -= edges.sum(axis=1, keepdims=True) / np.float32(edges.shape[1])
-    return unit_length(edges.ravel())
+    return _unit_length(edges.ravel())
 
 
-def unit_length(edges: Edges) -> Edges:
+def _unit_length(edges: _Values) -> _Values:
     """The same direction with length 1; zeros stay zeros."""
     return edges * np.float32(1 / max(float(edges.dot(edges)) ** 0.5, 1e-6))

@@ -6,17 +6,16 @@ little, and its sharpness. A dark picture that still shows the usual edges is a 
 
 from dataclasses import dataclass
 
-import numpy as np
-
 from kilocam.analysis.detection.motion_detection import Grey
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks
 from kilocam.analysis.health.features import (
     MEASURES,
     Edges,
     SceneFeatures,
+    blend_edges,
+    likeness_of,
     measure_scene,
     strongest_contrast,
-    unit_length,
 )
 from kilocam.analysis.health.frozen_picture import FrozenPictureCheck
 from kilocam.core import CameraKey
@@ -80,7 +79,8 @@ class _View:
         return min(1.0, elapsed_us / min(_LEARN_US, at_us - self.since_us + elapsed_us))
 
     def learn(self, scene: SceneFeatures, likeness: float, rate: float) -> None:
-        self.edges = unit_length(self.edges + np.float32(rate) * (scene.edges - self.edges))
+        blend = MEASURES.blend_edges if MEASURES else blend_edges
+        self.edges = blend(self.edges, scene.edges, rate)
         self.brightness += rate * (scene.brightness - self.brightness)
         self.spread += rate * (scene.spread - self.spread)
         self.detail += rate * (scene.detail - self.detail)
@@ -124,7 +124,7 @@ class PictureCheck:
                 self._usual.since_us = min(self._usual.since_us, at_us)
         self._at_us = at_us
         scene = measure_scene(grey)
-        likeness = float(self._usual.edges.dot(scene.edges)) if self._usual else 0.0
+        likeness = likeness_of(self._usual.edges, scene.edges) if self._usual else 0.0
         if self._is_blank(scene, likeness):
             self._check_blank(scene, likeness)
         else:
@@ -200,7 +200,7 @@ class PictureCheck:
 
     def _check_other_view(self, usual: _View, scene: SceneFeatures, elapsed_us: int) -> None:
         other, at_us = self._other, self._at_us
-        likeness = float(other.edges @ scene.edges) if other else 0.0
+        likeness = likeness_of(other.edges, scene.edges) if other else 0.0
         if other is None or likeness < _ALIKE:
             other = self._other = _View.of(scene, at_us)
             self._seen.pop("moved", None)
@@ -253,4 +253,4 @@ class PictureCheck:
 
 
 def _repeats_edges(before: Edges | None, scene: SceneFeatures) -> bool:
-    return before is None or float(before @ scene.edges) >= 2 * _RECOGNISED
+    return before is None or likeness_of(before, scene.edges) >= 2 * _RECOGNISED

@@ -1,11 +1,10 @@
-"""Saves analysed windows of one tenant, without their objects, in the caller's transaction."""
+"""Saves windows of one tenant, without their objects, in the caller's transaction."""
 
 from collections import defaultdict
 from collections.abc import Sequence
 
-from kilocam.core import Window
-from kilocam.core.analysis_results import WindowResult
-from kilocam.database import Transaction, load_queries
+from kilocam.core.analysis_results import OfferedWindow, SkippedWindow, WindowResult
+from kilocam.database import Transaction, integer_array, load_queries, text_array
 
 _SQL = load_queries("kilocam.events")
 
@@ -15,23 +14,26 @@ SavedWindow = tuple[WindowResult, Sequence[str]]
 
 async def save_new_windows(
     transaction: Transaction, results: Sequence[WindowResult]
-) -> set[Window]:
-    """Save new windows and return them; known ones stay unchanged."""
+) -> tuple[list[WindowResult], list[WindowResult]]:
+    """Save new windows; returns these, and the known ones, which stay unchanged."""
     rows = await transaction.fetch(
-        _SQL["put_analysed_windows"], results[0].window.tenant,
-        [each.window.camera for each in results],
-        [each.window.start_us for each in results],
-        [each.version for each in results],
-        [each.window.end_us for each in results],
-        [each.partition for each in results],
-        [each.position.epoch for each in results],
-        [each.position.sequence for each in results],
-        [each.looked_us for each in results],
+        _SQL["put_analysed_windows"], *_columns(results),
+        integer_array([each.looked_us for each in results]),
         [each.changed for each in results],
         [_stages(each) for each in results],
     )  # fmt: skip
-    new = {(row["camera"], row["start_us"]) for row in rows}
-    return {e.window for e in results if (e.window.camera, e.window.start_us) in new}
+    saved = {(row["camera"], row["start_us"]) for row in rows}
+    new: list[WindowResult] = []
+    known: list[WindowResult] = []
+    for each in results:
+        (new if (each.window.camera, each.window.start_us) in saved else known).append(each)
+    return new, known
+
+
+async def save_skipped_windows(transaction: Transaction, skipped: Sequence[SkippedWindow]) -> None:
+    """Save new windows; known ones stay unchanged."""
+    reasons = text_array([each.reason for each in skipped])
+    await transaction.execute(_SQL["put_skipped_windows"], *_columns(skipped), reasons)
 
 
 async def replace_windows(
@@ -44,6 +46,20 @@ async def replace_windows(
     for row in await transaction.fetch_many(_SQL["put_analysed_window"], map(_values, results)):
         lost[row["camera"], row["start_us"]].append(row["id"])
     return [(each, lost[each.window.camera, each.window.start_us]) for each in results]
+
+
+def _columns(offered: Sequence[OfferedWindow]) -> tuple[str, ...]:
+    windows = [each.window for each in offered]
+    return (
+        windows[0].tenant,
+        text_array([window.camera for window in windows]),
+        integer_array([window.start_us for window in windows]),
+        text_array([each.version for each in offered]),
+        integer_array([window.end_us - window.start_us for window in windows]),
+        integer_array([each.partition for each in offered]),
+        integer_array([each.position.epoch for each in offered]),
+        integer_array([each.position.sequence for each in offered]),
+    )
 
 
 def _values(result: WindowResult) -> tuple[object, ...]:

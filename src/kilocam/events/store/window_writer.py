@@ -11,10 +11,11 @@ from collections import defaultdict
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from datetime import date
+from operator import attrgetter
 from typing import TypeVar
 
 from kilocam.bus import StreamPosition
-from kilocam.core import CameraKey, Clock, ConfigError, SystemClock, Window, check_id
+from kilocam.core import CameraKey, Clock, ConfigError, SystemClock, check_id
 from kilocam.core.analysis_results import (
     OfferedWindow,
     ResultDeferred,
@@ -42,7 +43,12 @@ from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.ranking import use_custom_plans
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.unstorable_windows import UnstorableWindows
-from kilocam.events.store.window_rows import SavedWindow, replace_windows, save_new_windows
+from kilocam.events.store.window_rows import (
+    SavedWindow,
+    replace_windows,
+    save_new_windows,
+    save_skipped_windows,
+)
 from kilocam.events.store.write_groups import WriteGroups
 
 _SQL = load_queries("kilocam.events")
@@ -52,6 +58,9 @@ _log = logging.getLogger(__name__)
 _INVALID_DATE = "the window's date is before 1970 or after 2999: check the camera's clock"
 _RECENT_US = 70 * 60_000_000
 """The queue keeps windows for an hour, so older ones are not delivered again."""
+
+_write_order = attrgetter("partition", "window.camera", "window.start_us")
+"""The order in which one tenant's windows are written."""
 
 _Offered = TypeVar("_Offered", bound=OfferedWindow)
 FindCameras = Callable[[Transaction, str, Sequence[str]], Awaitable[Sequence[str]]]
@@ -142,14 +151,14 @@ class WindowWriter:
         failure: DatabaseError | None = None
         for (tenant, _), group in groups:
             try:
-                saved = await self._save_new(tenant, group)
+                known = await self._save_new(tenant, group)
             except (DatabaseUnavailable, StatementTimeout) as error:
                 failure = error
                 later += group
             except (DatabaseError, ConfigError):
                 alone += group  # written one by one, each gets its own error
             else:
-                alone += [each for each in group if each.window not in saved]
+                alone += known
         if failure is not None and len(later) == len(results):
             raise failure
         return alone, later
@@ -233,10 +242,9 @@ class WindowWriter:
             return False
         try:
             async with self._locked_transaction(tenant, ordered) as transaction:
-                new = await save_new_windows(transaction, ordered)
-                known = [each for each in ordered if each.window not in new]
+                new, known = await save_new_windows(transaction, ordered)
                 written = await replace_windows(transaction, known)
-                written += [(each, ()) for each in ordered if each.window in new]
+                written += [(each, ()) for each in new]
                 await self._add_objects(transaction, tenant, written)
         except (DatabaseUnavailable, StatementTimeout):
             raise
@@ -247,15 +255,15 @@ class WindowWriter:
             self._unstorable.clear(tenant, day, each.window)
         return True
 
-    async def _save_new(self, tenant: str, group: Sequence[WindowResult]) -> set[Window]:
-        """Save new windows and return them; known ones stay unchanged."""
+    async def _save_new(self, tenant: str, group: Sequence[WindowResult]) -> list[WindowResult]:
+        """Save new windows; returns the known ones, which stay unchanged."""
         ordered = sorted(group, key=_write_order)
         async with self._locked_transaction(tenant, ordered) as transaction:
-            new = await save_new_windows(transaction, ordered)
-            if saved := [each for each in group if each.objects and each.window in new]:
+            new, known = await save_new_windows(transaction, ordered)
+            if saved := [each for each in new if each.objects]:
                 await use_custom_plans(transaction)  # planning costs little for this many rows
                 await self._add_objects(transaction, tenant, [(each, []) for each in saved])
-        return new
+        return known
 
     async def _add_objects(
         self, transaction: Transaction, tenant: str, saved: Sequence[SavedWindow]
@@ -301,17 +309,7 @@ class WindowWriter:
     async def _skip(self, tenant: str, skipped: Iterable[SkippedWindow]) -> None:
         ordered = sorted(skipped, key=_write_order)
         async with self._locked_transaction(tenant, ordered) as transaction:
-            await transaction.execute(
-                _SQL["put_skipped_windows"], tenant,
-                [each.window.camera for each in ordered],
-                [each.window.start_us for each in ordered],
-                [each.version for each in ordered],
-                [each.window.end_us for each in ordered],
-                [str(each.reason) for each in ordered],
-                [each.partition for each in ordered],
-                [each.position.epoch for each in ordered],
-                [each.position.sequence for each in ordered],
-            )  # fmt: skip
+            await save_skipped_windows(transaction, ordered)
 
     @asynccontextmanager
     async def _locked_transaction(
@@ -352,11 +350,6 @@ def _by_day(
         day = valid_day(each.window.start_us)
         (undated if day is None else groups[each.window.tenant, day]).append(each)
     return sorted(groups.items(), key=lambda item: item[0]), undated
-
-
-def _write_order(offered: OfferedWindow) -> tuple[int, str, int]:
-    """The order in which one tenant's windows are written."""
-    return offered.partition, offered.window.camera, offered.window.start_us
 
 
 def _log_refused(group: Sequence[SkippedWindow], error: Exception) -> int:

@@ -38,7 +38,7 @@ from kilocam.events import (
     estimate_miss_rate,
 )
 from kilocam.events.partitions import PARTITIONED_TABLES
-from kilocam.events.store.window_rows import replace_windows
+from kilocam.events.store.window_rows import replace_windows, save_new_windows
 
 pytestmark = pytest.mark.asyncio
 ALL = EventFilter()
@@ -540,3 +540,14 @@ async def test_old_partitions_are_dropped_and_new_ones_created(env: EventsFixtur
     assert not await env.windows.is_database_ready()
     await create_partitions(env.control, NOW_US)
     await env.control.check_isolation()
+
+
+async def test_counts_are_updated_without_writing_indexes(env: EventsFixture) -> None:
+    results = [moved(make_result(0), T0, f"cam{n}") for n in range(300)]
+    await env.windows.write_many(results)
+    moved_rows = """select sum(n_tup_upd - n_tup_hot_upd) from pg_stat_xact_user_tables
+        where relname like '%_count_%'"""
+    async with env.database.for_tenant("default") as transaction:
+        before = await transaction.fetchval(moved_rows)
+        await save_new_windows(transaction, [moved(r, T0 + 1, r.window.camera) for r in results])
+        assert await transaction.fetchval(moved_rows) == before
