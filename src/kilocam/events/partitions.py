@@ -38,21 +38,21 @@ DROP_WAIT_MS = 200
 most."""
 _ROOM_FOR_UPDATES = "set (fillfactor = 45)"
 """All rows of a page change in one statement. With room beside them, no index is written."""
+_ANALYZE_RARELY = "set (autovacuum_analyze_scale_factor = 0.5)"
 _TUNING = {
     "window_count": _ROOM_FOR_UPDATES,
     "stage_count": _ROOM_FOR_UPDATES,
     # Windows are only read by their key. So ANALYZE samples a tenth of the usual rows, and sorts
     # no JSON.
     "window_state": ", ".join([
-        "set (autovacuum_analyze_scale_factor = 0.5)",
+        _ANALYZE_RARELY,
         *(f"alter {name} set statistics 10"
           for name in ("tenant", "camera", "start", "version", "outcome")),
         *(f"alter {name} set statistics 0"
           for name in ("ends", "partition", "queue_epoch", "queue_sequence", "looked", "changed",
                        "stages")),
     ]),
-    "contribution": "set (fillfactor = 100), alter box set statistics 0, "
-    "alter sights set statistics 0",
+    "contribution": f"{_ANALYZE_RARELY}, alter box set statistics 0, alter sights set statistics 0",
 }  # fmt: skip
 """Settings that partitions do not inherit. A partition with a storage parameter is left alone."""
 _EVENT_ID_TOLERANCE_US = 60_000_000
