@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
-enum { MAX_SIZE = 1 << 15, RUN = 16 };
+enum { MAX_SIZE = 1 << 15, RUN = 16, MAX_ROWS = UINT16_MAX / UINT8_MAX };
 
 /* Positions count in 1 / cells of a pixel. So a pixel is `cells` long, and a cell `pixels`. */
 static int overlap(int pixel, int cell, int pixels, int cells) {
@@ -15,30 +15,56 @@ static int overlap(int pixel, int cell, int pixels, int cells) {
     return end - start;
 }
 
-static void add_line(uint32_t *restrict sums, const uint8_t *restrict line, int count,
-                     uint16_t weight) {
-    int at = 0;
-    for (; at + RUN <= count; at += RUN) /* compilers use vectors for a fixed length */
-        for (int i = 0; i < RUN; i++) (sums + at)[i] += (uint32_t)weight * (line + at)[i];
-    for (; at < count; at++) sums[at] += (uint32_t)weight * line[at];
+/* Adds rows with the same weight. Their plain sum fits 16 bits, so a vector holds twice as many.
+ * If it is inlined, GCC multiplies in 32 bits, which is slow without SSE4. */
+static __attribute__((noinline)) void add_rows(uint32_t *restrict sums, const Py_buffer *luma,
+                                               int first, int count, uint16_t weight) {
+    Py_ssize_t stride = luma->strides[0], columns = luma->shape[1], at = 0;
+    const uint8_t *restrict start = (const uint8_t *)luma->buf + first * stride;
+    for (; at + RUN <= columns; at += RUN) { /* compilers use vectors for a fixed length */
+        uint16_t plain[RUN] = {0};
+        for (int row = 0; row < count; row++)
+            for (int i = 0; i < RUN; i++) plain[i] += (start + row * stride + at)[i];
+        for (int i = 0; i < RUN; i++) (sums + at)[i] += (uint32_t)weight * plain[i];
+    }
+    for (; at < columns; at++)
+        for (int row = 0; row < count; row++)
+            sums[at] += (uint32_t)weight * start[row * stride + at];
 }
 
-static void reduce(const Py_buffer *luma, int width, int height, bool full_range, uint32_t *sums,
+/* The sum of each column within row `y` of the cells. */
+static void sum_columns(uint32_t *sums, const Py_buffer *luma, int y, int height) {
+    int rows = (int)luma->shape[0], end = (y + 1) * rows;
+    memset(sums, 0, luma->shape[1] * sizeof *sums);
+    for (int row = y * rows / height, count; row * height < end; row += count) {
+        int weight = overlap(row, y, rows, height);
+        count = weight == height ? end / height - row : 1;
+        count = count < MAX_ROWS ? count : MAX_ROWS;
+        add_rows(sums, luma, row, count, (uint16_t)weight);
+    }
+}
+
+/* Memory for `reduce`. */
+typedef struct {
+    uint64_t *before; /* by column: the sum of all columns left of it */
+    uint32_t *sums;   /* by column */
+    int *last;        /* by cell: its last column */
+} Scratch;
+
+static void reduce(const Py_buffer *luma, int width, int height, bool full_range, Scratch scratch,
                    uint8_t *grey) {
     int rows = (int)luma->shape[0], columns = (int)luma->shape[1];
     double black = full_range ? 0 : 16, gain = full_range ? 1 : 255.0 / 219;
+    for (int x = 0; x < width; x++) scratch.last[x] = ((x + 1) * columns - 1) / width;
     for (int y = 0; y < height; y++) {
-        memset(sums, 0, columns * sizeof *sums);
-        for (int row = y * rows / height; row * height < (y + 1) * rows; row++)
-            add_line(sums, (const uint8_t *)luma->buf + row * luma->strides[0], columns,
-                     overlap(row, y, rows, height));
-        uint64_t whole = 0, before = 0; /* sums up to pixel `at`, and up to the last cell's end */
-        for (int x = 0, at = 0; x < width; x++) {
-            int end = (x + 1) * columns;
-            while ((at + 1) * width < end) whole += sums[at++];
-            uint64_t until = whole * width + (uint64_t)sums[at] * (end - at * width);
-            int64_t sum = (int64_t)(until - before);
-            before = until;
+        sum_columns(scratch.sums, luma, y, height);
+        uint64_t total = 0, start = 0;
+        for (int at = 0; at < columns; total += scratch.sums[at++]) scratch.before[at] = total;
+        for (int x = 0; x < width; x++) {
+            int at = scratch.last[x], inside = (x + 1) * columns - at * width;
+            uint64_t end = scratch.before[at] * width + (uint64_t)scratch.sums[at] * inside;
+            int64_t sum = (int64_t)(end - start);
+            start = end;
             double level = ((double)sum / (rows * columns) - black) * gain + 0.5;
             *grey++ = level < 0 ? 0 : level > 255 ? 255 : (uint8_t)level;
         }
@@ -51,11 +77,17 @@ static PyObject *reduce_plane(const Py_buffer *luma, int width, int height, bool
     if (luma->ndim != 2 || luma->itemsize != 1 || luma->strides[1] != 1 || !is_size(width) ||
         !is_size(height) || !is_size(luma->shape[0]) || !is_size(luma->shape[1]))
         return PyErr_Format(PyExc_ValueError, "an argument of reduce_luma is out of range");
-    uint32_t *sums = PyMem_Malloc(luma->shape[1] * sizeof *sums);
-    if (!sums) return PyErr_NoMemory();
-    PyObject *grey = PyByteArray_FromStringAndSize(NULL, width * height);
-    if (grey) reduce(luma, width, height, full_range, sums, (uint8_t *)PyByteArray_AsString(grey));
-    PyMem_Free(sums);
+    Py_ssize_t columns = luma->shape[1];
+    Scratch scratch = {PyMem_New(uint64_t, columns), PyMem_New(uint32_t, columns),
+                       PyMem_New(int, width)};
+    bool has_memory = scratch.before && scratch.sums && scratch.last;
+    PyObject *grey =
+        has_memory ? PyByteArray_FromStringAndSize(NULL, width * height) : PyErr_NoMemory();
+    if (grey)
+        reduce(luma, width, height, full_range, scratch, (uint8_t *)PyByteArray_AsString(grey));
+    PyMem_Free(scratch.before);
+    PyMem_Free(scratch.sums);
+    PyMem_Free(scratch.last);
     return grey;
 }
 

@@ -39,6 +39,11 @@ def test_ffmpeg_gives_nearly_the_same_levels(color_range):
     assert np.abs(picture.grey(96, 54).astype(int) - scaled).max() <= 2
 
 
+def test_sums_of_many_rows_do_not_overflow():
+    white = np.full((2000, 40), 255, np.uint8)
+    assert (grey.reduce_luma(white, 2, 3, full_range=True) == 255).all()
+
+
 def test_wrong_sizes_are_refused():
     luma = np.zeros((16, 16), np.uint8)
     for plane, width in (

@@ -1,8 +1,9 @@
-/* What each key frame needs: `compare_cells` of motion_detection.py and `measure_blocks` of
- * pixel_blocks.py. On arrays this small, numpy spends most of its time between the operations.
+/* What each key frame needs: `compare_cells` and `_fit_light` of motion_detection.py,
+ * `measure_blocks` of pixel_blocks.py and `count_colours` of colours.py. On arrays this small, numpy
+ * spends most of its time between the operations.
  *
  * The Python functions are the reference, and the names here are their names. Change both together:
- * tests/property/analysis/test_pixel_loops.py compares them bit by bit.
+ * tests/property/analysis/detection/test_pixel_loops.py compares them bit by bit.
  */
 #define Py_LIMITED_API 0x030B0000
 #define PY_SSIZE_T_CLEAN
@@ -19,52 +20,63 @@ static const float NOISE_FLOOR = 1.5f, SIGMAS = 4, MIN_STEP = 6;
 
 static float larger(float a, float b) { return a > b ? a : b; }
 
-/* Changes the bits of a float so that they have its order, as a number without a sign. */
-static uint32_t to_key(float value) {
-    uint32_t bits;
-    memcpy(&bits, &value, sizeof bits);
-    return bits ^ (-(bits >> 31) | 0x80000000u);
+typedef int16_t Shorts __attribute__((vector_size(16)));
+enum { LANES = 8, BIAS = 1 << 15 };
+
+/* Vectors compare only signed numbers, so a key is its value less BIAS. */
+static int count_below(const int16_t *keys, int16_t limit) {
+    Shorts counts[4] = {{0}}, some;
+    for (int i = 0; i < CELLS; i += 4 * LANES) {
+#pragma GCC unroll 4
+        for (int n = 0; n < 4; n++) {
+            memcpy(&some, keys + i + n * LANES, sizeof some);
+            counts[n] -= some < limit;
+        }
+    }
+    Shorts all = counts[0] + counts[1] + counts[2] + counts[3];
+    int count = 0;
+    for (int lane = 0; lane < LANES; lane++) count += all[lane];
+    return count;
 }
 
-static float from_key(uint32_t key) {
-    uint32_t bits = key ^ (((key >> 31) - 1) | 0x80000000u);
-    float value;
-    memcpy(&value, &bits, sizeof value);
+/* Finds the upper median of values below 2^bits, bit by bit. That is faster than a histogram. */
+static int median_of_keys(const int16_t *keys, int bits) {
+    int value = 0;
+    for (int bit = 1 << (bits - 1); bit; bit >>= 1)
+        value += count_below(keys, (int16_t)(value + bit - BIAS)) <= CELLS / 2 ? bit : 0;
     return value;
 }
 
-/* Finds the upper median digit by digit; each round keeps the values with that digit. */
-static float median(const float *cells) {
-    enum { BITS = 11, DIGITS = 1 << BITS };
-    uint32_t keys[CELLS];
-    for (int i = 0; i < CELLS; i++) keys[i] = to_key(cells[i]);
-    int count = CELLS, rank = CELLS / 2;
-    for (int skipped = 0; skipped < 32; skipped += BITS) {
-        uint16_t many[DIGITS] = {0};
-        for (int i = 0; i < count; i++) many[keys[i] << skipped >> (32 - BITS)]++;
-        uint32_t digit = 0;
-        while (rank >= many[digit]) rank -= many[digit++];
-        int kept = 0;
-        for (int i = 0; i < count; i++) {
-            keys[kept] = keys[i];
-            kept += keys[i] << skipped >> (32 - BITS) == digit;
-        }
-        count = kept;
+/* Floats without a sign have the order of their bits: first the upper half, then the lower. */
+static float median_of_positives(const float *cells) {
+    int32_t bits[CELLS];
+    int16_t keys[CELLS];
+    memcpy(bits, cells, sizeof bits);
+    for (int i = 0; i < CELLS; i++) keys[i] = (int16_t)((bits[i] >> 16) - BIAS);
+    int32_t found = median_of_keys(keys, 15) << 16;
+    for (int i = 0; i < CELLS; i++) {
+        int32_t above = bits[i] - found;
+        keys[i] = (int16_t)((above < 0 ? 0 : above > UINT16_MAX ? UINT16_MAX : above) - BIAS);
     }
-    return from_key(keys[0]);
+    found += median_of_keys(keys, 16);
+    float value;
+    memcpy(&value, &found, sizeof value);
+    return value;
 }
 
 static void fit_light(const uint16_t *mean, const uint8_t *now, float *restrict fitted) {
     float x[CELLS], y[CELLS], deviation[CELLS];
-    for (int i = 0; i < CELLS; i++) x[i] = (float)mean[i] / FIXED;
-    float middle = median(x);
-    for (int i = 0; i < CELLS; i++) x[i] -= middle, y[i] = now[i] - middle;
-    float offset = median(y);
+    int16_t keys[CELLS];
+    for (int i = 0; i < CELLS; i++) keys[i] = (int16_t)(mean[i] - BIAS);
+    float middle = (float)median_of_keys(keys, 16) / FIXED;
+    for (int i = 0; i < CELLS; i++) keys[i] = (int16_t)(now[i] - BIAS);
+    float offset = (float)median_of_keys(keys, 8) - middle;
+    for (int i = 0; i < CELLS; i++) x[i] = (float)mean[i] / FIXED - middle, y[i] = now[i] - middle;
     for (int i = 0; i < CELLS; i++) fitted[i] = x[i] + offset;
     int fixed_middle = (int)(middle * FIXED);
     for (int round = 0; round < 2; round++) {
         for (int i = 0; i < CELLS; i++) deviation[i] = fabsf(y[i] - fitted[i]);
-        float limit = larger((float)(median(deviation) * 3.0), 2);
+        float limit = larger((float)(median_of_positives(deviation) * 3.0), 2);
         int64_t inside = 0, sum_x = 0, sum_y = 0, sum_xx = 0, sum_xy = 0; /* in fixed point */
         for (int i = 0; i < CELLS; i++) {
             if (deviation[i] > limit) continue;
@@ -103,15 +115,17 @@ static uint16_t to_fixed(float value) {
 static bool is_rate(float value) { return value >= 0 && value <= 1; }
 
 static PyObject *compare_cells(PyObject *Py_UNUSED(module), PyObject *arguments) {
-    const uint8_t *stored, *now;
+    const uint8_t *stored, *grey;
     Py_ssize_t stored_size, now_size;
     float slow, normal;
-    if (!PyArg_ParseTuple(arguments, "y#y#ff", &stored, &stored_size, &now, &now_size, &slow,
+    if (!PyArg_ParseTuple(arguments, "y#y#ff", &stored, &stored_size, &grey, &now_size, &slow,
                           &normal))
         return NULL;
     uint16_t cells[2 * CELLS], *mean = cells, *noise = cells + CELLS;
     if (stored_size != sizeof cells || now_size != CELLS || !is_rate(slow) || !is_rate(normal))
         return PyErr_Format(PyExc_ValueError, "an argument of compare_cells is out of range");
+    uint8_t now[CELLS]; /* the compiler uses vectors only for arrays that cannot overlap */
+    memcpy(now, grey, sizeof now);
     memcpy(cells, stored, sizeof cells);
     float fitted[CELLS];
     fit_light(mean, now, fitted);
@@ -129,6 +143,19 @@ static PyObject *compare_cells(PyObject *Py_UNUSED(module), PyObject *arguments)
         noise[i] = next > to_fixed(NOISE_FLOOR) ? next : to_fixed(NOISE_FLOOR);
     }
     return Py_BuildValue("y#y#", mask, (Py_ssize_t)CELLS, cells, stored_size);
+}
+
+static PyObject *fit_light_for_python(PyObject *Py_UNUSED(module), PyObject *arguments) {
+    const uint8_t *stored, *now;
+    Py_ssize_t stored_size, now_size;
+    if (!PyArg_ParseTuple(arguments, "y#y#", &stored, &stored_size, &now, &now_size)) return NULL;
+    uint16_t mean[CELLS];
+    if (stored_size != 2 * sizeof mean || now_size != CELLS)
+        return PyErr_Format(PyExc_ValueError, "an argument of fit_light is out of range");
+    memcpy(mean, stored, sizeof mean);
+    float fitted[CELLS];
+    fit_light(mean, now, fitted);
+    return PyBytes_FromStringAndSize((const char *)fitted, sizeof fitted);
 }
 
 /* ---- Blocks of unscaled pixels ---- */
@@ -180,8 +207,46 @@ static PyObject *measure_blocks(PyObject *Py_UNUSED(module), PyObject *arguments
     return result;
 }
 
+/* ---- Colours ---- */
+
+enum { COLOUR_COUNT = 11, DROPPED_BITS = 3, TABLE_SIZE = 1 << 15 };
+
+static PyObject *count_in_part(const Py_buffer *part, const uint8_t *table, Py_ssize_t table_size) {
+    if (part->ndim != 3 || part->itemsize != 1 || part->shape[2] != 3 || table_size != TABLE_SIZE)
+        return PyErr_Format(PyExc_ValueError, "an argument of count_colours is out of range");
+    const Py_ssize_t *steps = part->strides;
+    long counts[UINT8_MAX + 1] = {0};
+    for (Py_ssize_t row = 0; row < part->shape[0]; row++)
+        for (Py_ssize_t column = 0; column < part->shape[1]; column++) {
+            const uint8_t *at = (const uint8_t *)part->buf + row * steps[0] + column * steps[1];
+            int red = at[0] >> DROPPED_BITS, green = at[steps[2]] >> DROPPED_BITS;
+            counts[table[red << 10 | green << 5 | at[2 * steps[2]] >> DROPPED_BITS]]++;
+        }
+    PyObject *list = PyList_New(COLOUR_COUNT);
+    for (int i = 0; list && i < COLOUR_COUNT; i++) {
+        PyObject *count = PyLong_FromLong(counts[i]);
+        if (!count || PyList_SetItem(list, i, count) < 0) Py_CLEAR(list);
+    }
+    return list;
+}
+
+static PyObject *count_colours(PyObject *Py_UNUSED(module), PyObject *arguments) {
+    PyObject *array;
+    const uint8_t *table;
+    Py_ssize_t table_size;
+    Py_buffer part;
+    if (!PyArg_ParseTuple(arguments, "Oy#", &array, &table, &table_size) ||
+        PyObject_GetBuffer(array, &part, PyBUF_STRIDES) < 0)
+        return NULL;
+    PyObject *result = count_in_part(&part, table, table_size);
+    PyBuffer_Release(&part);
+    return result;
+}
+
 static PyMethodDef functions[] = {
     {"compare_cells", compare_cells, METH_VARARGS, NULL},
+    {"fit_light", fit_light_for_python, METH_VARARGS, NULL},
+    {"count_colours", count_colours, METH_VARARGS, NULL},
     {"measure_blocks", measure_blocks, METH_VARARGS, NULL},
     {0},
 };

@@ -6,10 +6,12 @@ object's colours. Names are stable, whereas compression, night and light change 
 
 from collections.abc import Iterable, Mapping
 from functools import cache
+from operator import mul
 
 import numpy as np
 from numpy.typing import NDArray
 
+from kilocam.analysis.detection.motion_detection import PIXEL_LOOPS
 from kilocam.core.geometry import Box
 
 COLOURS = (
@@ -39,7 +41,7 @@ _HUES = np.array([0.0, 14.0, 42.0, 70.0, 160.0, 262.0, 315.0, 345.0])
 _HUE_NAMES = np.array([COLOURS.index(name) for name in (
     "red", "orange", "yellow", "green", "blue", "purple", "pink", "red"
 )])  # fmt: skip
-_WEIGHTS = np.array([1.0] * 3 + [2.5] * 8)
+_WEIGHTS = (1.0,) * 3 + (2.5,) * 8
 """Hues weigh more, because shadows, windows, tyres and streets are grey and black."""
 _DROPPED_BITS = 3
 
@@ -68,10 +70,8 @@ def measure_colours(pixels: Pixels, box: Box) -> Mapping[str, float]:
     top, bottom = _to_pixels((y + h * (1 - _DOWN) / 2, y + h * (1 + _DOWN) / 2), height)
     middle = (x + w * (1 - _ACROSS) / 2, x + w * (1 + _ACROSS) / 2)
     edges = _to_pixels((x - w * _BESIDE, x, *middle, x + w, x + w * (1 + _BESIDE)), width)
-    # Objects are small, so the number of NumPy calls counts, not the number of pixels.
-    colours = _colours_by_column(pixels[top:bottom, edges[0] : edges[-1]])
     left, inside, right = (
-        _colour_shares(colours[start - edges[0] : end - edges[0]])
+        _colour_shares(pixels[top:bottom, start:end])
         for start, end in zip(edges[::2], edges[1::2], strict=True)
     )
     if not inside:
@@ -86,29 +86,31 @@ def _to_pixels(fractions: Iterable[float], size: int) -> list[int]:
     return [0 if at < 0 else size if at > 1 else round(at * size) for at in fractions]
 
 
-def _colours_by_column(part: Pixels) -> NDArray[np.uint8]:
-    """Index in `COLOURS` of each pixel, width x height."""
+def count_colours(part: Pixels, table: bytes, /) -> list[int]:
+    """The number of pixels of each of the `COLOURS`; `_pixel_loops.c` does the same."""
     red, green, blue = (part >> _DROPPED_BITS).T.astype(np.uint16, order="C")
-    cells: NDArray[np.uint16] = red << 10 | green << 5 | blue
-    return _colour_table().take(cells)
+    colours = np.frombuffer(table, np.uint8).take(red << 10 | green << 5 | blue)
+    counts: list[int] = np.bincount(colours.ravel(), minlength=len(COLOURS)).tolist()
+    return counts
 
 
-def _colour_shares(colours: NDArray[np.uint8]) -> list[float]:
+def _colour_shares(part: Pixels) -> list[float]:
     """Share of each colour in a part of the picture; empty if it has too few pixels."""
-    if colours.size < _LEAST_PIXELS:
+    if part.shape[0] * part.shape[1] < _LEAST_PIXELS:
         return []
-    counts = (np.bincount(colours.ravel(), minlength=len(COLOURS)) * _WEIGHTS).tolist()
+    count_all = PIXEL_LOOPS.count_colours if PIXEL_LOOPS else count_colours
+    counts: list[float] = list(map(mul, count_all(part, _colour_table()), _WEIGHTS))
     total = sum(counts)
     return [count / total for count in counts]
 
 
 @cache
-def _colour_table() -> NDArray[np.uint8]:
+def _colour_table() -> bytes:
     """Look-up table with the colour of each cell of the RGB cube, with five bits per channel."""
     steps = (np.arange(32) << _DROPPED_BITS) + (1 << _DROPPED_BITS) // 2
     red, green, blue = np.meshgrid(steps, steps, steps, indexing="ij")
     cells = np.stack([red, green, blue], axis=-1).reshape(-1, 3).astype(np.uint8)
-    return classify_pixels(cells).astype(np.uint8)
+    return classify_pixels(cells).astype(np.uint8).tobytes()
 
 
 def main_colours(shares: Mapping[str, float]) -> tuple[str, ...]:

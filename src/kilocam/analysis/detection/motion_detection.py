@@ -99,7 +99,8 @@ def compare_cells(
     This is the reference for `_pixel_loops.c`.
     """
     picture = np.frombuffer(grey, np.uint8).reshape(HEIGHT, WIDTH)
-    now, fitted, noise = _match_light(cells, picture)
+    now, mean, noise = _as_floats(cells, picture)
+    fitted = _fit_light(mean, now)
     step = now - fitted
     deviation = np.abs(step)
     mask = _without_speckles(deviation > np.maximum(SIGMAS * noise, MIN_STEP))
@@ -119,7 +120,12 @@ def absorb_change(
     elapsed = at_us - background.at_us
     if elapsed <= 0:
         return background
-    now, fitted, noise = _match_light(background.cells, grey)
+    now, mean, noise = _as_floats(background.cells, grey)
+    if PIXEL_LOOPS:
+        compiled = PIXEL_LOOPS.fit_light(background.cells, grey.tobytes())
+        fitted = np.frombuffer(compiled, np.float32).reshape(HEIGHT, WIDTH)
+    else:
+        fitted = _fit_light(mean, now)
     object_cells = differs & _cells_under(objects)
     slow_rate, normal_rate = map(np.float32, _learning_rates(elapsed))
     next_mean = fitted + np.where(object_cells, slow_rate, normal_rate) * (now - fitted)
@@ -132,12 +138,12 @@ def _learning_rates(elapsed: int) -> tuple[float, float]:
     return 1 - math.exp(-elapsed / ABSORB_US), 1 - math.exp(-elapsed / LEARN_US)
 
 
-def _match_light(cells: bytes, grey: Grey) -> tuple[Cells, Cells, Cells]:
-    """Picture, background adjusted to its brightness, and noise; as floats."""
+def _as_floats(cells: bytes, grey: Grey) -> tuple[Cells, Cells, Cells]:
+    """Picture, background and noise."""
     now = grey.astype(np.float32)
     stored = np.frombuffer(cells, np.uint16).reshape(2, HEIGHT, WIDTH)
     mean, noise = stored.astype(np.float32) / _FIXED
-    return now, _fit_light(mean, now), noise
+    return now, mean, noise
 
 
 def _cells_under(boxes: Iterable[Box]) -> Mask:

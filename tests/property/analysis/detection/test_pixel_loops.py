@@ -1,11 +1,22 @@
 """The compiled loops over pixels give the same bytes as those in Python."""
 
+from unittest.mock import patch
+
 import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, PIXEL_LOOPS, WIDTH, compare_cells
+from kilocam.analysis.detection import motion_detection
+from kilocam.analysis.detection.colours import COLOURS, count_colours
+from kilocam.analysis.detection.motion_detection import (
+    HEIGHT,
+    PIXEL_LOOPS,
+    WIDTH,
+    Background,
+    absorb_change,
+    compare_cells,
+)
 from kilocam.analysis.detection.pixel_blocks import measure_blocks
 
 pytestmark = pytest.mark.skipif(PIXEL_LOOPS is None, reason="the compiled module is not built")
@@ -32,6 +43,21 @@ def test_comparison_with_the_background(seed, contrast, noise, gain, object_size
     grey = now.clip(0, 255).astype(np.uint8).tobytes()
 
     assert PIXEL_LOOPS.compare_cells(cells, grey, *rates) == compare_cells(cells, grey, *rates)
+    picture = np.frombuffer(grey, np.uint8).reshape(HEIGHT, WIDTH)
+    change = Background(0, cells), picture, 5_000_000, now > 128, [(0.1, 0.1, 0.5, 0.5)]
+    absorbed = absorb_change(*change)
+    with patch.object(motion_detection, "PIXEL_LOOPS", None):
+        assert absorb_change(*change) == absorbed
+
+
+@settings(derandomize=True, max_examples=40)
+@given(seed=SEEDS, rows=st.integers(1, 30), columns=st.integers(1, 30))
+def test_colours(seed, rows, columns):
+    random = np.random.default_rng(seed)
+    part = random.integers(0, 256, (30, 40, 3), np.uint8)[:rows, 3 : 3 + columns]
+    table = random.integers(0, len(COLOURS), 1 << 15, np.uint8).tobytes()
+
+    assert PIXEL_LOOPS.count_colours(part, table) == count_colours(part, table)
 
 
 @settings(derandomize=True)
@@ -51,6 +77,14 @@ def test_wrong_sizes_are_refused():
         with pytest.raises(ValueError, match="out of range"):
             PIXEL_LOOPS.compare_cells(*arguments)
     luma = np.zeros((16, 16), np.uint8)
+    for function, arguments in (
+        (PIXEL_LOOPS.fit_light, (cells[1:], grey)),
+        (PIXEL_LOOPS.fit_light, (cells, grey[1:])),
+        (PIXEL_LOOPS.count_colours, (luma, bytes(1 << 15))),
+        (PIXEL_LOOPS.count_colours, (np.zeros((4, 4, 3), np.uint8), grey)),
+    ):
+        with pytest.raises(ValueError, match="out of range"):
+            function(*arguments)
     for arguments in ((luma[0], 1, 1), (luma[:, ::2], 1, 1), (luma, 0, 1)):
         with pytest.raises(ValueError, match="out of range"):
             PIXEL_LOOPS.measure_blocks(*arguments)
