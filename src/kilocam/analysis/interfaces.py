@@ -1,7 +1,6 @@
 """Interfaces that the analysis service needs; `kilocam.roles` passes in the implementations."""
 
 from collections.abc import AsyncGenerator, Mapping, Sequence
-from dataclasses import dataclass
 from typing import Protocol, TypeVar
 
 from kilocam.analysis.detection.motion_detection import Grey
@@ -16,6 +15,7 @@ from kilocam.core.analysis_results import (
     WindowResult,
 )
 from kilocam.core.geometry import Box
+from kilocam.core.light_values import light_value
 
 TaskT_contra = TypeVar("TaskT_contra", contravariant=True)
 OutcomeT_co = TypeVar("OutcomeT_co", covariant=True)
@@ -59,7 +59,7 @@ class TaskWorkers(Protocol[TaskT_contra, OutcomeT_co]):
         ...
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@light_value
 class AnalysisSummary:
     """The result of one analysis, for OCR, audio, embeddings, captions and the canary."""
 

@@ -71,7 +71,7 @@ class LeasedPartition:
         return min(at_us, self.first_us.get(key, at_us), self.backlog_start_us or at_us)
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(slots=True, eq=False)
 class _PendingResult:
     job: ScheduledWindow
     outcome: AnalysisOutcome

@@ -13,6 +13,7 @@ from kilocam.core.errors import KilocamError
 from kilocam.core.footage_types import StreamPosition, Window
 from kilocam.core.geometry import Box
 from kilocam.core.ids import CameraKey
+from kilocam.core.light_values import light_value
 
 TEXT, SPEECH, SOUND = "text", "speech", "sound"
 """Labels of events that are not objects."""
@@ -107,7 +108,7 @@ class StageCount:
         )
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@light_value
 class OfferedWindow:
     """A window that the queue offered for analysis."""
 
@@ -119,7 +120,7 @@ class OfferedWindow:
     """The window's position in the queue."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@light_value
 class WindowResult(OfferedWindow):
     """The analysis of one window; it replaces the earlier result of (window, version).
 
@@ -137,7 +138,7 @@ UnwrittenResults = tuple[Sequence[WindowResult], Sequence[WindowResult]]
 """Windows that must be written one by one, and those that must be passed in again later."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@light_value
 class SkippedWindow(OfferedWindow):
     """An offered window that was not analysed."""
 

@@ -137,6 +137,7 @@ class ChangeFeed:
         channel.idle_since = asyncio.get_running_loop().time()
         try:
             while self._wanted(channel):
+                was_notified, news = notified.is_set(), channel.news
                 notified.clear()
                 try:
                     await self._take(tenant, channel)
@@ -147,6 +148,8 @@ class ChangeFeed:
                 else:
                     delay.succeeded()
                 await asyncio.sleep(MIN_READ_INTERVAL_S)
+                if was_notified and not news.is_set():
+                    continue  # an older transaction may have hidden the change
                 with suppress(TimeoutError):
                     async with asyncio.timeout(POLL_S):
                         await notified.wait()
