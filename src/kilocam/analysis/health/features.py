@@ -35,7 +35,7 @@ def measure_scene(grey: Grey) -> SceneFeatures:
     return SceneFeatures._make(measure(grey.tobytes()))
 
 
-def likeness_of(one: Edges, other: Edges) -> float:
+def compare_edges(one: Edges, other: Edges) -> float:
     """1 for the same edges, about 0 for unrelated ones."""
     product: float = (MEASURES.multiply_edges if MEASURES else multiply_edges)(one, other)
     return product

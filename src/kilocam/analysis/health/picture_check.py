@@ -13,7 +13,7 @@ from kilocam.analysis.health.features import (
     Edges,
     SceneFeatures,
     blend_edges,
-    likeness_of,
+    compare_edges,
     measure_scene,
     strongest_contrast,
 )
@@ -124,7 +124,7 @@ class PictureCheck:
                 self._usual.since_us = min(self._usual.since_us, at_us)
         self._at_us = at_us
         scene = measure_scene(grey)
-        likeness = likeness_of(self._usual.edges, scene.edges) if self._usual else 0.0
+        likeness = compare_edges(self._usual.edges, scene.edges) if self._usual else 0.0
         if self._is_blank(scene, likeness):
             self._check_blank(scene, likeness)
         else:
@@ -200,7 +200,7 @@ class PictureCheck:
 
     def _check_other_view(self, usual: _View, scene: SceneFeatures, elapsed_us: int) -> None:
         other, at_us = self._other, self._at_us
-        likeness = likeness_of(other.edges, scene.edges) if other else 0.0
+        likeness = compare_edges(other.edges, scene.edges) if other else 0.0
         if other is None or likeness < _ALIKE:
             other = self._other = _View.of(scene, at_us)
             self._seen.pop("moved", None)
@@ -253,4 +253,4 @@ class PictureCheck:
 
 
 def _repeats_edges(before: Edges | None, scene: SceneFeatures) -> bool:
-    return before is None or likeness_of(before, scene.edges) >= 2 * _RECOGNISED
+    return before is None or compare_edges(before, scene.edges) >= 2 * _RECOGNISED
