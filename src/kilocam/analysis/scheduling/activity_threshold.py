@@ -23,8 +23,8 @@ MAX_SAMPLES = 256
 MIN_LEVEL, MAX_LEVEL = 0.85, 0.99
 MARGIN = 0.01
 """Added to the logarithm, so that a constant value is never busy."""
-_normal_quantile = lru_cache(maxsize=1)(NormalDist().inv_cdf)
-"""All cameras have the same level."""
+_normal_quantile = lru_cache(maxsize=4)(NormalDist().inv_cdf)
+"""All cameras have the same level, and another one for onsets."""
 _SPREAD = _normal_quantile(MIN_LEVEL)
 _MAX_FIRST = 64
 _SAVED_LEVELS = 32
