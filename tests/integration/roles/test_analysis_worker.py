@@ -23,7 +23,13 @@ from kilocam.analysis.retry import AwayRetry
 from kilocam.core import CameraKey, CameraSession, Piece, Window
 from kilocam.footage_server import FootageServerError
 from kilocam.record import Archive
-from kilocam.roles.analysis_worker import analysis_worker_command, read_ahead, with_footage
+from kilocam.record.read.batch_reader import BatchReader
+from kilocam.roles.analysis_worker import (
+    analysis_worker_command,
+    read_ahead,
+    read_batch,
+    with_footage,
+)
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000
@@ -107,6 +113,16 @@ async def test_footage_that_was_read_ahead_is_not_read_again(street: Recording, 
     look = with_footage(Away(AssertionError()), lambda each: each.footage)
 
     assert look(task) == task.footage != ()
+
+
+async def test_batch_gets_its_usual_footage(street: Recording, log: Path) -> None:
+    usual, missing = _task(street.key, 2), _task(street.key, 60)
+    handed = replace(usual, footage_range=None)
+
+    tasks = read_batch(BatchReader([log], lambda _: {}), [handed, missing, usual])
+
+    assert tasks == [handed, missing, read_ahead(Archive([log]), usual)]
+    assert tasks[2].footage
 
 
 async def test_footage_that_is_away_is_tried_again(street: Recording, log: Path) -> None:
