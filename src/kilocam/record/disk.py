@@ -48,11 +48,11 @@ class Disk:
         """Write the names in a directory to stable storage."""
         sync_directory(directory)
 
-    def forget(self, file: Path) -> None:
-        """Remove a file from the page cache."""
+    def forget(self, file: Path, length: int = 0) -> None:
+        """Remove a file from the page cache, or only its first `length` bytes."""
         fd = os.open(file, os.O_RDONLY | os.O_CLOEXEC)
         try:
-            os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)
+            os.posix_fadvise(fd, 0, length, os.POSIX_FADV_DONTNEED)
         finally:
             os.close(fd)
 

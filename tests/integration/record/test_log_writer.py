@@ -370,12 +370,12 @@ class _CacheRecordingDisk(Disk):
     def __init__(self) -> None:
         self.forgotten: list[str] = []
 
-    def forget(self, file: Path) -> None:
+    def forget(self, file: Path, length: int = 0) -> None:
         self.forgotten.append(file.name)
-        super().forget(file)
+        super().forget(file, length)
 
 
-def test_only_the_newest_sealed_file_stays_in_the_page_cache(
+def test_only_the_newest_sealed_files_stay_in_the_page_cache(
     open_log: OpenLog, tmp_path: Path
 ) -> None:
     disk = _CacheRecordingDisk()
@@ -387,4 +387,4 @@ def test_only_the_newest_sealed_file_stays_in_the_page_cache(
     writer.close()
     sealed = sorted(file.name for file in (tmp_path / "log").glob("*.kcw"))
     assert len(sealed) > 2
-    assert disk.forgotten == sealed[:-1]
+    assert disk.forgotten == sealed[:-2]

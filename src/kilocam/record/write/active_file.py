@@ -37,6 +37,7 @@ from kilocam.record.index import (
     seal_tail,
 )
 from kilocam.record.options import LogOptions
+from kilocam.record.write.page_cache import PageCacheLimit
 from kilocam.record.write.recovery import RecoveryResult, recover_file
 from kilocam.record.write.write_buffer import (
     BufferedCamera,
@@ -280,6 +281,7 @@ class GroupCommitter:
         self.failure: Exception | None = None
         """Error of a sync or seal; the writer thread handles it."""
         self.busy_since: float | None = None
+        self.page_cache = PageCacheLimit(disk)
         self.deferred_sealer = DeferredSealer(path, disk, clock)
         self._path = path
         self._buffer = buffer
@@ -288,7 +290,6 @@ class GroupCommitter:
         self._clock = clock
         self._on_disk_full = on_disk_full
         self._to_seal: list[ActiveFile] = []
-        self._cached_file: Path | None = None
         self._wake = threading.Event()
         self._finished = threading.Event()
         self._thread = threading.Thread(target=self._loop, name="log-commit", daemon=True)
@@ -383,7 +384,7 @@ class GroupCommitter:
         """Seal or close a file that is no longer written; False if its bytes may be lost."""
         if not file.disk_failed:
             try:
-                self._drop_older_from_cache(file.seal(self._clock.wall_us()))
+                self.page_cache.add_sealed(file.seal(self._clock.wall_us()))
             except Exception as error:  # noqa: BLE001 - its records can be recovered
                 if (
                     isinstance(error, OSError)
@@ -402,16 +403,6 @@ class GroupCommitter:
         if file.disk_failed:
             self.deferred_sealer.add(file.name, hold=file.durable < file.size)
         return not file.disk_failed
-
-    def _drop_older_from_cache(self, sealed: Path) -> None:
-        """Keep only the newest sealed file in the page cache, as recent footage is read most.
-
-        Other footage is rarely read and should not replace other data in memory.
-        """
-        previous, self._cached_file = self._cached_file, sealed
-        if previous is not None:
-            with contextlib.suppress(OSError):  # retention may have deleted the file
-                self._disk.forget(previous)
 
 
 class DeferredSealer:

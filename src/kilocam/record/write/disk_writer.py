@@ -318,6 +318,7 @@ class DiskWriter:
         before = file.size
         file.append(records)
         self.stored_bytes += file.size - before
+        self._committer.page_cache.make_room(file.size - before)
         if self._is_large(file):
             self._committer.seal_where(self._is_large)
 

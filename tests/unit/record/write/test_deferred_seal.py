@@ -20,7 +20,7 @@ class UnreadableFilesDisk(Disk):
         self.unreadable: set[str] = set()
         self.tries = 0
 
-    def forget(self, file: Path) -> None:
+    def forget(self, file: Path, length: int = 0) -> None:
         if file.name in self.unreadable:
             self.tries += 1
             raise OSError(5, "bad sector")
