@@ -32,8 +32,8 @@ from kilocam.ingest.errors import ConnectFailed
 from kilocam.ingest.gstreamer_source import PipelineRunner, explain_failure
 from kilocam.ingest.media_clock import ArrivalClock
 from kilocam.ingest.piece_sink import PieceSink
+from kilocam.ingest.poll_wheel import PollWheel
 from kilocam.ingest.reconnect import ReconnectLimiter, backoff_s
-from kilocam.ingest.rtsp_session import PollWheel
 from kilocam.ingest.transport_choice import TransportChoice
 
 log = logging.getLogger(__name__)

@@ -27,7 +27,8 @@ from kilocam.ingest.connect import TcpDialler
 from kilocam.ingest.errors import ConnectFailed
 from kilocam.ingest.gstreamer_source import PipelineRunner
 from kilocam.ingest.media_clock import ArrivalClock
-from kilocam.ingest.rtsp_session import PollWheel, reference_track
+from kilocam.ingest.poll_wheel import PollWheel
+from kilocam.ingest.rtsp_session import reference_track
 from kilocam.rtsp import AccessUnit, AccessUnitReader, UnitKind
 
 _PLAY_S = 6.0

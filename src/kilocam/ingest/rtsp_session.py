@@ -1,22 +1,16 @@
-"""Reads the cameras that play: `PollWheel` polls the sockets, `RtspSession` passes on pieces.
-
-A socket is read at intervals, not whenever a packet arrives. A read costs about the same for one
-packet as for thirty, and the kernel buffers them meanwhile. So 1000 cameras need 2000 reads a
-second instead of 30,000. A recorder with very many cameras reads even less often.
+"""Reads a camera that plays, each time `PollWheel` asks, and passes on its pieces.
 
 Data becomes pieces at once, without waiting for a whole GOP. Only the first half second of a
 session is held back, because `MediaClock` needs the end of the server's first burst.
 """
 
-import asyncio
 import contextlib
 import logging
 import socket
 import struct
 from collections.abc import Callable
-from typing import Protocol
 
-from kilocam.core import CameraSession, Clock, Gap, GapCause, Piece, PieceFlag, Track
+from kilocam.core import CameraSession, Gap, GapCause, Piece, PieceFlag, Track
 from kilocam.ingest.connect import CameraConnection
 from kilocam.ingest.errors import ConnectFailed
 from kilocam.ingest.frame_complexity import ActivityMeter
@@ -29,23 +23,14 @@ from kilocam.ingest.packet_scanner import (
 )
 from kilocam.ingest.piece_sink import PieceSink
 from kilocam.ingest.playable_share import PlayableShare
+from kilocam.ingest.poll_wheel import ROUND_US
 from kilocam.ingest.sender_clock import clock_offset_s
 from kilocam.rtsp import RECEIVER_SSRC, packet_filter_for
 
 log = logging.getLogger(__name__)
 
-TICK_US = 10_000
-SLOTS = 72
-COARSE = 10
-"""Intervals of 100 ms or more end at every tenth tick, so that more sockets are read together. The
-log writer writes 50 ms after a round, so its thread does not compete with the next one."""
-FEW_TARGETS = 24
-"""With up to so many targets, a round costs more than its reads. So they move into one round."""
-READ_BUFFER_BYTES = 1 << 20
-LAG_US = 2_000_000
 MIN_POLL_INTERVAL_US = 10_000
-MAX_POLL_INTERVAL_US = 500_000
-_ROUND_TICKS = MAX_POLL_INTERVAL_US // TICK_US
+MAX_POLL_INTERVAL_US = ROUND_US
 MANY_SESSIONS = 1200
 """With more sessions, a recorder uses `LONG_POLL_INTERVALS_US` instead of the longest interval."""
 LONG_POLL_INTERVALS_US = (700_000, 700_000, 600_000)
@@ -78,105 +63,6 @@ _LAST_READ_BYTES = 1 << 20
 _INTERNAL_ERROR = "camera %s/%s: internal error while processing its data"
 
 
-class PollTarget(Protocol):
-    """A socket to read at intervals."""
-
-    def poll(self, now_us: int, buffer: memoryview) -> int:
-        """Read available data; return microseconds until the next read, or 0 to stop."""
-        ...
-
-
-class PollWheel:
-    """A timer wheel of 10 ms ticks, 720 ms around: polls each target at the intervals it wants.
-
-    There is no task and no readiness event for each camera.
-    """
-
-    def __init__(self, clock: Clock) -> None:
-        self._clock = clock
-        self._slots: list[list[PollTarget]] = [[] for _ in range(SLOTS)]
-        self._removed: set[PollTarget] = set()
-        self._buffer = memoryview(bytearray(READ_BUFFER_BYTES))
-        self._tick = clock.monotonic_us() // TICK_US
-        self._wake: Callable[[], None] | None = None
-        """Ends the sleep until `_tick`."""
-        self.lag_us = 0
-        """Delay of the last round of reads."""
-        self.last_freeze_us = (0, 0)
-        """The last time range (monotonic) of over 2 s in which this process did not run."""
-
-    def add(self, target: PollTarget) -> None:
-        """Read `target` at the next tick."""
-        self._removed.discard(target)
-        if self._wake is not None:
-            self._tick = min(self._tick, self._clock.monotonic_us() // TICK_US)
-            self._wake()
-        self._slots[(self._tick + 1) % SLOTS].append(target)
-
-    def remove(self, target: PollTarget) -> None:
-        """Stop reading `target`."""
-        for slot in self._slots:
-            if target in slot:
-                slot.remove(target)
-                return
-        self._removed.add(target)
-
-    async def run(self) -> None:
-        """Read sockets until cancelled."""
-        self._tick = self._clock.monotonic_us() // TICK_US
-        while True:
-            now = self._clock.monotonic_us()
-            self.lag_us = now - self._tick * TICK_US
-            if self.lag_us > LAG_US:
-                self.last_freeze_us = (self._tick * TICK_US, now)
-                self._tick = now // TICK_US
-                for slot in self._slots:
-                    self._poll_slot(slot, now)
-            self._poll_slot(self._slots[self._tick % SLOTS], now)
-            empty_ticks = 1
-            while empty_ticks < SLOTS and not self._slots[(self._tick + empty_ticks) % SLOTS]:
-                empty_ticks += 1
-            self._tick += min(empty_ticks, _ROUND_TICKS)
-            await self._sleep()
-
-    async def _sleep(self) -> None:
-        """Sleep until the tick is due, or until a target is added."""
-        delay_us = self._tick * TICK_US - self._clock.monotonic_us()
-        if delay_us <= 0:
-            await asyncio.sleep(0)
-            return
-        woken = asyncio.Event()
-        timer = asyncio.get_running_loop().call_later(delay_us / 1e6, woken.set)
-        self._wake = woken.set
-        try:
-            await woken.wait()
-        finally:
-            self._wake = None
-            timer.cancel()
-
-    def _poll_slot(self, slot: list[PollTarget], now_us: int) -> None:
-        are_few = sum(map(len, self._slots)) <= FEW_TARGETS
-        next_slots: dict[int, list[PollTarget]] = {}
-        due = slot[:]
-        slot.clear()
-        for target in due:
-            wait = target.poll(now_us, self._buffer)
-            if wait and target not in self._removed:
-                if wait not in next_slots:
-                    next_slots[wait] = self._slot_after(wait, are_few=are_few)
-                next_slots[wait].append(target)
-        self._removed.clear()
-
-    def _slot_after(self, wait_us: int, *, are_few: bool) -> list[PollTarget]:
-        ticks = max(1, min(wait_us // TICK_US, SLOTS - 1))
-        due = self._tick + ticks
-        if ticks >= _ROUND_TICKS and are_few:
-            due -= min(due % _ROUND_TICKS, COARSE)
-        elif ticks >= COARSE:
-            due -= due % COARSE
-        return self._slots[due % SLOTS]
-
-
 class RtspSession:
     """Reads the packets of one session.
 
@@ -200,7 +86,7 @@ class RtspSession:
         "_responses", "_rounds_without_media", "_scanner", "_session_count", "_sink", "_socket",
         "_start_buffer", "_start_buffer_bytes", "_start_buffer_until_us", "_udp", "_unsent",
         "_wall_us", "_was_clock_set", "bytes", "clock_offset_s", "frames", "last_packet_us",
-        "packets", "session", "stalls", "transport",
+        "packets", "read_bytes", "session", "stalls", "transport",
     )  # fmt: skip
 
     def __init__(
@@ -262,7 +148,7 @@ class RtspSession:
         self._wall_us = self._end_us = 0
         self._media_ts = -1
         self._frame_ts = 0
-        self.packets = self.bytes = self.frames = self.stalls = 0
+        self.packets = self.bytes = self.read_bytes = self.frames = self.stalls = 0
         self.last_packet_us = 0
         self.clock_offset_s: float | None = None
         self._next_offset_us = now_us
@@ -301,7 +187,7 @@ class RtspSession:
     def poll(self, now_us: int, buffer: memoryview) -> int:
         """Read available data; see `PollTarget.poll`."""
         try:
-            received = self._read(now_us, buffer)
+            self.read_bytes = received = self._read(now_us, buffer)
             if now_us >= self._next_tasks_us:
                 self._run_periodic_tasks(now_us)
         except ConnectFailed as failure:

@@ -94,7 +94,7 @@ class SnapshotSession:
         """Why the last fetch failed; empty if it did not."""
         self.end_us = 0
         """End of the stored pieces and gaps (wall time)."""
-        self.packets = self.bytes = self.frames = self.last_packet_us = 0
+        self.packets = self.bytes = self.read_bytes = self.frames = self.last_packet_us = 0
 
     def watch(self, until_us: int) -> None:
         """Does nothing, as each picture is passed on at once."""
@@ -177,7 +177,8 @@ class SnapshotSession:
             packets=len(packets), frames=1, complexity=0.0, sampled=0, payload=b"".join(packets),
         )  # fmt: skip
         self.packets += piece.packets
-        self.bytes += len(piece.payload)
+        self.read_bytes = len(piece.payload)
+        self.bytes += self.read_bytes
         self.frames += 1
         self.last_packet_us, self.end_us = self._arrival_clock.at(now_us), wall_us + duration_us
         self._sink.append(piece)

@@ -6,14 +6,13 @@ import pytest
 from tests.unit.ingest.rtp_frames import IDR, PPS, SPS, P, RtpSender
 from tests.unit.ingest.socket_session import SECOND, WALL_US, SessionOnFakeSocket
 
+from kilocam.ingest.poll_wheel import SLOTS, TICK_US
 from kilocam.ingest.rtsp_session import (
     CLOCK_OFFSET_US,
     LIVE_POLL_INTERVAL_US,
     LONG_POLL_INTERVALS_US,
     MANY_SESSIONS,
     MAX_POLL_INTERVAL_US,
-    SLOTS,
-    TICK_US,
 )
 from kilocam.record import LogOptions
 from kilocam.record.gop_tracker import WINDOW_US

@@ -9,7 +9,7 @@ from itertools import pairwise
 import pytest
 
 from kilocam.core import SystemClock
-from kilocam.ingest.rtsp_session import COARSE, LAG_US, SLOTS, TICK_US, PollWheel
+from kilocam.ingest.poll_wheel import COARSE, LAG_US, SLOTS, TICK_US, PollWheel
 
 
 class Clock(SystemClock):
@@ -25,6 +25,7 @@ class Clock(SystemClock):
 class RecordingTarget:
     wait_us: int
     most: int = 1000
+    read_bytes: int = 0
     turns: list[int] = field(default_factory=list)
     """Records due times, as the real delay depends on the load of the machine."""
     wheel: PollWheel | None = None
@@ -130,3 +131,16 @@ def test_few_targets_move_into_one_round() -> None:
         wheel._poll_slot(wheel._slots[wheel._tick % SLOTS], wheel._tick * TICK_US)
     assert early.turns[-1] == late.turns[-1]
     assert max(after - before for before, after in pairwise(late.turns)) == 500_000
+
+
+@pytest.mark.parametrize(
+    ("count", "read_bytes", "rounds"), [(300, 16_000, 1), (300, 250_000, 5), (500, 100, 5)]
+)
+def test_targets_share_a_round_while_it_is_small(count: int, read_bytes: int, rounds: int) -> None:
+    wheel = PollWheel(Clock())
+    for number in range(count):
+        target = RecordingTarget(500_000, read_bytes=read_bytes, wheel=wheel)
+        wheel._slots[number % 50].append(target)
+    for wheel._tick in range(300):
+        wheel._poll_slot(wheel._slots[wheel._tick % SLOTS], wheel._tick * TICK_US)
+    assert sum(map(bool, wheel._slots)) == rounds
