@@ -64,6 +64,8 @@ def _build_module(source: Path) -> Path | None:
     module = source.with_suffix(".abi3.so")
     module.unlink(missing_ok=True)  # running processes keep the old file
     files = [source, *sorted(source.parent.glob("*.h"))]
+    if b'core/compiled.h"' in source.read_bytes():
+        files.append(Path(__file__).parent / "src/kilocam/core/compiled.h")
     argv = [
         *shlex.split(os.environ.get("CC") or "cc"),
         *_C_FLAGS,

@@ -1,19 +1,21 @@
 """Loads the optional compiled modules.
 
 `hatch_build.py` builds each `_name.c` of the package into `_name.abi3.so`, if it can. The module
-contains the checksum of its source and of the headers beside it as `SOURCE_CRC`. Its user can do
-the same work without it.
+contains the checksum of its source and of the headers beside it as `SOURCE_CRC`, also of
+`compiled.h` if it includes that. Its user can do the same work without it.
 """
 
 import importlib
 import os
 import zlib
+from collections.abc import Callable
 from pathlib import Path
 from types import ModuleType
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 COMPILED_VARIABLE = "KILOCAM_COMPILED"
 """With the value `off`, this environment variable switches all compiled modules off."""
+_State = TypeVar("_State", bound=type)
 
 
 class CompiledModule(NamedTuple):
@@ -39,8 +41,19 @@ def load_compiled(name: str) -> CompiledModule:
         module = importlib.import_module(name)
         main = Path(module.__file__ or "").with_name(f"{name.rpartition('.')[2]}.c")
         source = b"".join(file.read_bytes() for file in [main, *sorted(main.parent.glob("*.h"))])
+        if b'core/compiled.h"' in source:
+            source += Path(__file__).with_suffix(".h").read_bytes()
     except (ImportError, OSError):
         return CompiledModule(None, "Python (the compiled one is not built)")
     if zlib.crc32(source) != module.SOURCE_CRC:
         return CompiledModule(None, "Python (the compiled one is out of date)")
     return CompiledModule(module, "compiled")
+
+
+def shared_with(module: ModuleType | None) -> Callable[[_State], _State]:
+    """Replace a class that has only slots for numbers by its namesake of a compiled module.
+
+    That type has the same attributes, but holds them as C numbers. The module reads them without a
+    lookup, and no number is an object of its own, which would miss the processor's cache.
+    """
+    return lambda state: getattr(module, state.__name__) if module else state

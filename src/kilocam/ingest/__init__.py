@@ -1,7 +1,8 @@
 """Camera connections: reads packets and passes them on as pieces.
 
 It knows neither files nor the message queue, and decodes nothing. Start reading at
-`connection_manager.py`, then `rtsp_session.py` and `packet_scanner.py`, the hot path.
+`connection_manager.py`, then the hot path: `poll_wheel.py`, `rtsp_session.py`,
+`packet_scanner.py` and `piece_stamper.py`.
 """
 
 from kilocam.ingest.camera_status import CameraSpec, CameraState, CameraStatus

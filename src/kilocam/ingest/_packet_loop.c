@@ -9,20 +9,9 @@
  *
  * The data is untrusted. It is read in four places, and each states its bound: `read_packet`,
  * `payload_offset`, `find_slice` and `copy_slice_head`.
- *
- * After an exception the helpers do nothing and return 0, so callers check only once, at the end.
  */
-#define Py_LIMITED_API 0x030B0000
-#define PY_SSIZE_T_CLEAN
-#include <Python.h>
+#include "../core/compiled.h"
 #include <math.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-#include <structmember.h>
-
-typedef long long Int;
 
 #define MASK 0xFFFFFFFFLL
 #define HALF 0x80000000LL
@@ -35,38 +24,10 @@ enum { IS_CHANNEL = 1, IS_SLICE = 2, IS_FRAGMENT = 4, IS_PART = 8, IS_SILENT = 1
 enum { LAYOUT_BYTES = 16, PACKED_LAYOUT_BYTES = 2 * LAYOUT_BYTES + 1, MAX_QP = 87 }; /* slice_qp.py */
 enum { MAX_LAYOUTS = 8, PIECE_FIELDS = 12 };
 
-/* ---- Attributes and methods of Python objects ---- */
-
 #define NAMES(X) \
     X(_activity_meter) X(_belongs) X(_end_gop) X(_is_new) X(_newest) X(_read_report) X(_reader) \
     X(classify) X(known_layouts)
-#define DECLARE(name) PyObject *name;
 static struct { NAMES(DECLARE) } names;
-
-static PyObject *get(PyObject *object, PyObject *name) {
-    return PyErr_Occurred() ? NULL : PyObject_GetAttr(object, name);
-}
-
-/* Releases the reference to `value`. */
-static Int to_int(PyObject *value) {
-    Int number = value ? PyLong_AsLongLong(value) : 0;
-    Py_XDECREF(value);
-    return PyErr_Occurred() ? 0 : number;
-}
-
-/* Call a method that returns a number or a bool; `format` describes the tuple of its arguments. */
-static Int call(PyObject *object, PyObject *name, const char *format, ...) {
-    PyObject *method = get(object, name);
-    if (!method) return 0;
-    va_list values;
-    va_start(values, format);
-    PyObject *arguments = Py_VaBuildValue(format, values);
-    va_end(values);
-    PyObject *result = arguments ? PyObject_CallObject(method, arguments) : NULL;
-    Py_XDECREF(arguments);
-    Py_DECREF(method);
-    return to_int(result);
-}
 
 /* ---- The state ---- */
 
@@ -86,7 +47,6 @@ typedef struct { /* SamplerState */
     uint8_t layouts[MAX_LAYOUTS][PACKED_LAYOUT_BYTES];
 } Meter;
 
-#define PRIVATE(type, name) {"_" #name, T_LONGLONG, offsetof(type, name)}
 static PyMemberDef scanner_members[] = {
     PRIVATE(Scanner, reference), PRIVATE(Scanner, reports), PRIVATE(Scanner, limit),
     PRIVATE(Scanner, piece_limit), PRIVATE(Scanner, jump), PRIVATE(Scanner, back),
@@ -379,22 +339,6 @@ static Int signed_step(Int earlier, Int later) {
     return step >= HALF ? step - MASK - 1 : step;
 }
 
-/* `tuple.__new__(type, fields)`, as the constructor of a named tuple is Python code.
- * Releases the references to the fields, of which some are NULL after an exception. */
-static PyObject *new_named_tuple(PyObject *type, PyObject **fields, int count) {
-    PyObject *values = PyErr_Occurred() ? NULL : PyTuple_New(count);
-    for (int i = 0; i < count; i++) {
-        if (values) PyTuple_SetItem(values, i, fields[i]);
-        else Py_XDECREF(fields[i]);
-    }
-    PyObject *arguments = values ? PyTuple_Pack(1, values) : NULL;
-    newfunc new_tuple = (newfunc)PyType_GetSlot(&PyTuple_Type, Py_tp_new);
-    PyObject *made = arguments ? new_tuple((PyTypeObject *)type, arguments, NULL) : NULL;
-    Py_XDECREF(arguments);
-    Py_XDECREF(values);
-    return made;
-}
-
 static void append_piece(const Input *in, Meter *m, Scan *s) {
     Int first = 0, newest = 0, key = 0;
     if (s->first_ts >= 0) {
@@ -450,8 +394,7 @@ static int scan(const Input *in, Meter *m, Int *pos, Int size) {
 static bool are_valid(const Input *in, Int pos, Int size) {
     return (in->header == 1 || in->header == 2) && 0 <= pos && pos <= size && size <= in->length &&
            PyTuple_Size(in->flag_values) == FLAG_VALUES && PyList_Check(in->pieces) &&
-           PyObject_TypeCheck(in->scanner, scanner_type) && PyType_Check(in->piece_type) &&
-           PyType_IsSubtype((PyTypeObject *)in->piece_type, &PyTuple_Type);
+           PyObject_TypeCheck(in->scanner, scanner_type) && is_tuple_type(in->piece_type);
 }
 
 static PyObject *scan_piece(PyObject *Py_UNUSED(module), PyObject *const *given, Py_ssize_t count) {
@@ -475,27 +418,15 @@ static PyObject *scan_piece(PyObject *Py_UNUSED(module), PyObject *const *given,
     return PyErr_Occurred() ? NULL : Py_BuildValue("Li", pos, stop);
 }
 
-static PyTypeObject *add_type(PyObject *module, const char *name, int size, PyMemberDef *members) {
-    PyType_Slot slots[] = {{Py_tp_members, members}, {0}};
-    PyType_Spec spec = {name, size, 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE, slots};
-    PyTypeObject *type = PyErr_Occurred() ? NULL : (PyTypeObject *)PyType_FromSpec(&spec);
-    if (type) PyModule_AddType(module, type);
-    return type;
-}
-
-static PyMethodDef functions[] = {
-    {"scan_piece", (PyCFunction)(void (*)(void))scan_piece, METH_FASTCALL, NULL}, {0},
-};
+static PyMethodDef functions[] = {FAST_FUNCTION(scan_piece), {0}};
 static PyModuleDef definition = {
     PyModuleDef_HEAD_INIT, .m_name = "_packet_loop", .m_size = -1, .m_methods = functions,
 };
 
 PyMODINIT_FUNC PyInit__packet_loop(void) {
-#define INTERN(name) if (!(names.name = PyUnicode_InternFromString(#name))) return NULL;
     NAMES(INTERN)
-    PyObject *module = PyModule_Create(&definition);
+    PyObject *module = new_module(&definition);
     if (!module) return NULL;
-    PyModule_AddIntConstant(module, "SOURCE_CRC", SOURCE_CRC); /* hatch_build.py defines it */
     scanner_type = add_type(module, "_packet_loop.ScannerState", sizeof(Scanner), scanner_members);
     meter_type = add_type(module, "_packet_loop.SamplerState", sizeof(Meter), meter_members);
     if (PyErr_Occurred()) Py_CLEAR(module);

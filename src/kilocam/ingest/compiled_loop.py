@@ -1,10 +1,11 @@
-"""Loads the scanner's compiled packet loop, `_packet_loop.c`, if the installation has built it."""
+"""Loads the compiled modules of this package, if the installation has built them."""
 
 from collections.abc import Callable
 from functools import cache
+from types import ModuleType
 from typing import NamedTuple, TypeVar
 
-from kilocam.core.compiled import CompiledModule, load_compiled
+from kilocam.core.compiled import CompiledModule, load_compiled, shared_with
 
 _State = TypeVar("_State", bound=type)
 
@@ -34,9 +35,11 @@ def scanner_name() -> str:
 
 
 def shared_with_compiled_loop(state: _State) -> _State:
-    """Replace a class that has only slots for numbers by its namesake of the compiled module.
+    """Use the loop's namesake of a class; see `shared_with`."""
+    return shared_with(_load().module)(state)
 
-    That type has the same attributes, but the loop reads them as C numbers, without a lookup.
-    """
-    module = _load().module
-    return getattr(module, state.__name__) if module else state
+
+@cache
+def compiled_stamps() -> ModuleType | None:
+    """`_piece_stamps.c`, which gives the usual pieces their wall time; None if it is not built."""
+    return load_compiled("kilocam.ingest._piece_stamps").module

@@ -9,6 +9,9 @@ media. After Moonfire NVR's `design/time.md`.
 
 from collections import deque
 
+from kilocam.core.compiled import shared_with
+from kilocam.ingest.compiled_loop import compiled_stamps
+
 WINDOW_US = 60_000_000
 BUCKET_US = 5_000_000
 MAX_SLEW_PPM = 500
@@ -16,46 +19,51 @@ STEP_US = 1_000_000
 SETTLING_US = 5_000_000
 
 
-class MediaClock:
-    """Maps the media time of a session's reference track to wall time, in microseconds."""
+@shared_with(compiled_stamps())
+class ClockState:
+    """The numbers of a `MediaClock`."""
 
-    __slots__ = ("_buckets", "_last_us", "_low", "_low_until", "_offset", "_started_us", "_steady")
+    __slots__ = (
+        "_is_started", "_last_us", "_low", "_low_until", "_offset", "_started_us", "_target",
+    )  # fmt: skip
+
+
+class MediaClock(ClockState):
+    """Maps the media time of a session's reference track to wall time, in microseconds.
+
+    `_piece_stamps.c` repeats `observe` for an offset that does not jump, with these constants.
+    """
+
+    __slots__ = ("_buckets",)
 
     def __init__(self) -> None:
         self._buckets: deque[tuple[int, int]] = deque()
-        self._started_us = self._last_us = 0
+        self._is_started = False
+        self._started_us = self._last_us = self._offset = 0
         self._low = self._low_until = 0
-        self._offset: int | None = None
-        self._steady = False
-        """The offset equals the minimum; only a new minimum or bucket can change it."""
+        """The minimum of the current bucket, and its end."""
+        self._target = 0
+        """The minimum of all buckets."""
 
     def observe(self, media_us: int, arrival_us: int) -> bool:
         """Process the arrival time of a packet with `media_us`; True if the offset jumped."""
         delta = arrival_us - media_us
-        if self._steady and delta >= self._low and arrival_us < self._low_until:
-            self._last_us = arrival_us
-            return False
-        if self._offset is None:
+        if not self._is_started:
             self._restart(delta, arrival_us)
             return False
-        # Runs for each piece: comparisons are cheaper than `min` and `max`.
-        if delta < self._low:  # noqa: PLR1730
-            self._low = delta
-        target = self._low
-        if self._buckets and self._buckets[0][1] < target:
-            target = self._buckets[0][1]
-        is_bucket_full = arrival_us >= self._low_until
-        if is_bucket_full:
+        if delta < self._low:
+            self._low, self._target = delta, min(delta, self._target)
+        target = self._target
+        if arrival_us >= self._low_until:
             self._start_bucket(delta, arrival_us)
         error = target - self._offset
         if -STEP_US <= error <= STEP_US:
             if error < 0 and arrival_us - self._started_us < SETTLING_US:
                 self._offset = target  # the server still sends its first burst
-            else:
+            elif error:
                 max_change = (arrival_us - self._last_us) * MAX_SLEW_PPM // 1_000_000
                 self._offset += max(-max_change, min(max_change, error))
             self._last_us = arrival_us
-            self._steady = self._offset == target and not is_bucket_full
             return False
         self._restart(min(delta, self._low), arrival_us)
         return True
@@ -66,8 +74,8 @@ class MediaClock:
 
     def shift(self, by_us: int) -> None:
         """Adjust the mapping after the arrival clock was set; measured delays remain valid."""
-        if self._offset is not None:
-            self._offset += by_us
+        self._offset += by_us
+        self._target += by_us
         self._low += by_us
         self._low_until += by_us
         self._started_us += by_us
@@ -76,15 +84,15 @@ class MediaClock:
 
     def wall_us(self, media_us: int) -> int:
         """Wall time of `media_us`; needs an earlier call of `observe`."""
-        if self._offset is None:
+        if not self._is_started:
             raise RuntimeError("wall_us before the first observe")
         return media_us + self._offset
 
     def _restart(self, delta: int, arrival_us: int) -> None:
-        self._offset = self._low = delta
+        self._offset = self._low = self._target = delta
         self._buckets.clear()
         self._started_us = self._last_us = arrival_us
-        self._steady = False
+        self._is_started = True
         self._low_until = arrival_us + BUCKET_US
 
     def _start_bucket(self, delta: int, arrival_us: int) -> None:
@@ -95,6 +103,7 @@ class MediaClock:
         while self._buckets[0][0] < arrival_us - WINDOW_US:
             self._buckets.popleft()
         self._low, self._low_until = delta, arrival_us + BUCKET_US
+        self._target = min(delta, self._buckets[0][1])
 
 
 class ArrivalClock:

@@ -51,6 +51,8 @@ _REST = struct.Struct(">HII").unpack_from
 _HEAD_SIZE = 16
 _FRAME_SIZE = 4
 _MARKER = 0x80
+_BYE = 203
+"""The RTCP packet type (RFC 3550 section 6.6)."""
 _JUMP_S = 10
 """A larger step of media time between two frames is a discontinuity."""
 _MAX_REORDERED = 17
@@ -220,8 +222,7 @@ class PieceScanner(ScannerState):
         ):
             return PieceScanner._piece
         skippable = meter.skippable if meter is not None else NO_SKIPPABLE_PACKETS
-        kinds = _byte_kinds(self._channels, skippable)
-        return partial(scan_piece, ScannedPiece, _FLAG_VALUES, kinds, skippable.header)
+        return _bind_loop(scan_piece, self._channels, skippable)
 
     def limit_pieces(self, max_piece_s: float) -> None:
         """Change the maximum media time of the next pieces."""
@@ -429,7 +430,8 @@ class PieceScanner(ScannerState):
     def _read_report(self, data: bytes, pos: int, end: int) -> bool:
         """Keep an RTCP packet of the reference track; returns whether the track has ended."""
         self.rtcp = data[pos:end]
-        self.bye_received = self.bye_received or has_rtcp_bye(self.rtcp)
+        if _BYE in self.rtcp and has_rtcp_bye(self.rtcp):  # most reports need no parsing
+            self.bye_received = True
         return self.bye_received
 
     def _end_gop(self, key: int, newest: int, before: int) -> bool:
@@ -505,6 +507,16 @@ class PieceScanner(ScannerState):
 
 
 @lru_cache(maxsize=64)
+def _bind_loop(
+    scan_piece: Callable[..., tuple[int, int]],
+    channels: frozenset[int],
+    skippable: SkippablePackets,
+) -> Callable[..., tuple[int, int]]:
+    """The compiled loop with its first arguments; similar sessions share it."""
+    kinds = _byte_kinds(channels, skippable)
+    return partial(scan_piece, ScannedPiece, _FLAG_VALUES, kinds, skippable.header)
+
+
 def _byte_kinds(channels: frozenset[int], skippable: SkippablePackets) -> bytes:
     """For each value of a byte, the sets that contain it, as the bits `IS_...` of the C source."""
     sets = (channels, skippable.slices, skippable.fragments, skippable.parts, skippable.silent)

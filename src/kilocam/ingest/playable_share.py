@@ -8,7 +8,7 @@ _MIN_FRAMES = 10
 
 
 class PlayableShare:
-    """Counts the playable frames of a session.
+    """Compares the playable frames of a session.
 
     A frame can be played if it follows a key frame and no packet is missing in between.
 
@@ -16,25 +16,23 @@ class PlayableShare:
         has_keys: key frames of the codec are recognised; otherwise nothing is compared.
     """
 
-    __slots__ = ("_has_keys", "_history", "frames", "notice")
+    __slots__ = ("_has_keys", "_history", "notice")
 
     def __init__(self, *, has_keys: bool) -> None:
         self._has_keys = has_keys
         self._history: list[tuple[int, int]] = [(0, 0)]
-        self.frames = 0
-        """Playable frames so far, counted by the caller."""
         self.notice = ""
         """The report while too few frames can be played; otherwise empty."""
 
-    def compare(self, received: int) -> None:
-        """Compare the last minute; `received` is the total number of frames."""
+    def compare(self, received: int, playable: int) -> None:
+        """Compare the last minute; the arguments are the total numbers of frames."""
         if not self._has_keys:
             return
-        self._history.append((received, self.frames))
+        self._history.append((received, playable))
         if len(self._history) <= CHECKS:
             return
         old_received, old_playable = self._history.pop(0)
-        received_frames, playable = received - old_received, self.frames - old_playable
+        received_frames, playable = received - old_received, playable - old_playable
         if received_frames < _MIN_FRAMES or playable >= _MIN_SHARE * received_frames:
             self.notice = ""
         elif playable:

@@ -96,6 +96,8 @@ class _MemorySink:
 class _Limit:
     """Starts the time limit when the first packet arrives."""
 
+    read_bytes = 0
+
     def __init__(self, stream: AnySession, limit: asyncio.Timeout, seconds: float) -> None:
         self._stream = stream
         self._limit = limit

@@ -10,11 +10,13 @@ import socket
 import struct
 from collections.abc import Callable
 
-from kilocam.core import CameraSession, Gap, GapCause, Piece, PieceFlag, Track
+from kilocam.core import CameraSession, GapCause, PieceFlag, Track
+from kilocam.core.compiled import shared_with
+from kilocam.ingest.compiled_loop import compiled_stamps
 from kilocam.ingest.connect import CameraConnection
 from kilocam.ingest.errors import ConnectFailed
 from kilocam.ingest.frame_complexity import ActivityMeter
-from kilocam.ingest.media_clock import ArrivalClock, MediaClock
+from kilocam.ingest.media_clock import ArrivalClock
 from kilocam.ingest.packet_scanner import (
     MAX_PIECE_S,
     PieceScanner,
@@ -22,6 +24,7 @@ from kilocam.ingest.packet_scanner import (
     activity_meter_for,
 )
 from kilocam.ingest.piece_sink import PieceSink
+from kilocam.ingest.piece_stamper import PieceStamper
 from kilocam.ingest.playable_share import PlayableShare
 from kilocam.ingest.poll_wheel import ROUND_US
 from kilocam.ingest.sender_clock import clock_offset_s
@@ -50,20 +53,29 @@ MEDIA_SILENCE_US = 30_000_000
 """Enough for cameras with one frame in ten seconds; a crashed encoder sends none at all."""
 BYE_TIMEOUT_US = 300_000
 """Without media for this long after RTCP BYE, the session has ended."""
-MIN_GAP_US = 1_000_000
 REPORT_US = 5_000_000
 ANSWERS_BYTES = 16_384
 """Limit for waiting answers to the camera's own requests; further requests get none."""
 MAX_MESSAGES = 1000
 """RTSP messages in one read. No camera sends more, and each costs as much as 30 packets."""
-_KEY, _DISCONTINUITY = PieceFlag.KEY, PieceFlag.DISCONTINUITY
-"""Enum members are slow to access."""
 _READS_PER_POLL = 8
+_DIRECT_READ_BYTES = 120_000
+"""Allocated for each read, and then shrunk. From 128 KiB on, that would take system calls."""
 _LAST_READ_BYTES = 1 << 20
 _INTERNAL_ERROR = "camera %s/%s: internal error while processing its data"
 
 
-class RtspSession:
+@shared_with(compiled_stamps())
+class SessionState:
+    """The large numbers that each poll of an `RtspSession` uses."""
+
+    __slots__ = (
+        "_live_until_us", "_next_offset_us", "_next_tasks_us", "_receive_buffer_bytes", "bytes",
+        "read_bytes",
+    )  # fmt: skip
+
+
+class RtspSession(SessionState):
     """Reads the packets of one session.
 
     Args:
@@ -78,15 +90,32 @@ class RtspSession:
     """
 
     __slots__ = (
-        "_arrival_clock", "_bye_us", "_clock_set_us", "_end_us", "_frame_ts", "_gop_us",
-        "_handshake", "_has_long_polls", "_has_media_arrived", "_is_decodable", "_key_us",
-        "_last_data_us", "_last_freeze", "_live_until_us", "_long_poll", "_media", "_media_clock",
-        "_media_ts", "_next_offset_us", "_next_tasks_us", "_on_end", "_playable",
-        "_poll_interval_us", "_rate", "_receive_buffer_bytes", "_report", "_report_end",
-        "_responses", "_rounds_without_media", "_scanner", "_session_count", "_sink", "_socket",
-        "_start_buffer", "_start_buffer_bytes", "_start_buffer_until_us", "_udp", "_unsent",
-        "_wall_us", "_was_clock_set", "bytes", "clock_offset_s", "frames", "last_packet_us",
-        "packets", "read_bytes", "session", "stalls", "transport",
+        "_arrival_clock",
+        "_bye_us",
+        "_handshake",
+        "_has_long_polls",
+        "_last_data_us",
+        "_long_poll",
+        "_media",
+        "_on_end",
+        "_playable",
+        "_poll_interval_us",
+        "_report",
+        "_report_end",
+        "_responses",
+        "_rounds_without_media",
+        "_scanner",
+        "_session_count",
+        "_socket",
+        "_stamper",
+        "_start_buffer",
+        "_start_buffer_bytes",
+        "_start_buffer_until_us",
+        "_udp",
+        "_unsent",
+        "clock_offset_s",
+        "session",
+        "transport",
     )  # fmt: skip
 
     def __init__(
@@ -112,31 +141,26 @@ class RtspSession:
         self._scanner = _scanner(
             session, reference, activity_meter, connected.handshake.dead_sources
         )
-        self._sink = sink
+        self._stamper = PieceStamper(
+            session=session,
+            clock_rate=reference.clock_rate,
+            sink=sink,
+            arrival_clock=arrival_clock,
+            last_freeze=last_freeze,
+        )
         self._arrival_clock = arrival_clock
-        self._last_freeze = last_freeze
         self._on_end = on_end
         self._session_count = session_count
-        self._media_clock = MediaClock()
         self._playable = PlayableShare(has_keys=activity_meter is not None)
-        self._is_decodable = False
-        """Nothing is missing since the last key frame."""
-        self._clock_set_us = arrival_clock.set_us
         self._bye_us = 0
         """Time of RTCP BYE; 0 without one."""
-        self._was_clock_set = False
-        """The clock was set, so the next piece with media gets the flag DISCONTINUITY."""
-        self._rate = reference.clock_rate
         self._media = reference.media
-        self._has_media_arrived = False  # since the last periodic tasks
         self._rounds_without_media = -1  # the first periodic tasks run before media can arrive
         self._report = _receiver_report(reference.rtcp_channel)
         self._poll_interval_us = LIVE_POLL_INTERVAL_US
         self._has_long_polls = False
         self._long_poll = 0
         """Position in `LONG_POLL_INTERVALS_US`."""
-        self._key_us = self._gop_us = 0
-        """Wall time of the last key frame, and its distance from the one before."""
         self._live_until_us = now_us + LIVE_POLL_US
         self._start_buffer_until_us = now_us + START_BUFFER_US
         self._start_buffer: list[ScannedPiece] | None = []
@@ -145,11 +169,7 @@ class RtspSession:
         self._next_tasks_us = self._start_buffer_until_us
         self._receive_buffer_bytes = self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF)
         self._unsent = self._responses = b""
-        self._wall_us = self._end_us = 0
-        self._media_ts = -1
-        self._frame_ts = 0
-        self.packets = self.bytes = self.read_bytes = self.frames = self.stalls = 0
-        self.last_packet_us = 0
+        self.bytes = self.read_bytes = 0
         self.clock_offset_s: float | None = None
         self._next_offset_us = now_us
 
@@ -166,7 +186,27 @@ class RtspSession:
     @property
     def end_us(self) -> int:
         """End of the received footage (wall time); 0 without any."""
-        return self._end_us
+        return self._stamper.end_us
+
+    @property
+    def last_packet_us(self) -> int:
+        """Wall time of the last read with packets; 0 without one."""
+        return self._stamper.last_packet_us
+
+    @property
+    def packets(self) -> int:
+        """Packets that were passed on."""
+        return self._stamper.packets
+
+    @property
+    def frames(self) -> int:
+        """Frames that were passed on."""
+        return self._stamper.frames
+
+    @property
+    def stalls(self) -> int:
+        """Gaps within the session."""
+        return self._stamper.stalls
 
     def watch(self, until_us: int) -> None:
         """Read often until this monotonic time, because somebody watches the live picture."""
@@ -221,18 +261,18 @@ class RtspSession:
         received = 0
         for _ in range(_READS_PER_POLL):
             try:
-                count = self._socket.recv_into(buffer)
+                data = self._receive(buffer)
             except BlockingIOError:
                 break
             except OSError as error:
                 raise ConnectFailed(
                     GapCause.ENDED, f"the connection broke: {error.strerror}"
                 ) from None
-            if not count:
+            if not data:
                 raise ConnectFailed(GapCause.ENDED, "the camera closed the connection")
-            received += count
-            self._process(bytes(buffer[:count]), now_us)
-            if count < len(buffer):
+            received += len(data)
+            self._process(data, now_us)
+            if len(data) < len(buffer):
                 break
         if self._bye_us and now_us - self._bye_us >= BYE_TIMEOUT_US:
             raise ConnectFailed(GapCause.ENDED, "the camera ended the session (RTCP BYE)")
@@ -241,6 +281,17 @@ class RtspSession:
                 GapCause.SILENT, f"no data for {SILENCE_US // 1_000_000} s; reconnecting"
             )
         return received
+
+    def _receive(self, buffer: memoryview) -> bytes:
+        """Read once. The usual read of a plain socket is not copied from the buffer."""
+        link = self._socket
+        if not isinstance(link, socket.socket):
+            return bytes(buffer[: link.recv_into(buffer)])
+        data = link.recv(_DIRECT_READ_BYTES)
+        if len(data) == _DIRECT_READ_BYTES:
+            with contextlib.suppress(OSError):  # the next read finds the connection closed
+                data += buffer[: link.recv_into(buffer)]
+        return data
 
     def _read_rest(self, now_us: int) -> None:
         """Process the data in the kernel's buffer before the socket is closed."""
@@ -267,27 +318,19 @@ class RtspSession:
             self._bye_us = 0  # the BYE belonged to another session
         if not pieces:
             return
-        self.last_packet_us = arrival_us = self._arrival_clock.at(now_us)
-        if self._arrival_clock.set_us != self._clock_set_us:
-            self._follow_clock()
         if self._start_buffer is None:
-            for scanned in pieces:
-                stepped = self._observe(scanned, arrival_us)
-                if self._was_clock_set and scanned.media:
-                    stepped, self._was_clock_set = True, False
-                self._emit(
-                    scanned, scanned.flags | _DISCONTINUITY if stepped else scanned.flags, now_us
-                )
+            self._stamper.pass_on(pieces, now_us)
             return
+        arrival_us = self._stamper.note_arrival(now_us)
         # some cameras begin late, and the clock needs more than their first frame
         if not self._start_buffer_bytes:
             self._start_buffer_until_us = self._next_tasks_us = now_us + START_BUFFER_US
         self._start_buffer_bytes += len(data)
         for scanned in pieces:
-            if scanned.media and scanned.flags & _DISCONTINUITY:
+            if scanned.media and scanned.flags & PieceFlag.DISCONTINUITY:
                 self._release_start_buffer(now_us)  # with the clock from before the jump
                 self._start_buffer = []
-            self._observe(scanned, arrival_us)
+            self._stamper.observe(scanned, arrival_us)
             self._start_buffer.append(scanned)
         if now_us >= self._start_buffer_until_us or self._start_buffer_bytes > START_BUFFER_BYTES:
             self._release_start_buffer(now_us)
@@ -296,22 +339,6 @@ class RtspSession:
         offset_s = clock_offset_s(rtcp, self._arrival_clock.at(now_us))
         if offset_s is not None:
             self.clock_offset_s, self._next_offset_us = offset_s, now_us + CLOCK_OFFSET_US
-
-    def _follow_clock(self) -> None:
-        """Use the new time for footage after the machine's clock was set."""
-        by_us = self._arrival_clock.set_us - self._clock_set_us
-        self._clock_set_us += by_us
-        self._media_clock.shift(by_us)
-        if not self._end_us:
-            return  # no footage has the old time
-        self._was_clock_set = True
-        if by_us >= MIN_GAP_US:
-            gap = Gap(
-                start_us=self._end_us, end_us=self._end_us + by_us, cause=GapCause.UNKNOWN,
-                detail=f"the recorder's clock was set forward by {by_us // 1_000_000} s",
-            )  # fmt: skip
-            self._sink.gap(self.session.tenant, self.session.camera, gap)
-        self._end_us += by_us
 
     def _handle_messages(self, messages: list[bytes]) -> None:
         """Process the RTSP messages between the packets."""
@@ -326,83 +353,18 @@ class RtspSession:
     def _flush(self, now_us: int) -> None:
         """Pass on all remaining data at the end of the session."""
         self._release_start_buffer(now_us)
-        for scanned in self._scanner.finish():
-            self._emit(scanned, scanned.flags, now_us)
+        self._stamper.release(self._scanner.finish(), now_us)
 
     def _release_start_buffer(self, now_us: int) -> None:
         buffered, self._start_buffer = self._start_buffer, None
-        if buffered and not self._frame_ts:
-            self._frame_ts = _spacing(buffered)
-        for scanned in buffered or ():
-            self._emit(scanned, scanned.flags, now_us)
-
-    def _observe(self, scanned: ScannedPiece, arrival_us: int) -> bool:
-        if not scanned.media:
-            return False
-        media_us = scanned.last_ts * 1_000_000 // self._rate
-        # Most pieces have no flag or only KEY, the smallest one. An operation on flags would cost
-        # more than all the rest here.
-        if scanned.flags > _KEY and scanned.flags & _DISCONTINUITY:
-            self._media_clock.restart(media_us, arrival_us)
-            return True
-        return self._media_clock.observe(media_us, arrival_us)
-
-    def _emit(self, scanned: ScannedPiece, flags: PieceFlag, now_us: int) -> None:
-        # Unpacked at once, and created without `Piece.__new__`: this runs for each piece.
-        (payload, media, first_ts, last_ts, key_offset, key_ts,
-         _, packets, frames, complexity, sampled, onset) = scanned  # fmt: skip
-        duration_us = key_us = 0
-        if media:
-            rate, wall_of = self._rate, self._media_clock.wall_us
-            self._wall_us = wall_us = wall_of(first_ts * 1_000_000 // rate)
-            self._media_ts = first_ts
-            self._has_media_arrived = True
-            span_ts = last_ts - first_ts if last_ts > first_ts else 0
-            if span_ts and frames > 1:
-                self._frame_ts = span_ts // (frames - 1)
-            duration_us = (span_ts + self._frame_ts) * 1_000_000 // rate
-            if key_offset >= 0:
-                key_us = wall_of(key_ts * 1_000_000 // rate)
-                self._gop_us, self._key_us = key_us - (self._key_us or key_us), key_us
-            if wall_us - self._end_us >= MIN_GAP_US:
-                self._write_gap(now_us)
-            self._end_us = wall_us + duration_us
-            if key_offset >= 0:
-                self._is_decodable = True
-            elif flags > _KEY:  # packets are missing or the media time jumped
-                self._is_decodable = False
-            if self._is_decodable:
-                self._playable.frames += frames
-        elif not self._wall_us:
-            self._wall_us = self._arrival_clock.at(now_us)
-        self.packets += packets
-        self.frames += frames
-        session = self.session
-        piece = tuple.__new__(Piece, (
-            session.tenant, session.camera, session.session, self._wall_us, duration_us,
-            self._media_ts, key_offset, key_us, flags, packets, frames, complexity, sampled,
-            payload, onset,
-        ))  # fmt: skip
-        self._sink.append(piece)
-
-    def _write_gap(self, now_us: int) -> None:
-        """Store a gap within a session: media time continued without packets."""
-        start_us = self._end_us or self.session.started_us
-        if self._wall_us - start_us < MIN_GAP_US:
-            return  # the footage began at once
-        freeze_start, freeze_end = self._last_freeze()
-        is_recorder_frozen = now_us - freeze_end < 2 * MIN_GAP_US and freeze_end > freeze_start
-        cause = GapCause.RECORDER_FROZEN if is_recorder_frozen else GapCause.STALLED
-        self.stalls += 1
-        gap = Gap(start_us=start_us, end_us=self._wall_us, cause=cause)
-        self._sink.gap(self.session.tenant, self.session.camera, gap)
+        self._stamper.release(buffered or [], now_us)
 
     def _run_periodic_tasks(self, now_us: int) -> None:
         self._next_tasks_us = now_us + REPORT_US
         if self._start_buffer:  # the next packet of a slow camera may be late
             self._release_start_buffer(now_us)
         self._check_media_silence()
-        self._playable.compare(self.frames)
+        self._playable.compare(self._stamper.frames, self._stamper.playable_frames)
         self._choose_long_polls()
         data = self._unsent
         if not data:
@@ -423,7 +385,7 @@ class RtspSession:
         """Save reads in a recorder with many sessions; each read still gives one piece."""
         is_wanted = (
             self._session_count() > MANY_SESSIONS
-            and self._gop_us >= _LONG_GOP_US
+            and self._stamper.gop_us >= _LONG_GOP_US
             and self._udp is None
         )
         if is_wanted != self._has_long_polls:
@@ -436,9 +398,9 @@ class RtspSession:
         Periodic tasks are counted instead of time, so that a freeze of this process is not silence.
         """
         self._rounds_without_media = (
-            0 if self._has_media_arrived else self._rounds_without_media + 1
+            0 if self._stamper.has_media_arrived else self._rounds_without_media + 1
         )
-        self._has_media_arrived = False
+        self._stamper.has_media_arrived = False
         if self._rounds_without_media >= MEDIA_SILENCE_US // REPORT_US:
             raise ConnectFailed(
                 GapCause.SILENT,
@@ -509,18 +471,6 @@ def _scanner(
         activity_meter=activity_meter,
         packet_filter=packet_filter,
     )
-
-
-def _spacing(pieces: list[ScannedPiece]) -> int:
-    """The distance of frames in the first pieces of a session; 0 with fewer than two frames.
-
-    With it the first piece, often a single frame, extends to the second one.
-    """
-    media = [scanned for scanned in pieces if scanned.media]
-    frames = sum(scanned.frames for scanned in media)
-    if frames < 2 or media[-1].last_ts <= media[0].first_ts:
-        return 0
-    return (media[-1].last_ts - media[0].first_ts) // (frames - 1)
 
 
 def _receiver_report(channel: int) -> bytes:

@@ -218,6 +218,11 @@ def piece_of(header: RecordHeader, payload: bytes) -> Piece:
     )
 
 
+def drafted_piece(header: bytes, payload: bytes) -> Piece:
+    """Make the piece of a header that lacks its hash and checksum."""
+    return piece_of(unpack_header(_sealed(header[: -_CRC.size])), payload)
+
+
 def file_payload(name: FileName, epoch: int, last_moments: dict[str, int]) -> bytes:
     """The payload of a file record (I4)."""
     return json.dumps(
@@ -309,7 +314,7 @@ def gap_of(payload: bytes) -> Gap:
 class PackedSession:
     """A session with its payload and header parts, packed once."""
 
-    __slots__ = ("_header", "blank_header", "header_template", "payload", "session")
+    __slots__ = ("blank_header", "header_template", "payload", "session", "session_header")
 
     def __init__(self, session: CameraSession) -> None:
         key = CameraKey(session.tenant, session.camera)
@@ -318,11 +323,12 @@ class PackedSession:
         self.payload = session_payload(session)
         self.blank_header = pack_record(self.header_template, RecordKind.PIECE, 0, b"")
         """The header of an empty piece, for compiled code to fill in."""
-        self._header = pack_record(
+        self.session_header = pack_record(
             self.header_template, RecordKind.SESSION, 0, self.payload, wall_us=session.started_us
         )
 
     def header(self, sequence: int) -> bytes:
         """The header of the session's record; `payload` follows it."""
-        before, after = self._header[:_SEQUENCE_AT], self._header[_SEQUENCE_AT + 8 : -_CRC.size]
+        header = self.session_header
+        before, after = header[:_SEQUENCE_AT], header[_SEQUENCE_AT + 8 : -_CRC.size]
         return _sealed(before + _SEQUENCE.pack(sequence) + after)

@@ -24,6 +24,7 @@ from kilocam.record.disk_identity import DiskIdentities
 from kilocam.record.file_names import check_recorder, unusable_path_error
 from kilocam.record.format import PackedSession
 from kilocam.record.gop_tracker import GopSink, GopTracker, LogPosition
+from kilocam.record.index import compiled_records
 from kilocam.record.maintain.retention import Retention
 from kilocam.record.maintain.retention_clock import BootTimeClock
 from kilocam.record.options import LogOptions
@@ -31,7 +32,12 @@ from kilocam.record.unsealed_files import DiskStatus, LogStatus, UnsealedFile, U
 from kilocam.record.write.disk_writer import DiskWriter
 from kilocam.record.write.disk_writer_pool import DiskWriterPool
 from kilocam.record.write.recovery import RecoveryResult
-from kilocam.record.write.write_buffer import BufferedCamera, PendingRecord
+from kilocam.record.write.write_buffer import (
+    BufferedCamera,
+    BufferedRecord,
+    DraftRecord,
+    PendingRecord,
+)
 
 MAX_RETENTION_CLASSES = 8
 """Different retentions at a time. Each has its own active file on each disk."""
@@ -98,6 +104,8 @@ class LogWriter:
         self.epoch = 0
         self._paths = [Path(path) for path in paths]
         self._options = options or LogOptions()
+        compiled = None if self._options.cipher.encrypts else compiled_records()
+        self._draft = compiled.draft_piece if compiled else None
         self._gop_sink = gops
         self._crash_cause = died
         self._clock = clock or SystemClock()
@@ -206,7 +214,8 @@ class LogWriter:
         end = wall_us + duration_us
         if state.last_us is None or end > state.last_us:
             state.last_us = end
-        self._push(state, PendingRecord(state, packed, sequence, piece))
+        draft = self._draft and self._draft(DraftRecord, state, packed, sequence, piece)
+        self._push(state, draft or PendingRecord(state, packed, sequence, piece))
         if self._gop_sink is not None:
             tracker = state.gop_tracker
             if tracker is None:
@@ -369,7 +378,7 @@ class LogWriter:
         self._sequence = sequence = now if now > self._sequence else self._sequence + 1
         return sequence
 
-    def _push(self, state: CameraWriterState, record: PendingRecord) -> None:
+    def _push(self, state: CameraWriterState, record: BufferedRecord) -> None:
         while not state.disk_writer.buffer.push(record):
             state.disk_writer = self._disk_writers.writer_for(state.key)
 

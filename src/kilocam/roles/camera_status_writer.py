@@ -20,7 +20,7 @@ WRITE_EVERY_S = 2.0
 
 _LASTING = (
     "tenant", "camera", "state", "since_us", "reason", "transport", "pipeline", "graph",
-    "sub_state", "sub_problem",
+    "clock_offset_s", "sub_state", "sub_problem",
 )  # fmt: skip
 """The fields that rarely change. Their JSON is kept, as encoding costs more than all the rest."""
 
@@ -39,10 +39,19 @@ class _Line:
 class CameraStatusWriter:
     """Computes rates from totals and writes the file."""
 
-    def __init__(self, file: Path, not_stored: Callable[[CameraKey], str] = lambda _: "") -> None:
-        """`not_stored` returns why the footage of a connected camera is not stored, or ""."""
+    def __init__(
+        self,
+        file: Path,
+        not_stored: Callable[[CameraKey], str] = lambda _: "",
+        has_disk_error: Callable[[], object] = lambda: True,
+    ) -> None:
+        """`not_stored` returns why the footage of a connected camera is not stored, or "".
+
+        It is only asked while `has_disk_error` returns a true value.
+        """
         self._file = StatusFile(file)
         self._not_stored = not_stored
+        self._has_disk_error = has_disk_error
         self._before: dict[tuple[str, str], _Line] = {}
         self._before_us = 0
 
@@ -54,16 +63,17 @@ class CameraStatusWriter:
     ) -> None:
         """Replace the file; `now_us` is a monotonic time."""
         per_s = 1e6 / (now_us - self._before_us) if 0 < self._before_us < now_us else 0.0
-        texts = []
+        texts, has_disk_error = [], self._has_disk_error()
         current: dict[tuple[str, str], _Line] = {}
         for status in statuses:
             (tenant, camera, state, since_us, _, reason, last_packet_us, _, size, frames, _,
              pipeline, graph, offset_s, transport, lost_packets) = status  # fmt: skip
             line = self._before.get(status[:2]) or _Line(CameraKey(tenant, camera), size, frames)
             current[line.key] = line
-            reason = reason or self._not_stored(line.key)
+            if has_disk_error and not reason:
+                reason = self._not_stored(line.key)
             lasting: tuple[object, ...]
-            lasting = tenant, camera, state, since_us, reason, transport, pipeline, graph
+            lasting = tenant, camera, state, since_us, reason, transport, pipeline, graph, offset_s
             if sub_streams and (sub := sub_streams.get(line.key)):
                 lasting += sub.connection.state, sub.problem
             if lasting != line.lasting:
@@ -73,8 +83,7 @@ class CameraStatusWriter:
             line.bytes, line.frames = size, frames
             texts.append(
                 f'{{{line.lasting_json},"bitrate_bps":{bitrate},"fps":{fps:.3f},'
-                f'"last_packet_us":{last_packet_us},"lost_packets":{lost_packets},'
-                f'"clock_offset_s":{"null" if offset_s is None else offset_s}}}'
+                f'"last_packet_us":{last_packet_us},"lost_packets":{lost_packets}}}'
             )
         self._before, self._before_us = current, now_us
         self._file.write(f"[{','.join(texts)}]")

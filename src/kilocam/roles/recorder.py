@@ -185,7 +185,8 @@ async def _report(child: RoleProcess, cameras: RecordedCameras, writer: LogWrite
 
 
 async def _show_cameras(file: Path, cameras: RecordedCameras, writer: LogWriter) -> None:
-    clock, status, problem = SystemClock(), CameraStatusWriter(file, writer.not_stored), ""
+    status = CameraStatusWriter(file, writer.not_stored, writer.trouble)
+    clock, problem = SystemClock(), ""
     while True:
         await asyncio.sleep(WRITE_EVERY_S)
         try:

@@ -16,7 +16,12 @@ from kilocam.record.file_names import FileName
 from kilocam.record.format import PackedSession
 from kilocam.record.index import seal_tail
 from kilocam.record.write import active_file
-from kilocam.record.write.write_buffer import BufferedCamera, PendingRecord
+from kilocam.record.write.write_buffer import (
+    BufferedCamera,
+    BufferedRecord,
+    DraftRecord,
+    PendingRecord,
+)
 
 pytestmark = pytest.mark.skipif(active_file.compiled_records() is None, reason="it is not built")
 
@@ -45,6 +50,18 @@ def random_value(key: CameraKey, number: int, random: Random) -> Piece | Gap:
     return made
 
 
+def buffered(record: PendingRecord) -> BufferedRecord:
+    """A draft, where `LogWriter.append` makes one."""
+    compiled = active_file.compiled_records()
+    if compiled is None or isinstance(record.value, Gap):
+        return record
+    draft = compiled.draft_piece(
+        DraftRecord, record.camera, record.packed, record.sequence, record.value
+    )
+    assert draft is None or draft.value == record.value
+    return draft or record
+
+
 def written(seed: int) -> object:
     """The bytes of a file with random records, its index and footer, and the cameras' ends."""
     random = Random(seed)
@@ -59,7 +76,8 @@ def written(seed: int) -> object:
                 number = 1 + (random.random() < 0.1)
                 packed = PackedSession(session(camera.key, number))
                 value = random_value(camera.key, number, random)
-                records.append(PendingRecord(camera, packed, random.randrange(2**51), value))
+                record = PendingRecord(camera, packed, random.randrange(2**51), value)
+                records.append(buffered(record))
             file.append(records)
         file.close()
         tail = seal_tail(file.index, file.size, 1, START_US, 0)
@@ -77,7 +95,7 @@ def test_both_versions_write_the_same_file(seed: int) -> None:
     assert written(seed) == reference
 
 
-def test_only_the_first_piece_needs_python_code(tmp_path: Path) -> None:
+def test_usual_pieces_need_no_python_code(tmp_path: Path) -> None:
     name = FileName(created_us=START_US, recorder="r0", keep_s=60)
     file = active_file.ActiveFile(Disk(), tmp_path, name, 1)
     file.open({})
@@ -86,6 +104,6 @@ def test_only_the_first_piece_needs_python_code(tmp_path: Path) -> None:
         patch.object(file, "_add", wraps=file._add) as add,
         patch.object(file.index, "add", wraps=file.index.add) as index,
     ):
-        file.append([record] * 3)
+        file.append([buffered(record)] * 3)
     file.close()
-    assert (add.call_count, index.call_count, file.index.count(GATE)) == (1, 1, 4)
+    assert (add.call_count, index.call_count, file.index.count(GATE)) == (0, 0, 4)

@@ -47,3 +47,9 @@ def test_variable_switches_modules_off(source: Path, monkeypatch: pytest.MonkeyP
     assert load_compiled(NAME).module is None
     assert COMPILED_VARIABLE in load_compiled(NAME).name
     Settings()  # accepts the name, although it is no setting
+
+
+def test_checksum_covers_the_shared_header(source: Path) -> None:
+    source.write_bytes(text := b'#include "../core/compiled.h"')
+    vars(sys.modules[NAME])["SOURCE_CRC"] = zlib.crc32(text)
+    assert "out of date" in load_compiled(NAME).name

@@ -11,12 +11,11 @@ import threading
 import time
 import zlib
 from collections.abc import Callable
-from dataclasses import replace
 from pathlib import Path
 
 from blake3 import blake3
 
-from kilocam.core import Clock, Gap, GapCause, Piece
+from kilocam.core import Clock, Gap, GapCause
 from kilocam.record.disk import Disk, write_all
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.file_names import DISK_FULL_ERRNOS, FileName
@@ -35,13 +34,16 @@ from kilocam.record.index import (
     IndexBuilder,
     compiled_records,
     seal_tail,
+    unpack_entries,
 )
 from kilocam.record.options import LogOptions
 from kilocam.record.write.page_cache import PageCacheLimit
 from kilocam.record.write.recovery import RecoveryResult, recover_file
 from kilocam.record.write.write_buffer import (
     BufferedCamera,
+    BufferedRecord,
     BufferPosition,
+    DraftRecord,
     PendingRecord,
     WriteBuffer,
 )
@@ -58,7 +60,8 @@ class WriteBatch:
     def __init__(self) -> None:
         self.buffers: list[bytes] = []
         """Header and payload of each record, alternating."""
-        self.entries: list[tuple[BufferedCamera, EntryFields]] = []
+        self.entries: list[tuple[BufferedCamera, EntryFields | bytes]] = []
+        """The index entry of each record of a camera; compiled code packs it at once."""
         self.sessions: dict[BufferedCamera, int] = {}
 
 
@@ -100,7 +103,7 @@ class ActiveFile:
         self._add_file_record(batch, RecordKind.FILE, payload)
         self._write(batch)
 
-    def append(self, records: list[PendingRecord]) -> None:
+    def append(self, records: list[BufferedRecord]) -> None:
         """Write records (P1). After an OSError the file is unchanged and none of them counts."""
         batch = WriteBatch()
         if self.durable > self._marked:
@@ -111,37 +114,39 @@ class ActiveFile:
         self._sessions.update(batch.sessions)
         self._index(batch.entries)
 
-    def _pack(self, batch: WriteBatch, records: list[PendingRecord]) -> None:
+    def _pack(self, batch: WriteBatch, records: list[BufferedRecord]) -> None:
         compiled = compiled_records() if self._encrypt is None else None
         at, offset = 0, self.size + sum(map(len, batch.buffers))
         while at < len(records):
+            if compiled is not None and isinstance(records[at], DraftRecord):
+                at, offset = compiled.add_drafts(
+                    DraftRecord, blake3, zlib.crc32, self._sessions, batch.sessions, batch.buffers,
+                    batch.entries, records, at, offset,
+                )  # fmt: skip
+                continue
             try:
                 offset = self._add(batch, records[at], offset)
             except (struct.error, TypeError, ValueError, OverflowError) as error:
                 offset = self._store_gap_instead(batch, records[at], offset, error)
             at += 1
-            if compiled is not None:
-                at, offset = compiled.pack_pieces(
-                    Piece, blake3, zlib.crc32, self._sessions, batch.sessions, batch.buffers,
-                    batch.entries, records, at, offset,
-                )  # fmt: skip
 
-    def _index(self, entries: list[tuple[BufferedCamera, EntryFields]]) -> None:
+    def _index(self, entries: list[tuple[BufferedCamera, EntryFields | bytes]]) -> None:
         compiled, at = compiled_records(), 0
         while at < len(entries):
+            if compiled and (at := compiled.index_records(self.index, entries, at)) == len(entries):
+                return
             camera, entry = entries[at]
-            end = self.index.add(camera.key, entry)
+            fields = unpack_entries(entry)[0] if isinstance(entry, bytes) else entry
+            end = self.index.add(camera.key, fields)
             if camera.stored_us is None or end > camera.stored_us:
                 camera.stored_us = end
             at += 1
-            if compiled is not None:
-                at = compiled.index_records(self.index, entries, at)
 
     def _add_file_record(self, batch: WriteBatch, kind: RecordKind, payload: bytes) -> None:
         header = pack_record(self._file_header, kind, self.index.last_sequence, payload)
         batch.buffers += (header, payload)
 
-    def _add(self, batch: WriteBatch, record: PendingRecord, offset: int) -> int:
+    def _add(self, batch: WriteBatch, record: BufferedRecord, offset: int) -> int:
         # Pack first: if this fails, the batch is unchanged.
         camera, packed = record.camera, record.packed
         sequence, content = record.sequence, record.value
@@ -174,7 +179,7 @@ class ActiveFile:
         return offset + length
 
     def _store_gap_instead(
-        self, batch: WriteBatch, record: PendingRecord, offset: int, error: Exception
+        self, batch: WriteBatch, record: BufferedRecord, offset: int, error: Exception
     ) -> int:
         """Store a gap for a piece that fits into no record, so that other cameras lose nothing."""
         _log.error(
@@ -188,7 +193,8 @@ class ActiveFile:
         end = start + max(0, record.value.duration_us)
         gap = Gap(start_us=start, end_us=end, cause=GapCause.DAMAGED, detail="cannot be stored")
         try:
-            return self._add(batch, replace(record, value=gap), offset)
+            instead = PendingRecord(record.camera, record.packed, record.sequence, gap)
+            return self._add(batch, instead, offset)
         except struct.error:
             return offset  # its time does not fit into a record either
 

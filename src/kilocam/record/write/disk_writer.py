@@ -24,7 +24,7 @@ from kilocam.record.write.files_under_mount import (
     move_files_under_mount,
 )
 from kilocam.record.write.recovery import RecoveryResult, recover
-from kilocam.record.write.write_buffer import PendingRecord, WriteBuffer
+from kilocam.record.write.write_buffer import BufferedRecord, WriteBuffer
 
 _BATCH_ITEMS = 512
 """Records packed at once: with two buffers each they fill one writev (IOV_MAX)."""
@@ -304,7 +304,7 @@ class DiskWriter:
             self.busy_since = time.monotonic()  # for each batch, as a whole buffer may take long
             in_flight = buffer.in_flight
             rest = in_flight[_BATCH_ITEMS:]
-            classes: defaultdict[int, list[PendingRecord]] = defaultdict(list)
+            classes: defaultdict[int, list[BufferedRecord]] = defaultdict(list)
             for record in in_flight[:_BATCH_ITEMS]:
                 classes[record.camera.keep_us].append(record)
             while classes:
@@ -313,7 +313,7 @@ class DiskWriter:
                 del classes[retention_us]
                 buffer.in_flight = [*chain.from_iterable(classes.values()), *rest]
 
-    def _append(self, retention_us: int, records: list[PendingRecord]) -> None:
+    def _append(self, retention_us: int, records: list[BufferedRecord]) -> None:
         file = self._files.get(retention_us) or self._open(retention_us)
         before = file.size
         file.append(records)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from kilocam.core import CameraKey, Gap, GapCause, Piece
-from kilocam.record.format import HeaderTemplate, PackedSession
+from kilocam.record.format import HeaderTemplate, PackedSession, drafted_piece
 from kilocam.record.index import JITTER_TOLERANCE_US
 
 _OVERHEAD = 256
@@ -43,6 +43,32 @@ class PendingRecord:
     sequence: int
     value: Piece | Gap
 
+    @property
+    def payload(self) -> bytes:
+        """The packets; empty for a gap."""
+        return self.value.payload if isinstance(self.value, Piece) else b""
+
+
+class DraftRecord(NamedTuple):
+    """A piece to store whose header `_piece_records.c` has packed, except for the hashes.
+
+    The writer thread then reads one object in place of a dozen numbers.
+    """
+
+    camera: BufferedCamera
+    packed: PackedSession
+    sequence: int
+    header: bytes
+    payload: bytes
+
+    @property
+    def value(self) -> Piece:
+        """The piece; slow."""
+        return drafted_piece(self.header, self.payload)
+
+
+BufferedRecord = PendingRecord | DraftRecord
+
 
 class BufferPosition(NamedTuple):
     """The position of a disk after everything from one `take` is written."""
@@ -52,8 +78,8 @@ class BufferPosition(NamedTuple):
     """Highest sequence number accepted before that `take`."""
 
 
-def _size(record: PendingRecord) -> int:
-    return _OVERHEAD + (len(record.value.payload) if isinstance(record.value, Piece) else 0)
+def _size(record: BufferedRecord) -> int:
+    return _OVERHEAD + len(record.payload)
 
 
 class WriteBuffer:
@@ -72,19 +98,18 @@ class WriteBuffer:
         """Everything up to this sequence number is on stable storage."""
         self.closed = False
         """The disk was given up: `push` refuses records, another disk takes them."""
-        self.in_flight: list[PendingRecord] = []
+        self.in_flight: list[BufferedRecord] = []
         """Taken records that are not written yet; the writer thread shortens the list."""
         self._take_number = 0
         self._durable_from_take = 0
         """The first `take` with records of another disk. Earlier positions do not cover them."""
-        self._records: deque[PendingRecord] = deque()
+        self._records: deque[BufferedRecord] = deque()
         self._bytes = 0
         self._gaps: dict[BufferedCamera, list[tuple[int, Gap]]] = {}
 
-    def push(self, record: PendingRecord) -> bool:
+    def push(self, record: BufferedRecord) -> bool:
         """Append a record; False if the buffer is closed."""
-        value = record.value
-        size = _OVERHEAD + len(value.payload) if isinstance(value, Piece) else _OVERHEAD
+        size = _OVERHEAD + len(record.payload)
         with self.lock:
             if self.closed:
                 return False
@@ -147,7 +172,7 @@ class WriteBuffer:
             self.durable = self.pushed
             self.cause, self.closed = GapCause.DISK_SLOW, False
 
-    def _put_first(self, records: list[PendingRecord]) -> None:
+    def _put_first(self, records: list[BufferedRecord]) -> None:
         self._records.extendleft(reversed(records))
         self._bytes += sum(_size(record) for record in records)
         if self._records:
@@ -181,16 +206,17 @@ class WriteBuffer:
         while self._bytes > self.limit and self._records:
             record = self._records.popleft()
             self._bytes -= _size(record)
-            if isinstance(record.value, Piece):
+            value = record.value
+            if isinstance(value, Piece):
                 self.dropped += 1
                 gap = Gap(
-                    start_us=record.value.wall_us,
-                    end_us=record.value.wall_us + record.value.duration_us,
+                    start_us=value.wall_us,
+                    end_us=value.wall_us + value.duration_us,
                     cause=self.cause,
                     detail="dropped before it could be written",
                 )
             else:
-                gap = record.value
+                gap = value
             self._add_gap(record.camera, record.sequence, gap)
 
     def _add_gap(self, camera: BufferedCamera, sequence: int, gap: Gap) -> None:

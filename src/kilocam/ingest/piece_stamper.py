@@ -1,0 +1,197 @@
+"""Gives the scanned pieces of a session their wall time, and passes them to the sink.
+
+`_piece_stamps.c` does the same for the usual piece, where it is built. This code is its reference.
+"""
+
+from collections.abc import Callable
+
+from kilocam.core import CameraSession, Gap, GapCause, Piece, PieceFlag
+from kilocam.core.compiled import shared_with
+from kilocam.ingest.compiled_loop import compiled_stamps
+from kilocam.ingest.media_clock import ArrivalClock, MediaClock
+from kilocam.ingest.packet_scanner import ScannedPiece
+from kilocam.ingest.piece_sink import PieceSink
+
+MIN_GAP_US = 1_000_000
+_MAX_CLOCK_RATE = 1 << 62
+"""A camera may state any number, but those of C are limited."""
+_KEY, _DISCONTINUITY = PieceFlag.KEY, PieceFlag.DISCONTINUITY
+"""Enum members are slow to access."""
+
+
+@shared_with(compiled_stamps())
+class StamperState:
+    """The numbers of a `PieceStamper`."""
+
+    __slots__ = (
+        "_clock_set_us", "_frame_ts", "_is_decodable", "_key_us", "_media_ts", "_rate", "_wall_us",
+        "_was_clock_set", "end_us", "frames", "gop_us", "has_media_arrived", "last_packet_us",
+        "packets", "playable_frames",
+    )  # fmt: skip
+
+
+class PieceStamper(StamperState):
+    """Makes the pieces of one session, and the gaps between them.
+
+    Args:
+        session: the description of the session.
+        clock_rate: of its reference track, in Hz.
+        sink: stores the pieces.
+        arrival_clock: the recorder's wall time.
+        last_freeze: the last time in which the recorder did not run (monotonic start and end).
+    """
+
+    __slots__ = (
+        "_arrival_clock", "_camera", "_last_freeze", "_media_clock", "_number", "_sink",
+        "_stamp_usual", "_started_us", "_tenant", "stalls",
+    )  # fmt: skip
+
+    def __init__(
+        self,
+        *,
+        session: CameraSession,
+        clock_rate: int,
+        sink: PieceSink,
+        arrival_clock: ArrivalClock,
+        last_freeze: Callable[[], tuple[int, int]],
+    ) -> None:
+        self._tenant, self._camera, self._number = session.tenant, session.camera, session.session
+        self._started_us = session.started_us
+        self._rate = min(clock_rate, _MAX_CLOCK_RATE)
+        self._sink = sink
+        self._arrival_clock = arrival_clock
+        self._last_freeze = last_freeze
+        self._media_clock = MediaClock()
+        compiled = compiled_stamps()
+        self._stamp_usual = compiled.stamp_usual if compiled else None
+        self._clock_set_us = arrival_clock.set_us
+        self._was_clock_set = False
+        """The clock was set, so the next piece with media gets the flag DISCONTINUITY."""
+        self._is_decodable = False
+        """Nothing is missing since the last key frame."""
+        self._wall_us = self._frame_ts = 0
+        self._media_ts = -1
+        self._key_us = self.gop_us = 0
+        """Wall time of the last key frame, and its distance from the one before."""
+        self.end_us = 0
+        """End of the received footage (wall time); 0 without any."""
+        self.has_media_arrived = False
+        """Set by each piece with media; the caller clears it."""
+        self.packets = self.frames = self.playable_frames = self.stalls = self.last_packet_us = 0
+
+    def note_arrival(self, now_us: int) -> int:
+        """Note that packets have arrived at this monotonic time; returns the wall time."""
+        self.last_packet_us = arrival_us = self._arrival_clock.at(now_us)
+        if self._arrival_clock.set_us != self._clock_set_us:
+            self._follow_clock()
+        return arrival_us
+
+    def pass_on(self, pieces: list[ScannedPiece], now_us: int) -> None:
+        """Pass on pieces that have just arrived."""
+        arrival_us, stamp_usual = self.note_arrival(now_us), self._stamp_usual
+        for scanned in pieces:
+            if stamp_usual and (piece := stamp_usual(Piece, self, scanned, arrival_us)):
+                self._sink.append(piece)
+                continue
+            stepped = self.observe(scanned, arrival_us)
+            if self._was_clock_set and scanned.media:
+                stepped, self._was_clock_set = True, False
+            self._emit(
+                scanned, scanned.flags | _DISCONTINUITY if stepped else scanned.flags, now_us
+            )
+
+    def release(self, pieces: list[ScannedPiece], now_us: int) -> None:
+        """Pass on pieces that were held back after `observe`, or that have no media."""
+        if not self._frame_ts:
+            self._frame_ts = _spacing(pieces)
+        for scanned in pieces:
+            self._emit(scanned, scanned.flags, now_us)
+
+    def observe(self, scanned: ScannedPiece, arrival_us: int) -> bool:
+        """Show a piece to the clock; True if the wall time jumps there."""
+        if not scanned.media:
+            return False
+        media_us = scanned.last_ts * 1_000_000 // self._rate
+        # Most pieces have no flag or only KEY, the smallest one. An operation on flags would cost
+        # more than all the rest here.
+        if scanned.flags > _KEY and scanned.flags & _DISCONTINUITY:
+            self._media_clock.restart(media_us, arrival_us)
+            return True
+        return self._media_clock.observe(media_us, arrival_us)
+
+    def _emit(self, scanned: ScannedPiece, flags: PieceFlag, now_us: int) -> None:
+        # Unpacked at once, and created without `Piece.__new__`: this runs for each piece.
+        (payload, media, first_ts, last_ts, key_offset, key_ts,
+         _, packets, frames, complexity, sampled, onset) = scanned  # fmt: skip
+        duration_us = key_us = 0
+        if media:
+            rate, wall_of = self._rate, self._media_clock.wall_us
+            self._wall_us = wall_us = wall_of(first_ts * 1_000_000 // rate)
+            self._media_ts = first_ts
+            self.has_media_arrived = True
+            span_ts = last_ts - first_ts if last_ts > first_ts else 0
+            if span_ts and frames > 1:
+                self._frame_ts = span_ts // (frames - 1)
+            duration_us = (span_ts + self._frame_ts) * 1_000_000 // rate
+            if key_offset >= 0:
+                key_us = wall_of(key_ts * 1_000_000 // rate)
+                self.gop_us, self._key_us = key_us - (self._key_us or key_us), key_us
+            if wall_us - self.end_us >= MIN_GAP_US:
+                self._write_gap(now_us)
+            self.end_us = wall_us + duration_us
+            if key_offset >= 0:
+                self._is_decodable = True
+            elif flags > _KEY:  # packets are missing or the media time jumped
+                self._is_decodable = False
+            if self._is_decodable:
+                self.playable_frames += frames
+        elif not self._wall_us:
+            self._wall_us = self._arrival_clock.at(now_us)
+        self.packets += packets
+        self.frames += frames
+        piece = tuple.__new__(Piece, (
+            self._tenant, self._camera, self._number, self._wall_us, duration_us,
+            self._media_ts, key_offset, key_us, flags, packets, frames, complexity, sampled,
+            payload, onset,
+        ))  # fmt: skip
+        self._sink.append(piece)
+
+    def _write_gap(self, now_us: int) -> None:
+        """Store a gap within a session: media time continued without packets."""
+        start_us = self.end_us or self._started_us
+        if self._wall_us - start_us < MIN_GAP_US:
+            return  # the footage began at once
+        freeze_start, freeze_end = self._last_freeze()
+        is_recorder_frozen = now_us - freeze_end < 2 * MIN_GAP_US and freeze_end > freeze_start
+        cause = GapCause.RECORDER_FROZEN if is_recorder_frozen else GapCause.STALLED
+        self.stalls += 1
+        gap = Gap(start_us=start_us, end_us=self._wall_us, cause=cause)
+        self._sink.gap(self._tenant, self._camera, gap)
+
+    def _follow_clock(self) -> None:
+        """Use the new time for footage after the machine's clock was set."""
+        by_us = self._arrival_clock.set_us - self._clock_set_us
+        self._clock_set_us += by_us
+        self._media_clock.shift(by_us)
+        if not self.end_us:
+            return  # no footage has the old time
+        self._was_clock_set = True
+        if by_us >= MIN_GAP_US:
+            gap = Gap(
+                start_us=self.end_us, end_us=self.end_us + by_us, cause=GapCause.UNKNOWN,
+                detail=f"the recorder's clock was set forward by {by_us // 1_000_000} s",
+            )  # fmt: skip
+            self._sink.gap(self._tenant, self._camera, gap)
+        self.end_us += by_us
+
+
+def _spacing(pieces: list[ScannedPiece]) -> int:
+    """The distance of frames in the first pieces of a session; 0 with fewer than two frames.
+
+    With it the first piece, often a single frame, extends to the second one.
+    """
+    media = [scanned for scanned in pieces if scanned.media]
+    frames = sum(scanned.frames for scanned in media)
+    if frames < 2 or media[-1].last_ts <= media[0].first_ts:
+        return 0
+    return (media[-1].last_ts - media[0].first_ts) // (frames - 1)
