@@ -11,7 +11,7 @@ A `StillSpec` describes a quiet scene: one picture with new sensor noise each ti
 from collections.abc import Iterator
 from dataclasses import dataclass
 from fractions import Fraction
-from itertools import pairwise
+from itertools import islice, pairwise
 from pathlib import Path
 
 import numpy as np
@@ -112,6 +112,7 @@ def draw_still(spec: StillSpec) -> Iterator[PictureArray]:
     # New Gaussian noise for each picture costs more than encoding it. A few fields, shifted at
     # random, look just as new to an encoder.
     fields = random.normal(0, spec.sigma, (_NOISE_FIELDS, *scene.shape[:2], 1)).round()
+    fields = fields.astype(np.int16).repeat(3, axis=3)
     for _ in range(spec.fps * spec.seconds):
         field = np.roll(
             fields[random.integers(_NOISE_FIELDS)],
@@ -125,7 +126,7 @@ def resized(picture: PictureArray, width: int, height: int) -> PictureArray:
     """Scale a picture to height x width with its nearest pixels, ignoring its aspect ratio."""
     rows = np.linspace(0, picture.shape[0] - 1, height).round().astype(int)
     columns = np.linspace(0, picture.shape[1] - 1, width).round().astype(int)
-    return np.ascontiguousarray(picture[rows][:, columns])
+    return picture.take(rows, axis=0).take(columns, axis=1)
 
 
 def write_frame_number(picture: PictureArray, number: int) -> None:
@@ -215,11 +216,9 @@ def _draw_squares(picture: PictureArray, second: float) -> None:
 def _background(spec: StillSpec) -> PictureArray:
     if spec.background is None:
         return _texture(spec.width, spec.height)
-    pictures = [
-        picture for at, picture in enumerate(decode_pictures(spec.background)) if at % 8 == 0
-    ]
-    middle = np.median(np.stack(pictures[:64]), axis=0).astype(np.uint8)
-    return resized(middle, spec.width, spec.height)
+    samples = islice(decode_pictures(spec.background), 0, 512, 8)
+    pictures = [resized(each, spec.width, spec.height) for each in samples]
+    return np.asarray(np.median(np.stack(pictures), axis=0), dtype=np.uint8)
 
 
 def _beeps(seconds: int) -> PcmArray:
