@@ -15,7 +15,9 @@ if TYPE_CHECKING:
 settings.register_profile("kilocam", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("kilocam")
 
-WHOLE_SYSTEM = ("tests/acceptance/", "tests/chaos/", "tests/released/")
+HEAVY = ("tests/acceptance/", "tests/chaos/")
+WHOLE_SYSTEM = (*HEAVY, "tests/released/")
+NEVER_WAITING = ("tests/property/", "tests/unit/")
 SHARED_SYSTEM = {
     f"tests/acceptance/{name}.py" for name in ("test_mcp_client", "test_page", "test_page_rules")
 }
@@ -36,14 +38,28 @@ def pytest_collection_finish() -> None:
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
-    """Distribute files, but keep one worker free of tests that start a whole Kilocam.
+    """Distribute files, so that both cores are used, but not by more than two whole Kilocams.
 
-    They wait a lot, and the small tests use that time. More of them at once would only slow each
-    other down.
+    Two workers take the files in order. The third leaves out tests that start a whole Kilocam: they
+    wait a lot, and the small tests use that time. The fourth begins when the heavy tests are over.
+    It runs the tests that never wait, beside the integration tests, which mostly do.
     """
     from xdist.scheduler import LoadFileScheduling
 
     class Scheduler(LoadFileScheduling):
+        is_heavy = True
+
+        def mark_test_complete(self, node: Any, item_index: int, duration: float = 0) -> None:
+            super().mark_test_complete(node, item_index, duration)
+            self.is_heavy = self.is_heavy and any(
+                scope.startswith(HEAVY) and not all(done.values())
+                for work in (self.workqueue, *self.assigned_work.values())
+                for scope, done in work.items()
+            )
+            for late in self.nodes[3:]:
+                if late in self.registered_collections:
+                    self._reschedule(late)
+
         def _split_scope(self, nodeid: str) -> str:
             file = super()._split_scope(nodeid)
             if file.startswith(SHARED_STORE):
@@ -51,8 +67,14 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
             return "tests/acceptance/" if file in SHARED_SYSTEM else file
 
         def _assign_work_unit(self, node: Any) -> None:
-            small = (scope for scope in self.workqueue if not scope.startswith(WHOLE_SYSTEM))
-            if node is self.nodes[-1] and (first := next(small, None)):
+            number, first = self.nodes.index(node), None
+            if number == 2:
+                first = next((s for s in self.workqueue if not s.startswith(WHOLE_SYSTEM)), None)
+            elif number > 2:
+                if self.is_heavy:
+                    return
+                first = next((s for s in self.workqueue if s.startswith(NEVER_WAITING)), None)
+            if first:
                 self.workqueue.move_to_end(first, last=False)
             super()._assign_work_unit(node)
 
