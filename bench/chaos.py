@@ -20,7 +20,7 @@ from bench.report import parse_options, print_result
 from tests.fakes.running_kilocam import ENGINES, RunningKilocam
 
 from kilocam.analysis import cache_directory
-from kilocam.media import StillSpec
+from kilocam.media import StillSpec, still_media
 from kilocam.simulate import CameraGroup
 from kilocam.simulate.demo_cameras import DemoFootage, open_outdoor
 
@@ -64,7 +64,7 @@ def camera_groups(cameras: int) -> list[CameraGroup]:
     film = open_outdoor(footage.outdoor[0], footage)
     return [
         CameraGroup(count=street, source=film),
-        CameraGroup(count=cameras - street, source=StillSpec()),
+        CameraGroup(count=cameras - street, source=still_media(StillSpec(), cache=footage.folder)),
     ]
 
 

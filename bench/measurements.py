@@ -6,6 +6,7 @@
 import http.client
 import json
 import signal
+import socket
 import threading
 import time
 from collections.abc import Iterator
@@ -119,7 +120,10 @@ class EventListener:
 
     def __exit__(self, *_: object) -> None:
         self._over = True
-        # The server sends a keep-alive at least every 15 s, which ends the thread.
+        if self._connection.sock is not None:
+            with suppress(OSError):
+                self._connection.sock.shutdown(socket.SHUT_RDWR)
+        # Otherwise a keep-alive ends the thread; the server sends one at least every 15 s.
         self._thread.join(30)
 
     def events(self) -> list[ReportedEvent]:
@@ -131,7 +135,7 @@ class EventListener:
             self._connection.request("GET", "/v1/events/stream", headers=self._headers)
             response = self._connection.getresponse()
             while not self._over and (line := response.readline()):
-                if line.startswith(b"data: "):
+                if line.startswith(b"data: ") and line.endswith(b"\n"):
                     received_us = time.time_ns() // 1000
                     event = json.loads(line[6:])
                     reported = ReportedEvent(

@@ -19,7 +19,7 @@ from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 import pytest
-from playwright.sync_api import Browser, Page, expect, sync_playwright
+from playwright.sync_api import Browser, BrowserContext, Page, expect, sync_playwright
 from tests.fakes.footage import Change, FootageSpec, Loss, Outage, Truth, store_footage
 from tests.fakes.postgres import open_directory
 from tests.fakes.process_tree import signal_processes
@@ -220,7 +220,7 @@ def _store_hour(path: Path) -> StoredHour:
         start_us=(int(time.time()) - _HOUR_AGO_S) * 1_000_000,
         seconds=3600,
         b_frames=2,
-        changes=(Change(at_s=1800),),
+        changes=(Change(at_s=1400),),
         losses=tuple(Loss(at_s=at_s) for at_s in (301, 905.3, 2402.1, 3001)),
         outages=(Outage(from_s=1200, to_s=1290), Outage(from_s=2700, to_s=2705)),
     )
@@ -247,15 +247,20 @@ def chromium() -> Iterator[Browser]:
 
 
 @pytest.fixture(scope="module")
-def signed_in(chromium: Browser, system: RunningSystem) -> Iterator[Page]:
-    """The page in a time zone far from the cameras."""
+def signed_in_context(chromium: Browser, system: RunningSystem) -> Iterator[BrowserContext]:
+    """A browser in a time zone far from the cameras."""
     context = chromium.new_context(
         viewport={"width": 1280, "height": 800}, timezone_id="America/New_York"
     )
-    page = context.new_page()
-    page.set_default_timeout(30_000)
     given = {"token": system.token}
     assert context.request.post(f"{system.url}/v1/session", data=given).ok
-    page.goto(system.url)
-    yield page
+    yield context
     context.close()
+
+
+@pytest.fixture
+def signed_in(signed_in_context: BrowserContext) -> Iterator[Page]:
+    """An empty page. All pages are closed afterwards, so that no video plays on in other tests."""
+    yield signed_in_context.new_page()
+    for page in signed_in_context.pages:
+        page.close()

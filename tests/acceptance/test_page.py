@@ -1033,9 +1033,10 @@ def test_page_that_becomes_visible_during_a_retry_keeps_one_socket(
 def test_playback_shows_the_picture_of_the_chosen_moment(
     signed_in: Page, system: RunningSystem
 ) -> None:
+    archive, key = Archive([system.data / "footage"]), CameraKey("default", "cam-1")
+    eventually(signed_in, lambda: archive.spans(key, 0, time.time_ns() // 1000 - 17_000_000))
     open_camera(signed_in, system, "cam-1")
     grab(signed_in, "live-cam-1")
-    signed_in.wait_for_timeout(15_000)
     signed_in.keyboard.press("+")
     signed_in.keyboard.press("+")
     signed_in.keyboard.press("+")  # the strip shows 75 s
@@ -1155,7 +1156,7 @@ def test_page_sends_one_timeline_request_at_a_time(signed_in: Page, system: Runn
 
 
 @pytest.mark.parametrize(
-    ("from_s", "to_s"), [(1020, 1900), pytest.param(0, 3594, marks=pytest.mark.full)]
+    ("from_s", "to_s"), [(1120, 1480), pytest.param(0, 3594, marks=pytest.mark.full)]
 )
 def test_playback_at_16_times_the_speed_crosses_gaps(
     signed_in: Page, system: RunningSystem, from_s: int, to_s: int

@@ -23,6 +23,7 @@ from kilocam.footage_server import FootageClient
 from kilocam.simulate import PASSWORD_VARIABLE
 
 SECRET = "a-password-of-nobody"
+FILM = "ffmpeg -v error -f lavfi -i testsrc2=size=640x360:rate=15 -t 2 -preset veryfast -bf 0"
 
 
 @dataclass(frozen=True)
@@ -45,10 +46,12 @@ class UnusualPath:
 def installed() -> Iterator[UnusualPath]:
     with open_directory() as folder:
         data = folder / "Überwachung, ☃ \"a\" 'b'" / ("d" * 100) / "data"
+        film = folder / "film.mp4"  # the simulator's own takes seconds to encode
+        subprocess.run([*FILM.split(), film], check=True, timeout=60)
         os.environ[PASSWORD_VARIABLE] = SECRET
         try:
             camera = KilocamProcess(
-                ["simulate", "--port", "0", "--user", "u"], folder / "simulate.log"
+                ["simulate", str(film), "--port", "0", "--user", "u"], folder / "simulate.log"
             )
         finally:
             del os.environ[PASSWORD_VARIABLE]

@@ -43,9 +43,9 @@ ROOMS = (FLEET_MIGRATIONS,)
 
 
 @contextmanager
-def open_directory() -> Iterator[Path]:
+def open_directory(parent: Path | None = None) -> Iterator[Path]:
     """A temporary directory that other users may enter, as pytest's own is not."""
-    path = Path(tempfile.mkdtemp(prefix="kilocam-test-"))
+    path = Path(tempfile.mkdtemp(prefix="kilocam-test-", dir=parent))
     path.chmod(0o755)
     try:
         yield path
@@ -213,10 +213,16 @@ _SHORT_LIVED = ("-c", "fsync=off", "-c", "autovacuum=off")
 """No test cuts the power, and hundreds of databases that live for seconds need no vacuum."""
 
 
+def _memory_directory() -> Path | None:
+    """A folder in memory, if it has room: the copies of databases would write gigabytes."""
+    path = Path("/dev/shm")
+    return path if os.access(path, os.W_OK) and shutil.disk_usage(path).free > 8 << 30 else None
+
+
 @asynccontextmanager
-async def running_postgres() -> AsyncIterator[PostgresServer]:
+async def running_postgres(*, in_memory: bool = False) -> AsyncIterator[PostgresServer]:
     """A server of its own, for a test that kills or freezes it."""
-    with open_directory() as root:
+    with open_directory(_memory_directory() if in_memory else None) as root:
         server = PostgresServer(root, *_SHORT_LIVED)
         await asyncio.to_thread(server.start)
         try:

@@ -15,7 +15,7 @@ _SHARED: list[PostgresServer] = []
 
 @pytest_asyncio.fixture(scope="session", loop_scope="session")
 async def postgres() -> AsyncIterator[PostgresServer]:
-    async with running_postgres() as server:
+    async with running_postgres(in_memory=True) as server:
         _SHARED.append(server)
         yield server
         _SHARED.clear()

@@ -78,10 +78,12 @@ def test_changed_byte_damages_only_its_record(file: Path, tmp_path: Path, patter
     spans, gaps = Archive([file.parent]).coverage(GATE, START_US, END)
     altered = tmp_path / file.name
     content = bytearray(file.read_bytes())
+    altered.touch()
     for at in range(len(content)):
         hit = record_at(lines, at)
         content[at] ^= pattern
-        altered.write_bytes(content)
+        with altered.open("r+b") as out:  # after truncating a file, ext4 writes it to the disk
+            out.write(content)
         content[at] ^= pattern
         archive = Archive([tmp_path])
         for key, made in before.items():

@@ -156,19 +156,14 @@ async def test_digest_of_today_is_marked_as_incomplete(client: httpx.AsyncClient
     ]
 
 
-@pytest.mark.parametrize(
-    ("day", "status", "said"),
-    [
+async def test_invalid_day_is_refused(client: httpx.AsyncClient) -> None:
+    for day, status, said in [
         ("2026-10-27", 422, "2026-10-27 has not begun: ask for 2026-10-26 or a day before"),
         ("2020-01-01", 404, "the first day is 2026-10-18"),
         ("yesterday", 422, "there is no day 'yesterday': write it as 2026-12-18"),
         ("2026-02-30", 422, "there is no day '2026-02-30': write it as 2026-12-18"),
         ("20261218", 422, "there is no day '20261218': write it as 2026-12-18"),
-    ],
-)
-async def test_invalid_day_is_refused(
-    client: httpx.AsyncClient, day: str, status: int, said: str
-) -> None:
-    answer = await client.get("/v1/digest", params={"day": day})
-    assert answer.status_code == status
-    assert said in answer.text
+    ]:
+        answer = await client.get("/v1/digest", params={"day": day})
+        assert answer.status_code == status, day
+        assert said in answer.text

@@ -185,7 +185,7 @@ async def test_standby_is_discarded_when_the_child_recovers(run_dir: Path, journ
 
 @pytest.mark.asyncio
 async def test_a_child_whose_loop_is_blocked_counts_as_frozen(run_dir: Path, journal: Path) -> None:
-    limits = ChildTimeouts(silence_s=2.5)
+    limits = ChildTimeouts(silence_s=2.5, stop_s=0.5)
     async with running(run_dir, [role("a", "blocks_its_loop", journal, limits)]) as supervisor:
         await until(lambda: child(supervisor, "a").restarts == 1)
         assert "2.5 s" in child(supervisor, "a").reason
@@ -340,7 +340,7 @@ async def test_cause_includes_the_last_log_line_of_a_server(run_dir: Path) -> No
 async def test_descendants_in_other_sessions_are_killed_with_the_child(
     run_dir: Path, journal: Path
 ) -> None:
-    limits = ChildTimeouts(silence_s=2.5)
+    limits = ChildTimeouts(silence_s=2.5, stop_s=0.5)
     async with running(run_dir, [role("a", "parent_of_one", journal, limits)]) as supervisor:
         assert await supervisor.wait_ready()
         word = journal.read_text().split()[0]
