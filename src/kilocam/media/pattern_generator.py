@@ -111,8 +111,8 @@ def draw_still(spec: StillSpec) -> Iterator[PictureArray]:
     random = np.random.default_rng(spec.seed)
     # New Gaussian noise for each picture costs more than encoding it. A few fields, shifted at
     # random, look just as new to an encoder.
-    fields = random.normal(0, spec.sigma, (_NOISE_FIELDS, *scene.shape[:2], 1)).round()
-    fields = fields.astype(np.int16).repeat(3, axis=3)
+    noise = random.normal(0, spec.sigma, (_NOISE_FIELDS, *scene.shape[:2], 1)).round()
+    fields = noise.astype(np.int16).repeat(3, axis=3)
     for _ in range(spec.fps * spec.seconds):
         field = np.roll(
             fields[random.integers(_NOISE_FIELDS)],
