@@ -287,7 +287,7 @@ class GroupCommitter:
         self.failure: Exception | None = None
         """Error of a sync or seal; the writer thread handles it."""
         self.busy_since: float | None = None
-        self.page_cache = PageCacheLimit(disk)
+        self.page_cache = PageCacheLimit(disk, clock)
         self.deferred_sealer = DeferredSealer(path, disk, clock)
         self._path = path
         self._buffer = buffer

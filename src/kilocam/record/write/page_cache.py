@@ -9,39 +9,48 @@ import contextlib
 import threading
 from pathlib import Path
 
+from kilocam.core import Clock
 from kilocam.record.disk import Disk
 
 STEP_BYTES = 2 << 20
 """The largest unit of the page cache on x86-64; the kernel does not free a part of one."""
+MIN_CACHED_US = 6_000_000
+"""Analysis reads footage of this age. Files that fill faster stay for one more file."""
 
 
 class PageCacheLimit:
-    """Keeps the newest sealed file of a disk in the page cache, and a shrinking part of one more.
+    """Keeps as much of a disk's footage in the page cache as one file has, or two that fill fast.
 
     Only sealed files are touched. They are synced, so the kernel has nothing to write first.
     """
 
-    def __init__(self, disk: Disk) -> None:
+    def __init__(self, disk: Disk, clock: Clock) -> None:
         self._disk = disk
+        self._clock = clock
         self._lock = threading.Lock()
-        self._newest: Path | None = None
-        self._older: Path | None = None
+        self._cached: list[Path] = []
+        """The newest sealed files."""
+        self._leaving: Path | None = None
+        self._sealed_us = clock.monotonic_us()
         self._written_bytes = 0
         """Since the newest file was sealed."""
 
     def add_sealed(self, file: Path) -> None:
-        """Note the newest sealed file, and remove what is left of the third newest one."""
+        """Note the newest sealed file, and remove what is left of old ones."""
+        now_us = self._clock.monotonic_us()
+        count = 2 if now_us - self._sealed_us < MIN_CACHED_US else 1
+        files = [*self._cached, file]
         with self._lock:
-            oldest, self._older, self._newest = self._older, self._newest, file
-            self._written_bytes = 0
-        if oldest is not None:
+            self._cached, self._sealed_us, self._written_bytes = files[-count:], now_us, 0
+            self._leaving = files[-count] if len(files) >= count else None
+        for old in files[:-count]:
             with contextlib.suppress(OSError):  # retention may have deleted the file
-                self._disk.forget(oldest)
+                self._disk.forget(old)
 
     def make_room(self, size: int) -> None:
-        """Remove about `size` more bytes of the older file, after a write of this size."""
+        """Remove about `size` more bytes of the leaving file, after a write of this size."""
         with self._lock:
-            file, before = self._older, self._written_bytes
+            file, before = self._leaving, self._written_bytes
             self._written_bytes += size
         steps = (before + size) // STEP_BYTES
         if file is not None and steps > before // STEP_BYTES:

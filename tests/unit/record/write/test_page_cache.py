@@ -2,8 +2,11 @@
 
 from pathlib import Path
 
+import pytest
+
+from kilocam.core import SystemClock
 from kilocam.record.disk import Disk
-from kilocam.record.write.page_cache import STEP_BYTES, PageCacheLimit
+from kilocam.record.write.page_cache import MIN_CACHED_US, STEP_BYTES, PageCacheLimit
 
 
 class NotingDisk(Disk):
@@ -15,13 +18,24 @@ class NotingDisk(Disk):
         super().forget(file, length)
 
 
-def test_older_file_leaves_in_steps_and_the_newest_one_stays(tmp_path: Path) -> None:
-    disk = NotingDisk()
-    cache = PageCacheLimit(disk)
+class SetClock(SystemClock):
+    now_us = 0
+
+    def monotonic_us(self) -> int:
+        return self.now_us
+
+
+@pytest.mark.parametrize(
+    ("fill_us", "steps"),
+    [(MIN_CACHED_US, "a1 a2 a0 b1 b2 b0 c1 c2"), (MIN_CACHED_US - 1, "a1 a2 a0 b1 b2")],
+)
+def test_old_file_leaves_in_steps(tmp_path: Path, fill_us: int, steps: str) -> None:
+    disk, clock = NotingDisk(), SetClock()
+    cache = PageCacheLimit(disk, clock)
     (tmp_path / "b").touch()  # retention has deleted the others
     for name in "abc":
+        clock.now_us += fill_us
         cache.add_sealed(tmp_path / name)
         for _ in range(5):
             cache.make_room(STEP_BYTES // 2)
-    one, two = STEP_BYTES, 2 * STEP_BYTES
-    assert disk.forgotten == [("a", one), ("a", two), ("a", 0), ("b", one), ("b", two)]
+    assert [f"{name}{length // STEP_BYTES}" for name, length in disk.forgotten] == steps.split()
