@@ -59,8 +59,6 @@ ANSWERS_BYTES = 16_384
 MAX_MESSAGES = 1000
 """RTSP messages in one read. No camera sends more, and each costs as much as 30 packets."""
 _READS_PER_POLL = 8
-_DIRECT_READ_BYTES = 120_000
-"""Allocated for each read, and then shrunk. From 128 KiB on, that would take system calls."""
 _LAST_READ_BYTES = 1 << 20
 _INTERNAL_ERROR = "camera %s/%s: internal error while processing its data"
 
@@ -261,18 +259,18 @@ class RtspSession(SessionState):
         received = 0
         for _ in range(_READS_PER_POLL):
             try:
-                data = self._receive(buffer)
+                count = self._socket.recv_into(buffer)
             except BlockingIOError:
                 break
             except OSError as error:
                 raise ConnectFailed(
                     GapCause.ENDED, f"the connection broke: {error.strerror}"
                 ) from None
-            if not data:
+            if not count:
                 raise ConnectFailed(GapCause.ENDED, "the camera closed the connection")
-            received += len(data)
-            self._process(data, now_us)
-            if len(data) < len(buffer):
+            received += count
+            self._process(bytes(buffer[:count]), now_us)
+            if count < len(buffer):
                 break
         if self._bye_us and now_us - self._bye_us >= BYE_TIMEOUT_US:
             raise ConnectFailed(GapCause.ENDED, "the camera ended the session (RTCP BYE)")
@@ -281,17 +279,6 @@ class RtspSession(SessionState):
                 GapCause.SILENT, f"no data for {SILENCE_US // 1_000_000} s; reconnecting"
             )
         return received
-
-    def _receive(self, buffer: memoryview) -> bytes:
-        """Read once. The usual read of a plain socket is not copied from the buffer."""
-        link = self._socket
-        if not isinstance(link, socket.socket):
-            return bytes(buffer[: link.recv_into(buffer)])
-        data = link.recv(_DIRECT_READ_BYTES)
-        if len(data) == _DIRECT_READ_BYTES:
-            with contextlib.suppress(OSError):  # the next read finds the connection closed
-                data += buffer[: link.recv_into(buffer)]
-        return data
 
     def _read_rest(self, now_us: int) -> None:
         """Process the data in the kernel's buffer before the socket is closed."""

@@ -1,8 +1,6 @@
 """A running session: its end, its answers, and the causes of its gaps."""
 
-import socket
 import struct
-from random import Random
 
 import pytest
 from tests.fakes.memory_sink import MemoryPieceSink
@@ -34,18 +32,6 @@ REPORT = struct.pack(">BBHBBHIQIII", 0x24, 1, 28, 0x80, 200, 6, 7, 0, 0, 0, 0)
 
 def receiver_reports(sent: bytes) -> int:
     return sent.count(struct.pack(">BBH", 0x80, 201, 1))
-
-
-@pytest.mark.parametrize("size", [10, 119_999, 120_000, 120_001, 150_000])
-def test_one_read_of_a_plain_socket_takes_all_data(size: int) -> None:
-    stream, data = SessionOnFakeSocket().stream, Random(size).randbytes(size)
-    ours, camera = socket.socketpair()
-    with ours, camera:
-        ours.setblocking(False)
-        camera.settimeout(10)
-        camera.sendall(data)
-        stream._socket = ours
-        assert stream._receive(memoryview(bytearray(1 << 20))) == data
 
 
 def test_camera_is_reconnected_after_ten_seconds_without_data() -> None:
