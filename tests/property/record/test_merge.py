@@ -10,6 +10,7 @@ from tests.fakes.pieces import GATE, START_US
 from kilocam.core import CameraKey, Span, merge_spans
 from kilocam.record import Archive, CameraEntries, IndexEntry, PieceRef, SourceEntries
 from kilocam.record.format import RecordKind
+from kilocam.record.read.piece_parts import PiecePart
 
 PIECE_US = 500_000
 GOP_US = 2_000_000
@@ -71,11 +72,18 @@ def test_each_moment_is_read_once(files: list[CameraEntries]) -> None:
 
 @settings(max_examples=100)
 @given(RECORDINGS, st.integers(0, 40_000_000), st.integers(1, 10_000_000))
+@example([recording(1, 0, 17), recording(2, 6_100_000, 5)], 0, 7_600_001)
 def test_a_range_has_the_pieces_of_the_whole(
     files: list[CameraEntries], from_us: int, length_us: int
 ) -> None:
     low, high = START_US + from_us, START_US + from_us + length_us
-    whole = {mark[1:3] for mark in marks(*files) if mark.entry.overlaps(low, high)}
+    whole = {
+        mark[1:3]
+        for mark in marks(*files)
+        # Such a part begins with its key frame, later than its entry.
+        if mark.entry.overlaps(low, high)
+        and not (mark.part is PiecePart.FROM_KEY and mark.entry.key_us >= high)
+    }
     part = marks(*files, from_us=from_us, to_us=from_us + length_us)
     # A piece at the very edge of a short range may be one that the whole leaves out.
     inner = {m[1:3] for m in part if low + PIECE_US <= m.entry.wall_us <= high - 2 * PIECE_US}
