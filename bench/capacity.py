@@ -2,9 +2,9 @@
 
     python -m bench.capacity --cameras 200 --seconds 120
 
-For 1000 cameras, use these options:
+Two cores are full with these options:
 
-    --cameras 1000 --seconds 600 --busy .03 --latency 8 --late 600 --missed .1
+    --cameras 2000 --busy 0.03 --settling 60 --late 900
 
 The test runs `kilocam up` with its queue and database next to simulated cameras (640x360, 15 fps,
 256 kbit/s, key frame every 2 s). Half of them have a strictly constant bit rate. At any time, the

@@ -1,6 +1,6 @@
 """Compares Kilocam with a recorder that decodes every picture: cameras per core and recall.
 
-    python -m bench.nvr_comparison --cameras 1500 --others 15 --seconds 120 --busy 0.03
+    python -m bench.nvr_comparison --cameras 2000 --others 15 --seconds 120 --busy 0.03
 
 The reference runs first (`ffmpeg_nvr.py`). It has one ffmpeg per camera that stores the stream and
 decodes five pictures per second, and the same detector and tracker for every picture with motion.
@@ -50,7 +50,7 @@ from kilocam.bench.cpu_usage import UsageMeter
 from kilocam.core import ConfigError
 
 RATIO = 15.0
-LATENCY_S = 8.0
+LATENCY_S = 5.0
 MIN_OTHERS = 5
 PICTURES_PER_S = 5.0
 _BEHIND = 0.98
@@ -265,7 +265,7 @@ def _nvr(folder: Path, played: SimulatedCameras, numbers: range) -> Iterator[_Nv
 def main() -> int:
     options = parse_options(
         __doc__,
-        cameras=(1500, "number of cameras for Kilocam"),
+        cameras=(2000, "number of cameras for Kilocam"),
         others=(15, "number of cameras for the reference"),
         seconds=120.0,
         busy=(0.03, "share of cameras with people, at any time"),
@@ -288,10 +288,12 @@ def main() -> int:
         round(1 - each.missed / max(each.appearances, 1), 3) for each in (ours, others)
     )
     checks = [
-        at_most("faults", len(result.faults), 0),
+        at_most("faults of the reference", len(others.faults), 0),
         at_least("cameras per core, ratio", result.ratio, RATIO),
         at_least("recall, at least that of the reference", recall, reference),
+        *ours.checks(),
         # A side with too little CPU time would be late, but cheap.
+        at_most("Kilocam: longest pause of a camera, s", ours.longest_pause_s, capacity.PAUSE_S),
         within("Kilocam: appearance to event, p95 s", ours.appear_s["p95"], LATENCY_S),
         within("reference: appearance to event, p95 s", others.appear_s["p95"], LATENCY_S),
     ]
