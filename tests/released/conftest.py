@@ -15,7 +15,8 @@ from kilocam.engines.service_user import find_service_user
 def server():
     with open_directory() as folder:
         with tarfile.open(Path(__file__).with_name("data.tar.xz")) as archive:
-            archive.extractall(folder, filter="tar")  # keeps modes
+            archive.extraction_filter = getattr(tarfile, "tar_filter", None)  # keeps modes
+            archive.extractall(folder)
         database = folder / "data" / "postgres"
         account = find_service_user(database)
         for path in (database, *database.rglob("*")):

@@ -5,6 +5,7 @@ copy applies these changes first, so it has the state of the end of the backup.
 """
 
 import asyncio
+import shutil
 import subprocess
 import tarfile
 import time
@@ -46,13 +47,29 @@ def restore_database(engine: EmbeddedPostgres, source: Path) -> None:
 
     def unpack(cluster: Path) -> None:
         for archive, folder in ((_FILES, cluster), (_CHANGES, cluster / "pg_wal")):
-            with tarfile.open(source / archive, "r:gz") as files:
-                files.extractall(folder, filter="data")
+            unpack_files(source / archive, folder)
 
     try:
         engine.take_cluster(unpack)
     except (OSError, EOFError, tarfile.TarError) as error:
         raise KilocamError(f"the database of {source} could not be restored: {error}") from None
+
+
+def unpack_files(archive: Path, folder: Path) -> None:
+    """Unpack files and folders; raises `TarError` for all else, and for paths outside `folder`.
+
+    `tarfile` has such a filter only from Python 3.11.4 on, and Debian 12 has 3.11.2.
+    """
+    with tarfile.open(archive, "r:gz") as files:
+        for member in files:
+            name = Path(member.name)
+            if name.is_absolute() or ".." in name.parts or not (member.isdir() or member.isfile()):
+                raise tarfile.TarError(f"{member.name!r} is not a file or folder of the database")
+            path = folder / name
+            (path if member.isdir() else path.parent).mkdir(parents=True, exist_ok=True)
+            if content := files.extractfile(member):
+                with path.open("wb") as file:
+                    shutil.copyfileobj(content, file)
 
 
 @contextmanager
