@@ -249,7 +249,8 @@ class Bus:
                 after = {EXPECTED_ID_HEADER: id_}
         if acks:
             await asyncio.wait(acks)
-        return next((at for at, ack in enumerate(acks) if ack.exception()), len(acks))
+        are_stored = [not (ack.cancelled() or ack.exception()) for ack in acks]
+        return [*are_stored, False].index(False)
 
     def watch(self, subject: str) -> AsyncGenerator[None, None]:
         """Yield whenever messages were sent to a subject, or may have been missed; without end."""
