@@ -9,6 +9,7 @@ import ssl
 import sys
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Self
 
@@ -172,14 +173,14 @@ class Simulator:
         async with self._saving:  # otherwise two calls could write the same file
             for connection in self._connections:
                 connection.sample()
-            await asyncio.to_thread(self.ledger.save_contents, path.parent)
+            await _finish_in_thread(partial(self.ledger.save_contents, path.parent))
             lines = []
             for count, line in enumerate(self.ledger.lines()):
                 lines.append(line)
                 if count % _LINES_AT_ONCE == 0:
                     await asyncio.sleep(0)
             content = "".join(lines)
-            await asyncio.to_thread(write_atomic, path, content, durable=False, mode=0o644)
+            await _finish_in_thread(partial(write_atomic, path, content, durable=False, mode=0o644))
 
     # -- methods for connections ----------------------------------------------------------------
 
@@ -253,6 +254,15 @@ class Simulator:
         assert self._socket is not None
         if self._socket.fileno() >= 0:
             self.loop.add_reader(self._socket.fileno(), self._accept)
+
+
+async def _finish_in_thread(write: Callable[[], None]) -> None:
+    """Wait for `write` even if cancelled, because the last save writes the same files."""
+    writing = asyncio.get_running_loop().run_in_executor(None, write)
+    try:
+        await asyncio.shield(writing)
+    finally:
+        await writing
 
 
 def raise_file_limit() -> None:
