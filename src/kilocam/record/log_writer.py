@@ -369,6 +369,7 @@ class LogWriter:
                 key, self._disk_writers.writer_for(key), self._retention_class(key), self.epoch
             )
             self._cameras[tenant, camera] = state
+            state.disk_writer.buffer.add_camera()
             self._camera_count += not is_sub_stream(key)
         return state
 

@@ -18,7 +18,7 @@ class LogOptions:
     seal_size: int = 256 << 20
     seal_age_us: int = 600 * _SECOND
     ring_bytes: int = 64 << 20
-    """Size of the write buffer of each disk."""
+    """Size of the write buffer of each disk; it grows beyond 500 cameras."""
     gather_us: int = 50_000
     """Interval between writes."""
     sync_us: int = _SECOND

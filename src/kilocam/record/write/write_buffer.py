@@ -13,6 +13,7 @@ from kilocam.core import CameraKey, Gap, GapCause, Piece
 from kilocam.record.format import HeaderTemplate, PackedSession, drafted_piece
 from kilocam.record.index import JITTER_TOLERANCE_US
 
+_CAMERAS_PER_LIMIT, _MAX_GROWTH = 500, 4
 _OVERHEAD = 256
 _GAPS_PER_CAMERA = 16
 
@@ -86,7 +87,8 @@ class WriteBuffer:
     """A bounded queue of records. When it is full, the oldest pieces become gaps with `cause`."""
 
     def __init__(self, limit: int) -> None:
-        self.limit = limit
+        self.limit = self._base_limit = limit
+        self._camera_count = 0
         self.cause = GapCause.DISK_SLOW
         self.filled = threading.Event()
         self.lock = threading.Lock()
@@ -106,6 +108,12 @@ class WriteBuffer:
         self._records: deque[BufferedRecord] = deque()
         self._bytes = 0
         self._gaps: dict[BufferedCamera, list[tuple[int, Gap]]] = {}
+
+    def add_camera(self) -> None:
+        """Let the limit grow with the cameras, so that many of them outlast a pause of the disk."""
+        self._camera_count += 1
+        growth = min(max(1, self._camera_count / _CAMERAS_PER_LIMIT), _MAX_GROWTH)
+        self.limit = int(self._base_limit * growth)
 
     def push(self, record: BufferedRecord) -> bool:
         """Append a record; False if the buffer is closed."""

@@ -159,3 +159,12 @@ def test_reopened_buffer_has_no_pending_records() -> None:
     assert first.push(record(gate, 2))
     assert sequences(first) == [2]
     assert sequences(second) == [1]
+
+
+def test_limit_grows_with_many_cameras_up_to_four_times() -> None:
+    buffer, limits = WriteBuffer(1000), []
+    for _ in range(3000):
+        buffer.add_camera()
+        limits.append(buffer.limit)
+    expected = {1: 1000, 500: 1000, 1000: 2000, 2000: 4000, 3000: 4000}
+    assert {count: limits[count - 1] for count in expected} == expected
