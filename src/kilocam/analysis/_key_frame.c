@@ -3,12 +3,7 @@
  * `AccessUnitReader` is the reference, and reads all that is refused here.
  * tests/property/analysis/test_key_frame.py compares the two.
  */
-#define Py_LIMITED_API 0x030B0000
-#define PY_SSIZE_T_CLEAN
-#include <Python.h>
-#include <stdbool.h>
-#include <stdint.h>
-#include <string.h>
+#include "../core/compiled.h"
 
 enum { FRAME_HEADER = 4, RTP_HEADER = 12, PLAIN_RTP = 0x80, MARKER = 0x80, LENGTH_FIELD = 4 };
 enum { IDR = 5, SEI = 6, SPS = 7, PPS = 8, DELIMITER = 9, STAP_A = 24, FU_A = 28 };
@@ -179,9 +174,4 @@ static PyModuleDef definition = {
     PyModuleDef_HEAD_INIT, .m_name = "_key_frame", .m_size = -1, .m_methods = functions,
 };
 
-PyMODINIT_FUNC PyInit__key_frame(void) {
-    PyObject *module = PyModule_Create(&definition);
-    /* hatch_build.py defines SOURCE_CRC. */
-    if (module && PyModule_AddIntConstant(module, "SOURCE_CRC", SOURCE_CRC) < 0) Py_CLEAR(module);
-    return module;
-}
+PyMODINIT_FUNC PyInit__key_frame(void) { return new_module(&definition); }

@@ -1,10 +1,5 @@
 /* Reduces a plane of brightness to a few cells; see grey.py, which has the reference. */
-#define Py_LIMITED_API 0x030B0000
-#define PY_SSIZE_T_CLEAN
-#include <Python.h>
-#include <stdbool.h>
-#include <stdint.h>
-#include <string.h>
+#include "../core/compiled.h"
 
 enum { MAX_SIZE = 1 << 15, RUN = 16, MAX_ROWS = UINT16_MAX / UINT8_MAX };
 
@@ -108,9 +103,4 @@ static PyModuleDef definition = {
     PyModuleDef_HEAD_INIT, .m_name = "_grey", .m_size = -1, .m_methods = functions,
 };
 
-PyMODINIT_FUNC PyInit__grey(void) {
-    PyObject *module = PyModule_Create(&definition);
-    /* hatch_build.py defines SOURCE_CRC. */
-    if (module && PyModule_AddIntConstant(module, "SOURCE_CRC", SOURCE_CRC) < 0) Py_CLEAR(module);
-    return module;
-}
+PyMODINIT_FUNC PyInit__grey(void) { return new_module(&definition); }

@@ -5,13 +5,8 @@
  * The Python functions are the reference, and the names here are their names. Change both together:
  * tests/property/analysis/detection/test_pixel_loops.py compares them bit by bit.
  */
-#define Py_LIMITED_API 0x030B0000
-#define PY_SSIZE_T_CLEAN
-#include <Python.h>
+#include "../../core/compiled.h"
 #include <math.h>
-#include <stdbool.h>
-#include <stdint.h>
-#include <string.h>
 
 /* ---- Motion detection ---- */
 
@@ -254,9 +249,4 @@ static PyModuleDef definition = {
     PyModuleDef_HEAD_INIT, .m_name = "_pixel_loops", .m_size = -1, .m_methods = functions,
 };
 
-PyMODINIT_FUNC PyInit__pixel_loops(void) {
-    PyObject *module = PyModule_Create(&definition);
-    /* hatch_build.py defines SOURCE_CRC. */
-    if (module && PyModule_AddIntConstant(module, "SOURCE_CRC", SOURCE_CRC) < 0) Py_CLEAR(module);
-    return module;
-}
+PyMODINIT_FUNC PyInit__pixel_loops(void) { return new_module(&definition); }

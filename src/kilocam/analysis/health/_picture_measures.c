@@ -4,13 +4,9 @@
  * The functions of the same names in features.py and frozen_picture.py are the reference. Change
  * both together: tests/property/analysis/test_picture_measures.py compares them.
  */
-#define Py_LIMITED_API 0x030B0000
-#define PY_SSIZE_T_CLEAN
-#include <Python.h>
+#include "../../core/compiled.h"
 #include <math.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum { WIDTH = 96, HEIGHT = 54, OVERLAY_ROWS = 8, INNER_ROWS = HEIGHT - 2 * OVERLAY_ROWS };
 enum { ROWS = INNER_ROWS / 2, COLUMNS = WIDTH / 2, CELLS = ROWS * COLUMNS };
@@ -195,9 +191,4 @@ static PyModuleDef definition = {
     PyModuleDef_HEAD_INIT, .m_name = "_picture_measures", .m_size = -1, .m_methods = functions,
 };
 
-PyMODINIT_FUNC PyInit__picture_measures(void) {
-    PyObject *module = PyModule_Create(&definition);
-    /* hatch_build.py defines SOURCE_CRC. */
-    if (module && PyModule_AddIntConstant(module, "SOURCE_CRC", SOURCE_CRC) < 0) Py_CLEAR(module);
-    return module;
-}
+PyMODINIT_FUNC PyInit__picture_measures(void) { return new_module(&definition); }
