@@ -2,7 +2,7 @@
 
 The camera with the longest wait times weight is first. A quiet camera becomes due at a minimum
 rate. Then busy cameras still go first for some seconds, but a quiet camera is analysed within 10 s.
-A camera in which activity begins goes before all of these.
+A camera in which activity begins counts as if it had waited as long.
 """
 
 import heapq
@@ -17,12 +17,9 @@ QUIET_PATIENCE_US = 8_500_000
 """Up to this wait, a quiet camera that is due gets only the time that busy ones leave."""
 QUIET_PENALTY_US = 4_000_000
 """After that it counts as if it had been analysed so much later ..."""
-ONSET_BONUS_US = 4_000_000
-"""... and a camera in which activity begins as if so much earlier. The bonus grows when a round
-through all cameras takes longer than both values together."""
 MAX_QUIET_WAIT_US = 9_000_000
-"""A quiet camera that waits this long goes first, unless all wait as long. So each camera is
-analysed once in 10 s if there is time."""
+"""... until it has waited this long. Then it goes first, so that each camera is analysed once in
+10 s if there is time. While such waits are usual, onsets and busy cameras as late go before it."""
 _ROUND_WEIGHT = 0.05
 
 _Entry: TypeAlias = tuple[int, int, CameraQueueState]
@@ -83,9 +80,11 @@ class LiveQueue:
         """The camera to analyse next, or None if none is due."""
         self._add_due_cameras(now_us)
         longest_quiet = _first_valid(self._overdue_quiet)
-        if longest_quiet and now_us - longest_quiet[0] >= MAX_QUIET_WAIT_US > self._mean_wait_us:
-            return longest_quiet[2]
         best: tuple[float, CameraQueueState] | None = None
+        if longest_quiet and now_us - longest_quiet[0] >= MAX_QUIET_WAIT_US:
+            if self._mean_wait_us < QUIET_PATIENCE_US:
+                return longest_quiet[2]
+            best = (MAX_QUIET_WAIT_US, longest_quiet[2])
         for weight, queue in sorted(self._waiting.items()):
             first = _first_valid(queue)
             if first:
@@ -130,7 +129,8 @@ class LiveQueue:
 
     @property
     def _onset_bonus_us(self) -> int:
-        return max(ONSET_BONUS_US, int(self._mean_wait_us) - QUIET_PENALTY_US)
+        """The wait that an onset adds: as much as counts for a quiet camera at its turn."""
+        return max(MAX_QUIET_WAIT_US, int(self._mean_wait_us) - QUIET_PENALTY_US)
 
 
 def _first_valid(queue: list[_Entry]) -> _Entry | None:

@@ -190,18 +190,31 @@ def test_overload_is_shared_evenly_between_cameras(seed: int) -> None:
     assert simulation.skipped[SkipReason.OVERLOAD] + simulation.scheduler.pending > 10_000
 
 
-def test_200_cameras_are_each_analysed_within_10_seconds() -> None:
-    simulation = Simulation(workers=2, cost_us=60_000, seed=4)
-    names = [f"c{i}" for i in range(200)]
-    for i, name in enumerate(names):
-        simulation.camera(name, 2 * S, busy=i < 20)
+def _run_200_cameras(busy_count: int, cost_us: int) -> Simulation:
+    simulation = Simulation(workers=2, cost_us=cost_us, seed=4)
+    for i in range(200):
+        simulation.camera(f"c{i}", 2 * S, busy=i < busy_count)
     simulation.from_us = T0 + 60 * S
     simulation.run(T0 + 180 * S)
+    return simulation
 
-    assert set(simulation.gaps) == set(names)
+
+@pytest.mark.parametrize(("busy_count", "cost_us"), [(20, 60_000), (60, 86_000)])
+def test_200_cameras_are_each_analysed_within_10_seconds(busy_count: int, cost_us: int) -> None:
+    simulation = _run_200_cameras(busy_count, cost_us)
+
+    assert len(simulation.gaps) == 200
     assert max(simulation.gaps.values()) < 10 * S
     assert simulation.skipped[SkipReason.QUIET] > 0
     assert simulation.skipped[SkipReason.OVERLOAD] == 0
+
+
+@pytest.mark.parametrize("cost_us", [90_000, 100_000])
+def test_late_quiet_cameras_do_not_starve_busy_ones(cost_us: int) -> None:
+    simulation = _run_200_cameras(20, cost_us)
+
+    assert max(simulation.gaps.values()) > 10 * S
+    assert max(simulation.gaps[f"c{i}"] for i in range(20)) < 10 * S
 
 
 def test_pending_windows_are_limited_under_long_overload() -> None:
