@@ -42,16 +42,16 @@ MAX_MEASURED_MBITS = 4.0
 MAX_MEASURED_VIEWERS = 72
 
 # Measured by `kilocam bench analyse` and `python -m bench.analysis_cost`, as windows a second.
-# A quiet camera is analysed every 6 s, a busy one every 2 s. `python -m bench.capacity` used 1.9
+# A quiet camera is analysed every 6 s, a busy one every 2 s. `python -m bench.capacity` used 1.5
 # times that, for reading, scheduling and storing; the figures of 1920x1080 need a quarter more.
-QUIET_ANALYSIS = Cost(1.9 / 6 / 539, 1.25 / 6 / 71, FULL_HD_MBITS)
-BUSY_ANALYSIS = Cost(1.9 / 2 / 77, 1.25 / 2 / 26, FULL_HD_MBITS)
+QUIET_ANALYSIS = Cost(1.5 / 6 / 539, 1.25 / 6 / 71, FULL_HD_MBITS)
+BUSY_ANALYSIS = Cost(1.5 / 2 / 77, 1.25 / 2 / 26, FULL_HD_MBITS)
 """With key frames only. Spare time goes into more pictures."""
 
 # Measured by `python -m bench.capacity` and `kilocam bench search`.
-SERVICES_PER_CAMERA = 0.27 / 1200
+SERVICES_PER_CAMERA = 0.19 / 2000
 """Queue, database and control."""
-MAX_MEASURED_CAMERAS = 1200
+MAX_MEASURED_CAMERAS = 2000
 EVENT_BYTES = 2300
 
 # Limits of the program.

@@ -23,10 +23,11 @@ def test_shop_needs_one_small_machine():
     assert found["extrapolated"] == []
 
 
-def test_plan_agrees_with_the_measured_1200_cameras():
-    found = planned("--cameras 1200 --bitrate 256k --busy 3 --viewers 0")
-    assert found["machines"][0]["count"] == 1
-    assert sum(found["cores_used"].values()) == pytest.approx(1.66, rel=0.15)
+def test_plan_agrees_with_the_measured_2000_cameras():
+    found = planned("--cameras 2000 --bitrate 256k --busy 3 --viewers 0")
+    assert not any("cameras" in note for note in found["extrapolated"])
+    # The run took 1.6 cores, with a quiet camera analysed every 8 s. A plan allows for every 6 s.
+    assert sum(found["cores_used"].values()) == pytest.approx(1.6 * 8 / 6, rel=0.15)
 
 
 def test_medium_site_gets_three_equal_machines():
