@@ -2,9 +2,10 @@
 
     python -m bench.scaling --plot docs/pictures/scaling.svg
 
-Each size has its own simulator and recorder, with ten `ffmpeg -c copy` beside them, as in
-`kilocam bench record`. The cost of a recorder without cameras is measured first. It is the same for
-all sizes, so the check is about the rest: what the cameras add.
+Each size has its own simulator and recorder. A recorder without cameras and ten `ffmpeg -c copy`
+run beside them. All are measured in the same seconds, because the speed of a virtual machine varies
+by more than the differences between the sizes. The cost of the recorder without cameras is the same
+for all sizes, so the check is about the rest: what the cameras add.
 """
 
 import shutil
@@ -14,7 +15,7 @@ import tempfile
 import time
 from collections.abc import Sequence
 from contextlib import ExitStack
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from pathlib import Path
 
 from bench.line_plot import Line, draw_plot
@@ -28,7 +29,7 @@ MAX_DEVIATION = 0.2
 """From the median of all sizes."""
 _FFMPEGS = 10
 _START_S = 180.0
-_SETTLE_S = 12.0
+_SETTLE_S = 20.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -39,35 +40,53 @@ class SizeCost:
     whole: float
     added: float
     """Without the cost of a recorder that has no cameras."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Result:
+    """Result of a run, in percent of one core."""
+
+    idle: float
+    """A recorder without cameras."""
     ffmpeg: float
+    """One `ffmpeg` for one camera."""
+    sizes: list[SizeCost]
 
 
-def measure_idle(seconds: float, rounds: int) -> float:
-    """Percent of a core that a recorder without cameras takes."""
-    with tempfile.TemporaryDirectory() as name, recorder(Path(name), []) as recording:
-        recording.wait_recording(0, _START_S)
-        time.sleep(_SETTLE_S)
-        return _median_percents([[recording.pid]], seconds, rounds)[0]
-
-
-def measure_size(cameras: int, idle: float, seconds: float, rounds: int) -> SizeCost:
-    """Record so many cameras; raises `ConfigError` without ffmpeg."""
+def measure(sizes: Sequence[int], seconds: float, rounds: int) -> Result:
+    """Record with all sizes at once; raises `ConfigError` without ffmpeg."""
     if (ffmpeg := shutil.which("ffmpeg")) is None:
         raise ConfigError("ffmpeg is missing; on Debian: apt-get install ffmpeg")
-    with tempfile.TemporaryDirectory(prefix="kilocam-scaling-") as name, ExitStack() as stack:
-        folder = Path(name)
-        _, url = stack.enter_context(run_cameras(cameras, folder / "ledger.jsonl"))
-        recording = stack.enter_context(recorder(folder, [f"{url}/{n}" for n in range(cameras)]))
-        recording.wait_recording(cameras, _START_S)
-        copies = stack.enter_context(run_ffmpegs(ffmpeg, folder, url, min(_FFMPEGS, cameras)))
+    with ExitStack() as stack:
+        folder, url = _start_cameras(stack, _FFMPEGS)
+        copies = stack.enter_context(run_ffmpegs(ffmpeg, folder, url, _FFMPEGS))
+        recorders = [[_start_recorder(stack, cameras)] for cameras in (0, *sizes)]
         time.sleep(_SETTLE_S)
-        ours, theirs = _median_percents([[recording.pid], copies], seconds, rounds)
-    return SizeCost(
-        cameras=cameras,
-        whole=round(ours / cameras, 4),
-        added=round((ours - idle) / cameras, 4),
-        ffmpeg=round(theirs / len(copies), 4),
-    )
+        theirs, idle, *ours = _median_percents([copies, *recorders], seconds, rounds)
+    costs = [
+        SizeCost(
+            cameras=cameras,
+            whole=round(percent / cameras, 4),
+            added=round((percent - idle) / cameras, 4),
+        )
+        for cameras, percent in zip(sizes, ours, strict=True)
+    ]
+    return Result(idle=round(idle, 3), ffmpeg=round(theirs / _FFMPEGS, 4), sizes=costs)
+
+
+def _start_cameras(stack: ExitStack, cameras: int) -> tuple[Path, str]:
+    """Returns a temporary folder, and the address before a camera's number."""
+    folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kilocam-scaling-")))
+    url = stack.enter_context(run_cameras(cameras, folder / "ledger.jsonl"))[1] if cameras else ""
+    return folder, url
+
+
+def _start_recorder(stack: ExitStack, cameras: int) -> int:
+    """Returns its process ID when all cameras are recorded."""
+    folder, url = _start_cameras(stack, cameras)
+    recording = stack.enter_context(recorder(folder, [f"{url}/{n}" for n in range(cameras)]))
+    recording.wait_recording(cameras, _START_S)
+    return recording.pid
 
 
 def _median_percents(groups: Sequence[Sequence[int]], seconds: float, rounds: int) -> list[float]:
@@ -85,10 +104,11 @@ def _cpu_s(pids: Sequence[int]) -> float:
     return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)  # as clock_getcpuclockid(3)
 
 
-def plot(sizes: Sequence[SizeCost]) -> str:
+def plot(result: Result) -> str:
     """The costs as SVG."""
+    sizes = result.sizes
     lines = [
-        Line("one ffmpeg for each camera", "#777", [each.ffmpeg for each in sizes]),
+        Line("one ffmpeg for each camera", "#777", [result.ffmpeg] * len(sizes)),
         Line("Kilocam, the whole recorder", "#c2571a", [each.whole for each in sizes]),
         Line("Kilocam, what the cameras add", "#1764b0", [each.added for each in sizes]),
     ]
@@ -100,27 +120,24 @@ def main() -> int:
     options = parse_options(
         __doc__,
         cameras=("10,30,100,300,1000,2000", "the sizes"),
-        seconds=(10.0, "length of a round"),
+        seconds=(20.0, "length of a round"),
         rounds=3,
         plot=(Path("build/scaling.svg"), "where the plot is written"),
     )
-    idle = measure_idle(options.seconds, options.rounds)
-    sizes = [
-        measure_size(int(cameras), idle, options.seconds, options.rounds)
-        for cameras in options.cameras.split(",")
-    ]
+    counts = [int(cameras) for cameras in options.cameras.split(",")]
+    result = measure(counts, options.seconds, options.rounds)
     options.plot.parent.mkdir(parents=True, exist_ok=True)
-    options.plot.write_text(plot(sizes))
-    usual = statistics.median(each.added for each in sizes)
+    options.plot.write_text(plot(result))
+    usual = statistics.median(each.added for each in result.sizes)
     checks = [
         at_most(
             f"{each.cameras} cameras, deviation from the median",
             round(abs(each.added / usual - 1), 2),
             MAX_DEVIATION,
         )
-        for each in sizes
+        for each in result.sizes
     ]
-    return print_result({"idle_percent": round(idle, 3), "sizes": list(map(asdict, sizes))}, checks)
+    return print_result(result, checks)
 
 
 if __name__ == "__main__":
