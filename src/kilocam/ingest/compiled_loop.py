@@ -3,11 +3,9 @@
 from collections.abc import Callable
 from functools import cache
 from types import ModuleType
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
-from kilocam.core.compiled import CompiledModule, load_compiled, shared_with
-
-_State = TypeVar("_State", bound=type)
+from kilocam.core.compiled import CompiledModule, load_compiled
 
 
 class LoopChoice(NamedTuple):
@@ -34,9 +32,9 @@ def scanner_name() -> str:
     return choose_loop().name
 
 
-def shared_with_compiled_loop(state: _State) -> _State:
-    """Use the loop's namesake of a class; see `shared_with`."""
-    return shared_with(_load().module)(state)
+def compiled_packet_loop() -> ModuleType | None:
+    """`_packet_loop.c`; None if it is not built."""
+    return _load().module
 
 
 @cache

@@ -10,7 +10,8 @@ from dataclasses import dataclass
 from math import log2
 from typing import NamedTuple, Protocol
 
-from kilocam.ingest.compiled_loop import shared_with_compiled_loop
+from kilocam.core.compiled import shared_with
+from kilocam.ingest.compiled_loop import compiled_packet_loop
 
 UNDECIDED, OTHER, KEY, BEGIN = range(4)
 """What a packet shows about its access unit."""
@@ -95,7 +96,7 @@ class SliceQpReader(Protocol):
         ...
 
 
-@shared_with_compiled_loop
+@shared_with(compiled_packet_loop())
 class SamplerState:
     """The numbers of a `ComplexitySampler`."""
 

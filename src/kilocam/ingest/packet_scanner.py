@@ -16,7 +16,8 @@ from functools import lru_cache, partial
 from typing import NamedTuple
 
 from kilocam.core import PieceFlag, Track
-from kilocam.ingest.compiled_loop import choose_loop, shared_with_compiled_loop
+from kilocam.core.compiled import shared_with
+from kilocam.ingest.compiled_loop import choose_loop, compiled_packet_loop
 from kilocam.ingest.frame_complexity import (
     BEGIN,
     NO_COMPLEXITY,
@@ -128,7 +129,7 @@ class _Scan:
         return self.key_offset == self.au_start - self.start
 
 
-@shared_with_compiled_loop
+@shared_with(compiled_packet_loop())
 class ScannerState:
     """The numbers of a `PieceScanner` that its loop uses."""
 

@@ -4,13 +4,9 @@
  * tests/property/simulate/test_compiled_player.py compares them. `_plain_sender.pyi` describes the
  * methods. All of them keep the GIL, so nobody changes a template between stamping and sending.
  */
-#define Py_LIMITED_API 0x030B0000
-#define PY_SSIZE_T_CLEAN
-#include <Python.h>
+#include "../core/compiled.h"
+
 #include <math.h>
-#include <stdbool.h>
-#include <stdint.h>
-#include <string.h>
 #include <sys/socket.h>
 
 enum { MAX_TRACKS = 4, CHANNEL_AT = 1, STAMP_AT = 6, STAMP_END = 16 };
@@ -225,12 +221,9 @@ static PyType_Spec sender_spec = {
 static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "_plain_sender", .m_size = -1};
 
 PyMODINIT_FUNC PyInit__plain_sender(void) {
-    PyObject *module = PyModule_Create(&definition);
+    PyObject *module = new_module(&definition);
     PyObject *type = module ? PyType_FromSpec(&sender_spec) : NULL;
-    /* hatch_build.py defines SOURCE_CRC. */
-    if (!type || PyModule_AddObjectRef(module, "PlainRuns", type) < 0 ||
-        PyModule_AddIntConstant(module, "SOURCE_CRC", SOURCE_CRC) < 0)
-        Py_CLEAR(module);
+    if (!type || PyModule_AddObjectRef(module, "PlainRuns", type) < 0) Py_CLEAR(module);
     Py_XDECREF(type);
     return module;
 }

@@ -7,11 +7,7 @@
  * four neighbouring bytes by four signed weights and adds them to a sum, for 16 sums at once.
  * Every function checks the shapes of its arrays, so no call reads or writes outside of them.
  */
-#define Py_LIMITED_API 0x030B0000
-#include <Python.h>
-#include <stdbool.h>
-#include <stdint.h>
-#include <string.h>
+#include "../../core/compiled.h"
 
 #if defined(__x86_64__)
 #include <cpuid.h>
@@ -382,12 +378,10 @@ static PyModuleDef definition = {PyModuleDef_HEAD_INIT, "_convolutions", NULL, 0
 
 /* On another processor the module has no functions, so that none of them can be called. */
 PyMODINIT_FUNC PyInit__convolutions(void) {
-    PyObject *module = PyModule_Create(&definition);
-    PyObject *crc = PyLong_FromUnsignedLong(SOURCE_CRC);
-    if (module == NULL || PyModule_AddObjectRef(module, "SOURCE_CRC", crc) < 0 ||
+    PyObject *module = new_module(&definition);
+    if (module == NULL ||
         PyModule_AddObjectRef(module, "IS_SUPPORTED", is_supported() ? Py_True : Py_False) < 0 ||
         (is_supported() && PyModule_AddFunctions(module, functions) < 0))
         Py_CLEAR(module);
-    Py_XDECREF(crc);
     return module;
 }

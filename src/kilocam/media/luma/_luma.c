@@ -1,9 +1,6 @@
 /* The Python module around slice.h. It checks every size, so no argument can corrupt memory. */
 
-#define Py_LIMITED_API 0x030B0000
-#define PY_SSIZE_T_CLEAN
-#include <Python.h>
-
+#include "../../core/compiled.h"
 #include "slice.h"
 
 static bool is_valid(const Slice *slice, Py_ssize_t data_size, Py_ssize_t plane_size,
@@ -56,10 +53,5 @@ PyMODINIT_FUNC PyInit__luma(void)
         return NULL;
     }
     prepare_tables();
-    PyObject *module = PyModule_Create(&definition);
-    PyObject *crc = PyLong_FromUnsignedLong(SOURCE_CRC);
-    if (module && PyModule_AddObjectRef(module, "SOURCE_CRC", crc) < 0)
-        Py_CLEAR(module);
-    Py_XDECREF(crc);
-    return module;
+    return new_module(&definition);
 }
