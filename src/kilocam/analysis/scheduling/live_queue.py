@@ -56,7 +56,7 @@ class LiveQueue:
             return
         if (newest.busy or camera.active) and not newest.left_to_camera:
             is_onset = newest.has_onset or (newest.busy and not camera.previous_busy)
-            since_us = camera.last_look_us - (self._onset_bonus_us if is_onset else 0)
+            since_us = camera.last_look_us - (self._onset_bonus_us(camera) if is_onset else 0)
             if (
                 camera.queue_state is not LiveQueueState.URGENT
                 or since_us < camera.overdue_since_us
@@ -82,7 +82,7 @@ class LiveQueue:
         longest_quiet = _first_valid(self._overdue_quiet)
         best: tuple[float, CameraQueueState] | None = None
         if longest_quiet and now_us - longest_quiet[0] >= MAX_QUIET_WAIT_US:
-            if self._mean_wait_us < QUIET_PATIENCE_US:
+            if not self._is_crowded:
                 return longest_quiet[2]
             best = (MAX_QUIET_WAIT_US, longest_quiet[2])
         for weight, queue in sorted(self._waiting.items()):
@@ -128,8 +128,14 @@ class LiveQueue:
         heapq.heappush(queue, (at_us, camera.token, camera))
 
     @property
-    def _onset_bonus_us(self) -> int:
+    def _is_crowded(self) -> bool:
+        """Whether quiet cameras usually lose patience."""
+        return self._mean_wait_us >= QUIET_PATIENCE_US
+
+    def _onset_bonus_us(self, camera: CameraQueueState) -> int:
         """The wait that an onset adds: as much as counts for a quiet camera at its turn."""
+        if camera.shows_objects and self._is_crowded:
+            return 0  # its activity rises and falls all the time, and it has an event already
         return max(MAX_QUIET_WAIT_US, int(self._mean_wait_us) - QUIET_PENALTY_US)
 
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from kilocam.core.analysis_results import WindowResult
 from kilocam.database import DatabaseError
 
-GATHER_S = 0.1
+GATHER_S = 0.25
 """Time between the starts of two transactions while callers compete. A lone caller never waits."""
 
 

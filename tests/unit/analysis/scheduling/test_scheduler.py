@@ -689,7 +689,8 @@ def test_active_camera_with_an_onset_is_first() -> None:
     assert [harness.analyse_next()[0] for _ in range(2)] == ["news", "busy"]
 
 
-def test_camera_with_an_onset_is_first_under_load() -> None:
+@pytest.mark.parametrize("shows_objects", [False, True])
+def test_onset_is_first_under_load_unless_the_camera_shows_objects(shows_objects: bool) -> None:
     teacher = SchedulerWithClock()
     teacher.learn_quiet_scene("any", 60)
     quiet = [f"quiet-{number}" for number in range(40)]
@@ -705,7 +706,13 @@ def test_camera_with_an_onset_is_first_under_load() -> None:
         harness.now += 0.5  # each of 41 cameras waits 20 s
     harness.offer("news", harness.now, complexity=100.0)
     harness.offer("news", harness.now, complexity=100.0, onset=500.0)
-    assert harness.analyse_next()[0] == "news"
+    assert harness.analyse_next(found=shows_objects)[0] == "news"
+    for _ in range(8):
+        harness.analyse_next()
+        harness.now += 0.5
+    harness.offer("news", harness.now, complexity=100.0)
+    harness.offer("news", harness.now, complexity=100.0, onset=500.0)
+    assert (harness.analyse_next()[0] == "news") is not shows_objects
 
 
 def test_waiting_quiet_cameras_raise_the_level_before_busy_windows_are_missed() -> None:
