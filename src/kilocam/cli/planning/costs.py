@@ -25,7 +25,7 @@ class Cost:
 
 
 # Measured by `python -m bench.sizing`; the first one by `kilocam bench record`.
-RECORDING = Cost(0.00021, 0.0017)
+RECORDING = Cost(0.00014, 0.0017)
 LIVE_CAMERA = Cost(0.017, 0.025)
 """In the API process, for the first viewer of a camera."""
 LIVE_VIEWER = Cost(0.0013, 0.0015)
