@@ -23,6 +23,11 @@ def test_shop_needs_one_small_machine():
     assert found["extrapolated"] == []
 
 
+def test_1200_small_cameras_fit_on_one_machine():
+    found = planned("--cameras 1200 --bitrate 256k --busy 3 --viewers 0")
+    assert found["machines"][0]["count"] == 1
+
+
 def test_plan_agrees_with_the_measured_2000_cameras():
     found = planned("--cameras 2000 --bitrate 256k --busy 3 --viewers 0")
     assert not any("cameras" in note for note in found["extrapolated"])
