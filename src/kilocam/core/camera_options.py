@@ -54,6 +54,8 @@ class CameraOptions(BaseModel):
     health: Annotated[
         bool, Field(description="Trouble, such as a frozen or covered picture, becomes an event.")
     ] = True
+    ocr: Annotated[bool, Field(description="Text in the picture is read.")] = True
+    speech: Annotated[bool, Field(description="Speech is turned into a transcript.")] = True
 
     @property
     def options(self) -> "CameraOptions":

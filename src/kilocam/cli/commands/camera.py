@@ -55,6 +55,8 @@ camera.add_command(discover)
 )
 @click.option("--no-fill-gaps", is_flag=True, help="Fetch no missing footage from the SD card.")
 @click.option("--no-health", is_flag=True, help="Report no trouble such as a frozen picture.")
+@click.option("--no-ocr", is_flag=True, help="Read no text in the picture.")
+@click.option("--no-speech", is_flag=True, help="Make no transcripts of speech.")
 @click.option("--keep", help="How long footage is stored, such as 30d; default: storage.keep.")
 @click.option(
     "--weight",
@@ -73,6 +75,8 @@ def add(
     detect_url: str,
     no_fill_gaps: bool,
     no_health: bool,
+    no_ocr: bool,
+    no_speech: bool,
     tenant: str | None,
     client: ApiClient,
     **fields: object,
@@ -91,7 +95,9 @@ def add(
     if brand or is_onvif_address(url) or ("://" not in url and parse_camera_host(url)):
         body |= _find_streams(client, {**body, "brand": brand}, tenant)
     body |= {name: value for name, value in fields.items() if value not in (None, "")}
-    switched_off = {"fill_gaps": no_fill_gaps, "health": no_health}
+    switched_off = {
+        "fill_gaps": no_fill_gaps, "health": no_health, "ocr": no_ocr, "speech": no_speech,
+    }  # fmt: skip
     body |= {name: False for name, is_off in switched_off.items() if is_off}
     if body["transport"] == "auto":  # the default, which a server of an earlier release refuses
         del body["transport"]
