@@ -1,0 +1,29 @@
+"""The time zone that a tenant has chosen. Without one, that of the settings file applies."""
+
+from datetime import tzinfo
+
+from kilocam.core import ConfigError
+from kilocam.core.units import find_timezone
+from kilocam.fleet.documents import Document, DocumentStore
+
+
+class ChosenTimeZone(Document):
+    """The clock at a tenant's cameras."""
+
+    KIND = "time zone"
+
+    id: str = "zone"
+    name: str = ""
+    """An IANA name; empty: none is chosen."""
+
+    def zone_or(self, default: tzinfo) -> tzinfo:
+        """The zone; `default` if none is chosen, or if this machine does not know it."""
+        try:
+            return find_timezone(self.name) if self.name else default
+        except ConfigError:
+            return default
+
+
+async def load_time_zone(documents: DocumentStore, tenant: str, default: tzinfo) -> tzinfo:
+    """The time zone of a tenant, from the database."""
+    return (await documents.get_or(tenant, ChosenTimeZone())).zone_or(default)
