@@ -1,4 +1,4 @@
-"""The users and camera groups of all tenants, which every request needs.
+"""The users, camera groups and time zones of all tenants, which every request needs.
 
 They are stored in the database. A copy in memory and in a file lets people sign in while it is
 away. A change applies at once, also on other API servers; without the queue they need up to 30 s.
@@ -9,6 +9,7 @@ import logging
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
+from datetime import UTC, tzinfo
 from pathlib import Path
 
 from pydantic import BaseModel, TypeAdapter
@@ -24,6 +25,7 @@ from kilocam.fleet import (
     Principal,
     Unauthenticated,
 )
+from kilocam.fleet.time_zone import ChosenTimeZone
 
 _REFRESH_S = 30
 _RECHECK_S = 1.0
@@ -33,6 +35,7 @@ _log = logging.getLogger(__name__)
 class _TenantCopy(BaseModel):
     users: dict[str, User] = {}
     cameras: dict[str, CameraDetails] = {}
+    time_zone: ChosenTimeZone = ChosenTimeZone()
 
 
 _FILE = TypeAdapter(dict[str, _TenantCopy])
@@ -45,9 +48,11 @@ class UserDirectory:
     Attributes:
         share: tells other API servers that a tenant has changed; None if there are no others.
         loaded: set once all tenants have been read.
+        default_zone: the time zone of tenants that have not chosen one.
     """
 
-    def __init__(self, fleet: Fleet, file: Path) -> None:
+    def __init__(self, fleet: Fleet, file: Path, default_zone: tzinfo = UTC) -> None:
+        self.default_zone = default_zone
         self._fleet = fleet
         self._documents = fleet.documents
         self._file = file
@@ -76,6 +81,10 @@ class UserDirectory:
     def cameras(self, tenant: str) -> Mapping[str, CameraDetails]:
         """Names and groups of the cameras that have any."""
         return self._tenants.get(tenant, _EMPTY).cameras
+
+    def zone(self, tenant: str) -> tzinfo:
+        """The time zone of a tenant."""
+        return self._tenants.get(tenant, _EMPTY).time_zone.zone_or(self.default_zone)
 
     def principal(self, tenant: str, user_id: str) -> Principal | None:
         """The present permissions of a user; None if the user is removed or disabled."""
@@ -164,6 +173,7 @@ class UserDirectory:
             with suppress(FleetNotFound):
                 copy.users = {e.id: e for e in await self._documents.list(tenant, User)}
                 copy.cameras = {e.id: e for e in await self._documents.list(tenant, CameraDetails)}
+                copy.time_zone = await self._documents.get_or(tenant, ChosenTimeZone())
             if copy != self._tenants.get(tenant, _EMPTY) or not self._is_saved:
                 self._tenants[tenant] = copy
                 self._principals.pop(tenant, None)

@@ -127,7 +127,7 @@ async def open_stores(
         searches=SavedSearchStore(database, events),
         masks=masks,
         decoders=decoders,
-        users=UserDirectory(fleet, installation.data.users),
+        users=UserDirectory(fleet, installation.data.users, installation.settings.site.zone),
         audit_log=audit_log,
     )
 
