@@ -19,6 +19,35 @@ from (
 ) each
 group by camera, class, run order by camera, start_us, class;
 
+-- name: times_without_windows
+-- Times since $3 in which two or more windows of a camera in a row have no row. Cameras with few
+-- pictures have windows further apart than 2 s, so the camera's own usual distance counts.
+select asked.camera, missing.start_us, missing.end_us
+from unnest($2::text[]) asked (camera), lateral (
+  with steps as materialized (
+    select start, lag(start, 1, $3::timestamptz) over (order by start) as before from window_state
+    where tenant = $1 and camera = asked.camera and start >= $3
+  ), usual as materialized (
+    select greatest(interval '2 s', case when count(*) >= 8
+      then percentile_disc(0.25) within group (order by start - before) end) as distance
+    from steps
+  )
+  select before + distance as start_us, start as end_us from steps, usual
+  where start - before > 2.5 * distance
+) missing
+order by 1, 2;
+
+-- name: hours_without_windows
+-- The same between $3 and $4, from the last window of an hour to the next hour that has one.
+select camera, before as start_us, least(hour, $4) as end_us from (
+  select camera, hour, lag(max(last), 1, $3::timestamptz) over (partition by camera order by hour) as before
+  from window_count
+  where tenant = $1 and camera = any($2::text[]) and hour >= date_trunc('hour', $3::timestamptz, 'UTC')
+  group by camera, hour
+) hours
+where least(hour, $4::timestamptz) - before > interval '5 minutes'
+order by 1, 2;
+
 -- name: count_ranges
 -- Number of ranges in which some of these classes were not analysed.
 select count(*) from unsought

@@ -11,8 +11,10 @@ from enum import StrEnum
 from typing import Any
 from uuid import UUID, uuid4
 
+from kilocam.core import Span
 from kilocam.database import SYSTEM, Row, TenantDatabase, Transaction, load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
+from kilocam.events.backfill.missing_windows import find_missing_windows
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 
 _SQL = load_queries("kilocam.events.backfill")
@@ -238,6 +240,13 @@ class BackfillRequestStore:
             )
             for row in rows
         )
+
+    async def missing_windows(
+        self, tenant: str, cameras: Sequence[str], from_us: int, now_us: int
+    ) -> Mapping[str, Sequence[Span]]:
+        """When some cameras have no stored window (`missing_windows.py`), in order of time."""
+        async with self._for(tenant) as transaction:
+            return await find_missing_windows(transaction, tenant, cameras, from_us, now_us)
 
     @asynccontextmanager
     async def _for(self, tenant: str) -> AsyncIterator[Transaction]:
