@@ -378,6 +378,7 @@ async def read_analysis(
         return [AnalysisCoverage(windows=each) for each in counts]
     disabled = await backfills.disabled_classes(tenant, cameras, from_us, now_us())
     unanalysed_audio = await events.unanalysed_audio(tenant, cameras)
+    missing = await backfills.missing_windows(tenant, cameras, from_us, now_us())
     return [
         AnalysisCoverage(
             windows=each,

@@ -67,6 +67,8 @@ class AnalysisCoverage:
     disabled: tuple[DisabledClassSpan, ...] = ()
     """Classes that were switched off."""
     unanalysed_audio: tuple[Span, ...] = ()
+    missing_windows: tuple[Span, ...] = ()
+    """Times without a stored window; their footage waits for analysis, or was never offered."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
