@@ -7,7 +7,7 @@ from itertools import pairwise
 
 from kilocam.core.retention_rule import FOR_EVER_US, FootageParts, RetentionRule
 
-_ASSUMED_SHARES = {
+ASSUMED_SHARES = {
     FootageParts.ALL: 1.0,
     FootageParts.EVENTS: 0.1,
     FootageParts.KEY_FRAMES: 0.3,
@@ -63,4 +63,4 @@ def _stored_s(rule: RetentionRule, age_us: int, shares: Mapping[int, float]) -> 
         min(age_us, each) for each in (0, rule.keep_us, rule.events_us, rule.key_frames_us)
     )
     stages = ((rule.parts_at(end), end - start) for start, end in pairwise(edges))
-    return sum(shares.get(parts, _ASSUMED_SHARES[parts]) * length for parts, length in stages) / _S
+    return sum(shares.get(parts, ASSUMED_SHARES[parts]) * length for parts, length in stages) / _S

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import IntFlag
+from itertools import pairwise
 
 DEFAULT_MARGIN_US = 10_000_000
 MAX_MARGIN_US = 600_000_000
@@ -74,6 +75,27 @@ class RetentionRule:
         """The age after which less than `stored` stays."""
         ages = sorted((self.keep_us, self.events_us, self.key_frames_us))
         return next(age for age in ages if self.remaining(stored, age + 1) != stored)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LostAges:
+    """Footage of these ages is `before` under one rule, and only `after` under another one."""
+
+    from_us: int
+    to_us: int
+    before: FootageParts
+    after: FootageParts
+
+
+def lost_ages(old: RetentionRule, new: RetentionRule) -> list[LostAges]:
+    """The ages at which a change of the rule takes stored footage away."""
+    ages = {0, *(age for e in (old, new) for age in (e.keep_us, e.events_us, e.key_frames_us))}
+    stages = ((start, end, old.parts_at(end)) for start, end in pairwise(sorted(ages)))
+    return [
+        LostAges(from_us=start, to_us=end, before=parts, after=new.remaining(parts, end))
+        for start, end, parts in stages
+        if new.remaining(parts, end) != parts
+    ]
 
 
 def longest_rule(rules: Iterable[RetentionRule]) -> RetentionRule:

@@ -5,12 +5,15 @@ import io
 import re
 from collections.abc import Iterable, Mapping, Sequence
 
+from kilocam.core.camera_options import CameraOptions
 from kilocam.core.settings_file import decode_text
+from kilocam.fleet.code_page import is_western
 from kilocam.fleet.errors import InvalidField
 
 COLUMNS = (
     "id", "name", "url", "user", "password", "groups", "labels", "keep", "weight", "enabled",
-    "detect_url", "record", "transport", "onvif_url", "camera_events", "fill_gaps", "health",
+    "detect_url", "record", "transport",
+    *(name for name in CameraOptions.model_fields if name != "record"),
 )  # fmt: skip
 MAX_ROWS = 2000
 _SYNONYMS = {
@@ -18,6 +21,23 @@ _SYNONYMS = {
     "benutzer": "user", "passwort": "password", "group": "groups", "gruppe": "groups",
     "gruppen": "groups", "label": "labels", "retention": "keep",
 }  # fmt: skip
+_OTHER_HEADERS = {
+    "name": "name|title|displayname|friendlyname|bezeichnung|nom|nombre|nome|naam|nazwa|名称",
+    "url": "(main|haupt)?(rtsp)?(stream|video|source)?(url|uri|link|address|adresse)"
+    "|(url|uri)rtsp|rtsp|(rtsp|main)?stream|source",
+    "detect_url": "(rtsp)?(sub|detect|secondary)(rtsp)?(stream)?(url|uri|link|address)?",
+    "user": "(rtsp)?(user(name)?|login|benutzer(name)?|utilisateur|usuario)",
+    "password": "(rtsp)?(pass(word|wd|wort)?|pwd|kennwort|motdepasse|contraseña)",
+    "groups": "(groups?|gruppen?)(name)?|groupes?|grupos?",
+    "labels": "labels?|tags?",
+    "keep": "(keep|retention|aufbewahrung)(period|time)?(in)?(days|tage|tagen|d)?",
+    "enabled": "(is)?(enabled|active)|aktiv",
+}
+"""Headers of other programs: in lower case, without spaces, signs and a word for the camera."""
+_CAMERA_WORD = re.compile("^(camera|kamera|cam|device)")
+_NAME_COLUMNS = ("name", "groups", "labels")
+_TOTALS = re.compile(r"(grand |sub)?totals?:?|(gesamt|summe|sum|gesamtergebnis):?", re.IGNORECASE)
+_SAVE_AS_UTF8 = "save it as CSV UTF-8"
 _MAX_TITLE_LINES = 20
 _FORMULA = re.compile(r"'*[=+\-@]")
 """A spreadsheet would calculate such a cell, unless an apostrophe precedes it."""
@@ -58,10 +78,40 @@ def read_camera_csv(data: bytes) -> dict[int, dict[str, str]]:
                 f"line {line} has more cells than the header: put quotation marks around cells "
                 f"that contain {delimiter!r}",
             )
-    return {
+    named = {
         line: {name: _unescape(cell) for name, cell in zip(columns, cells, strict=False) if name}
         for line, cells in rows.items()
     }
+    if not is_unicode(data):
+        _check_code_page(named)
+    if named and _is_total(named[max(named)]):
+        del named[max(named)]
+    return named
+
+
+def is_unicode(data: bytes) -> bool:
+    """Whether a file is UTF-8, or has a byte order mark. Others are read as Windows-1252."""
+    try:
+        decode_text(data)
+    except ValueError:
+        return False
+    return True
+
+
+def _check_code_page(rows: Mapping[int, Mapping[str, str]]) -> None:
+    for line, row in rows.items():
+        for text in (row.get(column, "")[:1000] for column in _NAME_COLUMNS):
+            if not is_western(text):
+                raise InvalidField(
+                    "file",
+                    f"its encoding is unknown, so line {line} would read {text[:40]!r}: "
+                    + _SAVE_AS_UTF8,
+                )
+
+
+def _is_total(row: Mapping[str, str]) -> bool:
+    """A spreadsheet's row of sums has no address, in a list that has this column."""
+    return row.get("url") == "" and bool(_TOTALS.fullmatch(next(iter(row.values()))))
 
 
 def _decode(data: bytes) -> str:
@@ -73,20 +123,49 @@ def _decode(data: bytes) -> str:
         except ValueError:  # Excel's plain "CSV" in western Europe and America
             return decode_text(data.decode("cp1252").encode())
     except ValueError:
-        raise InvalidField("file", "its encoding is unknown: save it as CSV UTF-8") from None
+        raise InvalidField("file", f"its encoding is unknown: {_SAVE_AS_UTF8}") from None
 
 
 def _find_header(lines: Sequence[str]) -> tuple[int, str, list[str]]:
     """The number of the header's line, the delimiter, and the names of the columns."""
+    problem = "the file has no header: begin it with the line name,url"
     for number, line in enumerate(lines[:_MAX_TITLE_LINES], 1):
-        for delimiter in ",;\t":
+        for delimiter in ",;\t|":
             cells = next(csv.reader([line], delimiter=delimiter, skipinitialspace=True), [])
-            columns = [_SYNONYMS.get(name := cell.strip().lower(), name) for cell in cells]
-            if {"id", "name"} & {*columns} and len({*COLUMNS} & {*columns}) > 1:
+            columns = _name_columns(cells)
+            known = {*COLUMNS} & {*columns}
+            if {"id", "name"} & known and len(known) > 1:
                 if twice := [name for name in COLUMNS if columns.count(name) > 1]:
                     raise InvalidField("file", f"two columns mean {twice[0]}: remove one")
                 return number, delimiter, columns
-    raise InvalidField("file", "the file has no header: begin it with the line name,url")
+            if known and len(columns) > 1:
+                missing = "url" if {"id", "name"} & known else "name"
+                problem = (
+                    f"the header in line {number} has no column {missing}: "
+                    "give this title to the column that has it"
+                )
+    raise InvalidField("file", problem)
+
+
+def _name_columns(cells: Sequence[str]) -> list[str]:
+    """Kilocam's names for the cells of a header. Its own headers win over other programs'."""
+    columns = [_SYNONYMS.get(name := cell.strip().lower(), name) for cell in cells]
+    unknown = {
+        index: re.sub(r"[\W_]", "", name)
+        for index, name in enumerate(columns[:200])
+        if name not in COLUMNS
+    }
+    for name in (*COLUMNS[1:], "id"):
+        # Another program's ids would make new cameras of those that the names find.
+        if name in columns or (name == "id" and "name" in columns):
+            continue
+        pattern = _OTHER_HEADERS.get(name, name.replace("_", ""))
+        for index, header in unknown.items():
+            if re.fullmatch(pattern, _CAMERA_WORD.sub("", header)):
+                columns[index] = name
+                del unknown[index]
+                break
+    return columns
 
 
 def _unescape(cell: str) -> str:

@@ -39,6 +39,7 @@ from kilocam.api.operations.models import ModelOperations
 from kilocam.api.operations.notification_rules import NotificationRuleOperations
 from kilocam.api.operations.outputs import OutputOperations
 from kilocam.api.operations.retention import RetentionOperations
+from kilocam.api.operations.retention_preview import RetentionPreview
 from kilocam.api.operations.rules import RuleOperations
 from kilocam.api.operations.saved_searches import SavedSearchOperations
 from kilocam.api.operations.sign_in_links import SignInLinkOperations
@@ -243,14 +244,17 @@ def _camera_operations(
 ) -> Sequence[_Operations]:
     fleet, storage = stores.fleet, installation.settings.storage
     cameras = CameraOperations(fleet, health, stores.users)
+    retention = RetentionOperations(
+        fleet, storage, _storage_reports(installation, stores), _copies(installation, stores)
+    )
+    preview = RetentionPreview(fleet, retention, stores.playback, health)
     return (
         cameras,
         CameraSetupOperations(fleet, PlayingProber(), storage, installation.footage),
         CameraDiscoveryOperations(fleet, discover_cameras, own_networks),
-        CameraCsvOperations(fleet, cameras, stores.users),
-        RetentionOperations(
-            fleet, storage, _storage_reports(installation, stores), _copies(installation, stores)
-        ),
+        CameraCsvOperations(fleet, cameras, stores.users, preview),
+        retention,
+        preview,
     )
 
 

@@ -1,6 +1,5 @@
 """Import and export of many cameras as CSV."""
 
-import re
 from collections import defaultdict
 from collections.abc import Container, Mapping, Sequence
 from typing import Annotated, Literal
@@ -17,8 +16,14 @@ from kilocam.api.catalogue import (
     Nothing,
     Operation,
 )
-from kilocam.api.input_checks import parse_duration_field, parse_input
+from kilocam.api.input_checks import parse_input
 from kilocam.api.operations.cameras import AddCamera, CameraOperations, ChangeCamera
+from kilocam.api.operations.retention_preview import (
+    FootageLossOut,
+    PlannedChange,
+    RetentionPreview,
+    sum_losses,
+)
 from kilocam.api.problems import Problem
 from kilocam.core import ConfigError, check_id, format_duration, redact_camera_url
 from kilocam.core.camera_options import CameraOptions
@@ -34,11 +39,16 @@ from kilocam.fleet import (
     read_camera_csv,
     write_camera_csv,
 )
-from kilocam.fleet.camera_csv import COLUMNS
+from kilocam.fleet.camera_csv import COLUMNS, is_unicode
+from kilocam.fleet.csv_values import is_placeholder, read_keep, read_number, read_switch
 
 _Result = Literal["added", "changed", "unchanged", "refused"]
 _Cells = Mapping[str, str]
-_GERMAN = {"ja": "yes", "wahr": "yes", "nein": "no", "falsch": "no"}
+_ROW_ERRORS = ConfigError, FleetConflict, InvalidFleetRequest, Problem
+_TEXTS = frozenset({"id", "name", "url", "user", "password", "groups", "labels"})
+_CODE_PAGE_NOTE = (
+    "The file was read as Windows-1252. If the names look wrong, save it as CSV UTF-8."
+)
 
 
 class ImportCameras(ApiModel):
@@ -55,6 +65,9 @@ class ImportedRow(ApiModel):
     id: str
     result: _Result
     problem: str
+    name: Annotated[str, Field(description="The name as it was read.")] = ""
+    keep: Annotated[str, Field(description="The new retention as it was read, if any.")] = ""
+    loss: Annotated[str, Field(description="The stored footage that this row deletes.")] = ""
 
 
 class ImportOut(ApiModel):
@@ -62,12 +75,21 @@ class ImportOut(ApiModel):
 
     rows: list[ImportedRow]
     ignored_columns: list[str]
+    loss: Annotated[FootageLossOut, Field(description="What shorter retention deletes.")]
+    notes: list[str]
 
 
 class CameraCsvOperations:
     """The operations; a row has the same checks as a request to `cameras`."""
 
-    def __init__(self, fleet: Fleet, cameras: CameraOperations, users: UserDirectory) -> None:
+    def __init__(
+        self,
+        fleet: Fleet,
+        cameras: CameraOperations,
+        users: UserDirectory,
+        preview: RetentionPreview,
+    ) -> None:
+        self._preview = preview
         self._fleet = fleet
         self._cameras = cameras
         self._users = users
@@ -94,14 +116,40 @@ class CameraCsvOperations:
         )
 
     async def import_file(self, caller: Caller, given: ImportCameras) -> ImportOut:
-        """Apply each row."""
-        rows = read_camera_csv(await given.body())
-        existing = await self._rows(caller.tenant)
+        """Check all rows, measure the footage that they delete, and apply them."""
+        data = await given.body()
+        rows = read_camera_csv(data)
+        results, requests = await self._check_rows(caller.tenant, rows)
+        changes = [_planned(each) for each in requests.values() if isinstance(each, ChangeCamera)]
+        losses = await self._preview.losses(caller.tenant, changes)
+        for line, request in requests.items():
+            try:
+                if not given.dry_run:
+                    await self._store(caller, request)
+                loss = losses[request.id].text if request.id in losses else ""
+                update = {"keep": request.keep or "", "loss": loss}
+            except _ROW_ERRORS as error:
+                losses.pop(request.id, None)
+                update = {"result": "refused", "problem": str(error)}
+            results[line] = results[line].model_copy(update=update)
+        await self._users.refresh(caller.tenant)
+        return ImportOut(
+            rows=list(results.values()),
+            ignored_columns=sorted({name for each in rows.values() for name in each} - {*COLUMNS}),
+            loss=sum_losses(losses.values()),
+            notes=[] if is_unicode(data) else [_CODE_PAGE_NOTE],
+        )
+
+    async def _check_rows(
+        self, tenant: str, rows: Mapping[int, _Cells]
+    ) -> tuple[dict[int, ImportedRow], dict[int, AddCamera | ChangeCamera]]:
+        """The expected result of each line, and the requests of those that change something."""
+        existing = await self._rows(tenant)
         ids_by_name = defaultdict(list)
         for id_, stored in existing.items():
             ids_by_name[(stored["name"] or id_).casefold()].append(id_)
         first_lines: dict[str, int] = {}
-        results = []
+        results, requests = {}, {}
         for line, cells in rows.items():
             id_, name = cells.get("id", "").lower(), cells.get("name", "")
             try:
@@ -111,34 +159,33 @@ class CameraCsvOperations:
                         f"line {first_lines[id_]} has the same camera: rename or remove one"
                     )
                 request = _request(id_, cells, existing.get(id_))
-                result, problem = await self._apply(caller, request, dry_run=given.dry_run), ""
-            except (ConfigError, FleetConflict, InvalidFleetRequest, Problem) as error:
+                result, problem = await self._expected_result(tenant, request), ""
+                if result != "unchanged":
+                    requests[line] = request
+            except _ROW_ERRORS as error:
                 result, problem = "refused", str(error)
-            results.append(ImportedRow(line=line, id=id_, result=result, problem=problem))
-        await self._users.refresh(caller.tenant)
-        ignored = {name for cells in rows.values() for name in cells} - {*COLUMNS}
-        return ImportOut(rows=results, ignored_columns=sorted(ignored))
+            results[line] = ImportedRow(
+                line=line, id=id_, result=result, problem=problem, name=name[:100]
+            )
+        return results, requests
 
-    async def _apply(
-        self, caller: Caller, request: AddCamera | ChangeCamera, *, dry_run: bool
-    ) -> _Result:
+    async def _expected_result(self, tenant: str, request: AddCamera | ChangeCamera) -> _Result:
         if isinstance(request, AddCamera):
-            if not dry_run:
-                await self._cameras.store_new(caller, request)
-                caller.audit("add_camera", request.id, "from a CSV file")
             return "added"
         changed = request.model_fields_set - {"id"}
         without_secret = not request.password and redact_camera_url(request.url) == request.url
-        if (
-            "url" in changed
-            and without_secret
-            and await self._fleet.has_secret(caller.tenant, request.id)
-        ):
+        if "url" in changed and without_secret and await self._fleet.has_secret(tenant, request.id):
             raise InvalidFleetRequest("a changed address needs the user and the password again")
-        if changed and not dry_run:
-            await self._cameras.store_change(caller, request)
-            caller.audit("change_camera", request.id, " ".join(sorted(changed)))
         return "changed" if changed else "unchanged"
+
+    async def _store(self, caller: Caller, request: AddCamera | ChangeCamera) -> None:
+        if isinstance(request, AddCamera):
+            await self._cameras.store_new(caller, request)
+            caller.audit("add_camera", request.id, "from a CSV file")
+        else:
+            await self._cameras.store_change(caller, request)
+            changed = request.model_fields_set - {"id"}
+            caller.audit("change_camera", request.id, " ".join(sorted(changed)))
 
     async def _rows(self, tenant: str) -> dict[str, _Cells]:
         details = self._users.cameras(tenant)
@@ -146,6 +193,11 @@ class CameraCsvOperations:
             each.id: _cells(each, details.get(each.id) or CameraDetails())
             for each in await self._fleet.all_cameras(tenant)
         }
+
+
+def _planned(request: ChangeCamera) -> PlannedChange:
+    given = request.model_dump(include={"keep", "groups"}, exclude_unset=True)
+    return PlannedChange(camera=request.id, **given)
 
 
 def _find_id(name: str, namesakes: Sequence[str], taken: Container[str]) -> str:
@@ -185,11 +237,15 @@ def _request(id_: str, cells: _Cells, before: _Cells | None) -> AddCamera | Chan
     values = {
         n: _value(n, cell)
         for n, cell in cells.items()
-        if n in COLUMNS and cell != (before or {}).get(n, "")
+        if n in COLUMNS
+        and cell != (before or {}).get(n, "")
+        and (n in _TEXTS or not is_placeholder(cell))
     }
     values["id"] = id_
     request: AddCamera | ChangeCamera
     if before is None:
+        if "url" not in values:
+            raise InvalidFleetRequest("a new camera needs an address: write it in the column url")
         request = parse_input(AddCamera, values)
     else:
         if values.keys() & {"user", "password"}:
@@ -200,8 +256,6 @@ def _request(id_: str, cells: _Cells, before: _Cells | None) -> AddCamera | Chan
     if request.detect_url:
         check_camera_url(id_, request.detect_url)
     _check_options(request, before or {})
-    if request.keep:
-        parse_duration_field("keep", request.keep)
     return request
 
 
@@ -216,15 +270,16 @@ def _check_options(request: AddCamera | ChangeCamera, before: _Cells) -> None:
 
 
 def _value(column: str, cell: str) -> object:
+    default = AddCamera.model_fields[column].default
     match column:
         case "groups" | "labels":
             return [each for each in cell.split(",") if each.strip()]
-        case "keep":  # a number alone means days
-            return re.sub(r"^(\d+) *(d|days?|tage?)?$", r"\1d", cell.lower()) or None
+        case _ if not cell and column not in _TEXTS:
+            return default
+        case "keep":
+            return read_keep(cell)
         case "weight":
-            return cell.replace(",", ".") or 1
-        case "enabled" | "fill_gaps" | "health":
-            return _GERMAN.get(cell.lower(), cell) or True
+            return float(read_number(column, cell))
         case "record" | "transport" | "camera_events":
-            return cell.lower() or AddCamera.model_fields[column].default
-    return cell
+            return cell.lower()
+    return read_switch(column, cell) if isinstance(default, bool) else cell

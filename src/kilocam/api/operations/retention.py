@@ -62,6 +62,15 @@ class ChangeRetention(RetentionDurations):
     camera: Annotated[str, Field(max_length=100)] = ""
     group: OptionalName = ""
 
+    def changed_values(self) -> dict[str, int | None]:
+        """The checked values, by their names in `RetentionValues`."""
+        if bool(self.camera) == bool(self.group):
+            raise InvalidField("camera", "a rule is for a camera or for a group: name one of them")
+        return {
+            _FIELDS[name]: _parse(name, getattr(self, name))
+            for name in self.model_fields_set & _FIELDS.keys()
+        }
+
 
 class RetentionRuleOut(ApiModel):
     """The retention of a camera or of a group."""
@@ -173,7 +182,7 @@ class RetentionOperations:
 
     async def rules(self, caller: Caller, _given: Nothing) -> RetentionRuleList:
         """The rules of the tenant."""
-        default, stored = await self._default(), await self._stored(caller.tenant)
+        default, stored = await self.default_rule(), await self.stored_rules(caller.tenant)
         items = [
             _rule_out(values, values.over(default), group=id_.removeprefix("group/"))
             for id_, values in sorted(stored.items())
@@ -191,12 +200,7 @@ class RetentionOperations:
 
     async def change(self, caller: Caller, given: ChangeRetention) -> RetentionRuleOut:
         """Store the values; the recorders follow within seconds."""
-        if bool(given.camera) == bool(given.group):
-            raise InvalidField("camera", "a rule is for a camera or for a group: name one of them")
-        changes = {
-            _FIELDS[name]: _parse(name, getattr(given, name))
-            for name in given.model_fields_set & _FIELDS.keys()
-        }
+        changes = given.changed_values()
         if given.group:
             return await self._change_group(caller.tenant, given.group, changes)
         return await self._change_camera(caller, given.camera, changes)
@@ -210,7 +214,7 @@ class RetentionOperations:
         ):
             raise InvalidField("group", f"no camera is in the group {group!r}: add cameras first")
         values = await self._put_values(tenant, id_, changes)
-        return _rule_out(values, values.over(await self._default()), group=group)
+        return _rule_out(values, values.over(await self.default_rule()), group=group)
 
     async def _change_camera(
         self, caller: Caller, id_: str, changes: dict[str, int | None]
@@ -228,8 +232,10 @@ class RetentionOperations:
             change = CameraChange(keep_us=keep_us)
             await self._fleet.update_camera(tenant, id_, change, actor=caller.actor, expected=None)
         details = await self._fleet.documents.get_or(tenant, CameraDetails(id=id_))
-        found = CameraRetention.of_camera(id_, keep_us, details.groups, await self._stored(tenant))
-        return _rule_out(found.own, found.rule(await self._default()), camera=id_)
+        found = CameraRetention.of_camera(
+            id_, keep_us, details.groups, await self.stored_rules(tenant)
+        )
+        return _rule_out(found.own, found.rule(await self.default_rule()), camera=id_)
 
     async def _put_values(
         self, tenant: str, id_: str, changes: dict[str, int | None]
@@ -249,11 +255,12 @@ class RetentionOperations:
             await documents.remove(tenant, StoredRetentionRule, id_)
         return values
 
-    async def _stored(self, tenant: str) -> dict[str, RetentionValues]:
+    async def stored_rules(self, tenant: str) -> dict[str, RetentionValues]:
+        """The values of a tenant's cameras and groups, by `camera/ID` and `group/NAME`."""
         rules = await self._fleet.documents.list(tenant, StoredRetentionRule)
         return {each.id: each.values for each in rules}
 
-    async def _default(self) -> RetentionRule:
+    async def default_rule(self) -> RetentionRule:
         """That of the control process, whose settings file may differ from this one."""
         own = default_rule(self._storage)
         stored = await self._fleet.documents.list(SYSTEM, StoredRetentionRule, [DEFAULT_RULE_ID])
