@@ -15,6 +15,7 @@ from itertools import chain
 from kilocam.core import now_us
 from kilocam.core.retry import RetryDelay
 from kilocam.database import TenantDatabase, load_queries
+from kilocam.fleet.camera_names import load_camera_names
 from kilocam.fleet.errors import FleetError, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import tenant_transaction
 from kilocam.fleet.pagination import check_limit, make_page
@@ -100,14 +101,19 @@ class AuditLog:
     async def entries(
         self, tenant: str, *, text: str = "", cursor: str | None = None, limit: int = 100
     ) -> ListPage[AuditEntry]:
-        """A page of the entries that contain `text`, newest first."""
+        """A page of the entries that contain `text`, newest first.
+
+        The present name and groups of an entry's camera count as a part of it.
+        """
         found = _CURSOR.fullmatch(cursor or "")
         if cursor and not found:
             raise InvalidFleetRequest("the cursor is not valid: send `next_cursor` unchanged")
         before = (int(found[1]), found[2]) if found else (None, None)
         await self.flush()
         async with tenant_transaction(self._database, tenant) as transaction:
+            cameras = await load_camera_names(transaction, tenant) if text else ()
+            named = [each.id for each in cameras if each.is_found_by(text)]
             rows = await transaction.fetch(
-                _SQL["audit_entries"], tenant, *before, text, check_limit(limit) + 1
+                _SQL["audit_entries"], tenant, *before, text, check_limit(limit) + 1, named
             )
         return make_page([AuditEntry(**row) for row in rows], limit, lambda e: f"{e.at_us}_{e.id}")

@@ -80,6 +80,12 @@ select tenant, id, url, detect_url, sealed_url, sealed_detect_url, transport, ke
 from camera where tenant = $1 and id > $2 and ($4::text[] is null or id = any($4))
 order by id limit $3;
 
+-- name: camera_names
+-- All cameras with their names and groups, which are in documents of the kind $2.
+select c.id, d.data->>'name' as name, d.data->'groups' as groups
+from camera c left join document d on d.tenant = c.tenant and d.kind = $2 and d.id = c.id
+where c.tenant = $1 order by c.id;
+
 -- name: cameras_named
 -- Cameras whose ids have a prefix, with their addresses.
 select id, url from camera where tenant = $1 and starts_with(id, $2);
@@ -231,13 +237,14 @@ values ($1, $2::text::uuid, $3, $4, $5, $6, $7, $8, $9) on conflict do nothing;
 delete from audit_log where tenant = $1 and at < now() - interval '400 days';
 
 -- name: audit_entries
--- The newest entries before a position that contain a text.
+-- The newest entries before a position that contain a text, or are about one of some cameras ($6). Changes of
+-- a camera have its id in quotation marks in `detail`.
 select tenant, id::text as id, at as at_us, actor, actor_name, address, action, camera, detail
 from audit_log
 where tenant = $1 and ($2::timestamptz is null or (at, id) < ($2, $3::text::uuid))
-  and strpos(lower(
+  and (camera = any($6::text[]) or strpos(lower(
     concat_ws(' ', actor, actor_name, action, replace(action, '_', ' '), camera, detail)
-  ), lower($4)) > 0
+  ), lower($4)) > 0 or cardinality($6) > 0 and string_to_array(detail, '"') && $6)
 order by at desc, audit_log.id desc limit $5;
 
 -- name: drop_owned_documents

@@ -1,9 +1,12 @@
-"""Formats numbers, times and lists for answers; times are in the time zone of the question."""
+"""Formats numbers, times, cameras and lists for answers, in the time zone of the question."""
 
-from collections.abc import Iterator, Sequence
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from datetime import UTC, datetime, time, timedelta, tzinfo
+
+from kilocam.core.names import NamedCamera
 
 _SECOND_US = 1_000_000
 _DAY_US = 86_400 * _SECOND_US
@@ -11,6 +14,7 @@ _WITHOUT_SECONDS = timedelta(minutes=2)
 """Longer times are shown without seconds."""
 _zone: ContextVar[tzinfo] = ContextVar("zone", default=UTC)
 _now_us: ContextVar[int | None] = ContextVar("now_us", default=None)
+_names: ContextVar[Mapping[str, str]] = ContextVar("names")
 
 
 @contextmanager
@@ -27,6 +31,26 @@ def use_timezone(zone: tzinfo, now_us: int | None = None) -> Iterator[None]:
     finally:
         _zone.reset(before[0])
         _now_us.reset(before[1])
+
+
+@contextmanager
+def use_camera_names(cameras: Sequence[NamedCamera]) -> Iterator[None]:
+    """Show these cameras by name, in this task and in tasks that it starts."""
+    counts = Counter((each.name or each.id).casefold() for each in cameras)
+    before = _names.set({
+        each.id: each.name if counts[each.name.casefold()] == 1 else f"{each.name} ({each.id})"
+        for each in cameras
+        if each.name
+    })  # fmt: skip
+    try:
+        yield
+    finally:
+        _names.reset(before)
+
+
+def format_camera(camera: str) -> str:
+    """Return the name for a camera's id; the id is added if another camera has the same name."""
+    return _names.get({}).get(camera, camera)
 
 
 def format_clock(at: int, *, seconds: bool = True) -> str:
