@@ -29,6 +29,7 @@ from kilocam.client.schemas import (
     EventList,
     FetchOut,
     FleetStatusOut,
+    FootageLossOut,
     FootageOut,
     FoundStreamsOut,
     Grant,
@@ -50,6 +51,7 @@ from kilocam.client.schemas import (
     OperationList,
     OperationOut,
     PipelineOut,
+    PlannedChange,
     PlanOut,
     PresenceMode,
     PresetList,
@@ -272,6 +274,8 @@ class ClientOperations:
         camera_events: Literal["off", "add", "trigger", "replace"] = ...,
         fill_gaps: bool = ...,
         health: bool = ...,
+        ocr: bool = ...,
+        speech: bool = ...,
         id: str = ...,
         detect_url: str = ...,
         transport: Literal["auto", "tcp", "udp", "http", "websocket"] = ...,
@@ -308,6 +312,8 @@ class ClientOperations:
         camera_events: Literal["off", "add", "trigger", "replace"] = ...,
         fill_gaps: bool = ...,
         health: bool = ...,
+        ocr: bool = ...,
+        speech: bool = ...,
         detect_url: str = ...,
         transport: Literal["auto", "tcp", "udp", "http", "websocket"] = ...,
         keep: str | None = ...,
@@ -611,6 +617,10 @@ class ClientOperations:
         group: str = ...,
     ) -> RetentionRuleOut:
         """Change the retention of a camera or a group, also for stored footage."""
+
+    @operation("POST", "/v1/retention/preview")
+    def preview_retention(self, *, changes: list[PlannedChange]) -> FootageLossOut:
+        """Get how much stored footage changes of retention would delete."""
 
     @operation("GET", "/v1/cameras/{id}/rules")
     def list_rules(self, *, id: str) -> RuleList:

@@ -238,11 +238,25 @@ class ImportedRow(TypedDict):
     id: str
     result: Literal["added", "changed", "unchanged", "refused"]
     problem: str
+    name: NotRequired[str]
+    keep: NotRequired[str]
+    loss: NotRequired[str]
+
+
+class FootageLossOut(TypedDict):
+    cameras: int
+    deleted_s: float
+    thinned_s: float
+    about_bytes: int
+    is_upper_bound: bool
+    text: str
 
 
 class ImportOut(TypedDict):
     rows: list[ImportedRow]
     ignored_columns: list[str]
+    loss: FootageLossOut
+    notes: list[str]
 
 
 class DeviceOut(TypedDict):
@@ -346,6 +360,8 @@ class CameraOut(TypedDict):
     camera_events: NotRequired[Literal["off", "add", "trigger", "replace"]]
     fill_gaps: NotRequired[bool]
     health: NotRequired[bool]
+    ocr: NotRequired[bool]
+    speech: NotRequired[bool]
     id: str
     name: str
     groups: list[str]
@@ -869,6 +885,17 @@ class RetentionRuleList(TypedDict):
     default: RetentionDurations
     items: list[RetentionRuleOut]
     next_cursor: NotRequired[None]
+
+
+class PlannedChange(TypedDict):
+    keep: NotRequired[str | None]
+    keep_events: NotRequired[str | None]
+    keep_key_frames: NotRequired[str | None]
+    before_event: NotRequired[str | None]
+    after_event: NotRequired[str | None]
+    camera: NotRequired[str]
+    group: NotRequired[str]
+    groups: NotRequired[list[str] | None]
 
 
 Hours = TypedDict(

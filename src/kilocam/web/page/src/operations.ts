@@ -28,8 +28,9 @@ export type CardOut = { state: "off" | "on" | "unavailable"; problem?: string; w
 export type ControlsOut = { pan_tilt: boolean; zoom: boolean; home: boolean; presets: boolean; talk: boolean; };
 export type PresetOut = { preset: string; name: string; };
 export type PresetList = { items: Array<PresetOut>; next_cursor?: null; };
-export type ImportedRow = { line: number; id: string; result: "added" | "changed" | "unchanged" | "refused"; problem: string; };
-export type ImportOut = { rows: Array<ImportedRow>; ignored_columns: Array<string>; };
+export type ImportedRow = { line: number; id: string; result: "added" | "changed" | "unchanged" | "refused"; problem: string; name?: string; keep?: string; loss?: string; };
+export type FootageLossOut = { cameras: number; deleted_s: number; thinned_s: number; about_bytes: number; is_upper_bound: boolean; text: string; };
+export type ImportOut = { rows: Array<ImportedRow>; ignored_columns: Array<string>; loss: FootageLossOut; notes: Array<string>; };
 export type DeviceOut = { state: "off" | "connecting" | "connected" | "failed"; problem?: string; manufacturer?: string; model?: string; firmware?: string; serial_number?: string; features?: Array<string>; clock_offset_s?: number | null; subscribed?: boolean; analysis?: "usual" | "fallback" | "triggered" | "replaced"; };
 export type DiscoveredCameraOut = { host: string; onvif_url: string; name: string; brand: string; model: string; added_as: Array<string>; };
 export type DiscoveryOut = { items: Array<DiscoveredCameraOut>; next_cursor?: null; networks: Array<string>; };
@@ -40,7 +41,7 @@ export type FoundStreamsOut = { tracks: Array<TrackOut>; picture: string; same_a
 export type StorageOut = { keep: string; max_bytes: number; free_bytes: number; };
 export type CameraFaultOut = { class: string; text: string; start: string; event_id: string; };
 export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; faults?: Array<CameraFaultOut>; transport?: string; lost_packets?: number; pipeline?: string; sub_stream_problem?: string; };
-export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; };
+export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; };
 export type CameraList = { items: Array<CameraOut>; next_cursor: string | null; };
 export type CameraStateOut = { id: string; status: CameraStatusOut; };
 export type FleetStatusOut = { items: Array<CameraStateOut>; next_cursor: string | null; };
@@ -98,6 +99,7 @@ export type RetentionOut = { used_bytes: number; capacity_bytes: number; bytes_p
 export type RetentionDurations = { keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; };
 export type RetentionRuleOut = { camera: string; group: string; own: RetentionDurations; rule: RetentionDurations; };
 export type RetentionRuleList = { default: RetentionDurations; items: Array<RetentionRuleOut>; next_cursor?: null; };
+export type PlannedChange = { keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; groups?: Array<string> | null; };
 export type Hours = { days: Array<"mon" | "tue" | "wed" | "thu" | "fri" | "sat" | "sun">; from: string; to: string; };
 export type Schedule = { time_zone?: string; hours?: Array<Hours>; };
 export type RuleOut = { kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; name: string; version: number; updated: string; };
@@ -167,10 +169,10 @@ export type Operations = {
   find_streams: [{ url: string; onvif?: boolean; brand?: string; user?: string; password?: string; }, FoundStreamsOut];
   get_storage: [{ }, StorageOut];
   list_cameras: [{ cursor?: string | null; limit?: number; }, CameraList];
-  add_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; id?: string; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; }, CameraOut];
+  add_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id?: string; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; }, CameraOut];
   get_status: [{ cursor?: string | null; limit?: number; }, FleetStatusOut];
   get_camera: [{ id: string; }, CameraOut];
-  change_camera: [{ id: string; url?: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; version?: number | null; }, CameraOut];
+  change_camera: [{ id: string; url?: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; version?: number | null; }, CameraOut];
   remove_camera: [{ id: string; }, null];
   get_pipeline: [{ id: string; }, PipelineOut];
   restore_camera: [{ id: string; version: number; }, CameraOut];
@@ -218,6 +220,7 @@ export type Operations = {
   get_retention: [{ }, RetentionOut];
   list_retention_rules: [{ }, RetentionRuleList];
   change_retention_rule: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; }, RetentionRuleOut];
+  preview_retention: [{ changes: Array<PlannedChange>; }, FootageLossOut];
   list_rules: [{ id: string; }, RuleList];
   get_rule: [{ id: string; name: string; }, RuleOut];
   put_rule: [{ id: string; name: string; kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; }, RuleOut];
@@ -344,6 +347,7 @@ export const ROUTES = {
   get_retention: ["GET", "/v1/retention"],
   list_retention_rules: ["GET", "/v1/retention/rules"],
   change_retention_rule: ["PATCH", "/v1/retention/rules"],
+  preview_retention: ["POST", "/v1/retention/preview"],
   list_rules: ["GET", "/v1/cameras/{id}/rules"],
   get_rule: ["GET", "/v1/cameras/{id}/rules/{name}"],
   put_rule: ["PUT", "/v1/cameras/{id}/rules/{name}"],
