@@ -8,6 +8,7 @@ from typing import Literal
 from kilocam.core import CameraKey, Clock, SystemClock, check_id
 from kilocam.database import SYSTEM, Row, TenantDatabase, Transaction, UnknownTenant, load_queries
 from kilocam.fleet.camera_details import CameraDetails
+from kilocam.fleet.camera_names import load_camera_names
 from kilocam.fleet.camera_rows import CameraRows, camera_from_row
 from kilocam.fleet.documents import DocumentStore
 from kilocam.fleet.encryption import AddressCipher
