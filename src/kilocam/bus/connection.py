@@ -74,6 +74,8 @@ class BusConnection:
     ) -> None:
         self.target = target
         self.connects = 0
+        self.new_streams: dict[str, int] = {}
+        """Streams that were found to be created again, with their epoch."""
         self._name = name
         self._prepare = prepare
         self._session: BusSession | None = None

@@ -319,9 +319,13 @@ class LeaseSet:
     async def _forget_dead(self, live: set[str]) -> None:
         named = {mark.holder for mark, _ in self._leases.values()}
         for name in self._holders.keys() - live - named:
-            revision = self._holders.pop(name).revision
+            # During the last deletion the watch may have removed this holder, or seen it renew.
+            seen = self._holders.get(name)
+            if seen is None or time.monotonic() - seen.at < self._ttl_s:
+                continue
+            del self._holders[name]
             with suppress(RevisionConflict):
-                await self._bucket.delete(f"holder.{name}", revision)
+                await self._bucket.delete(f"holder.{name}", seen.revision)
 
     def _revoke_all(self) -> None:
         for partition in list(self._held):

@@ -109,7 +109,12 @@ class OrderedConsumer:
         epoch = to_microseconds(info.created) if info.created else 0
         after = self._after or self._start(epoch, info.state.last_seq)
         if after and (after.epoch != epoch or after.sequence > info.state.last_seq):
-            _log.warning("stream %s was created again: reading it from its start", self._stream)
+            if self._connection.new_streams.get(self._stream) != epoch:
+                self._connection.new_streams[self._stream] = epoch
+                _log.info(
+                    "stream %s is new, as after a change of bus.url: reading it from its start",
+                    self._stream,
+                )
             after = None
         config = ConsumerConfig(
             deliver_policy=DeliverPolicy.BY_START_SEQUENCE if after else self._policy(),

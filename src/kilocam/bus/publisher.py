@@ -158,16 +158,20 @@ class Publisher:
 
         Messages are sorted by deadline.
         """
+        now = woke_at = asyncio.get_running_loop().time()
         while True:
             await asyncio.sleep(_SWEEP_S)
             lost = self._session is None or self._session.lost.is_set()
-            now = asyncio.get_running_loop().time()
+            before, now = now, asyncio.get_running_loop().time()
+            if now - before > _SWEEP_S + self._ack_s / 2:
+                woke_at = now  # this process stood still, so it could not read answers
             for message in list(self._waiting.values()):
                 if lost:
                     self._fail(message, self._lost())
                 elif message.deadline <= now:
                     late = f"the bus did not acknowledge {message.subject} in {self._ack_s:g} s"
-                    self._refuse(message, late)
+                    if message.deadline - self._ack_s >= woke_at:
+                        self._refuse(message, late)
                     self._fail(message, BusUnavailable(late))
                 elif not message.stored.cancelled():
                     break

@@ -10,6 +10,7 @@ from urllib.parse import urlencode, urlsplit
 
 from kilocam.core import ConfigError, KilocamError, is_loopback
 from kilocam.core.data_dir import DataDir
+from kilocam.supervisor.status import running_supervisor
 
 _TIMEOUT_S = 30.0
 
@@ -44,6 +45,11 @@ class ApiClient:
         here = DataDir(data)
         own_address = _read(here.api_address).strip()
         server = (server or own_address).strip()  # variables may end in a CR
+        if not server and running_supervisor(here.run) is not None:
+            raise ConfigError(
+                f"Kilocam runs with {data}, but without the role api: run this command on a "
+                "machine with that role, or name one with --server and --token"
+            )
         if not server:
             raise ConfigError(
                 f"no server found: none uses {data}; start one with `kilocam up`, or name "

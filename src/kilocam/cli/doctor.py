@@ -44,7 +44,7 @@ _MIN_MB_S = 40.0
 _STA_UNSYNC = 0x40  # timex.status, adjtimex(2)
 
 
-def run_checks(installation: Installation) -> Iterator[CheckResult]:
+def run_checks(installation: Installation, http: str | None = None) -> Iterator[CheckResult]:
     """Run all checks. They change nothing; those of disks and store write and delete a file."""
     yield _files()
     yield _clock()
@@ -57,7 +57,7 @@ def run_checks(installation: Installation) -> Iterator[CheckResult]:
         from kilocam.cli.doctor_store import examine_store  # loads the S3 client
 
         yield examine_store(installation.settings.storage)
-    yield examine_port(installation.settings.http.listen, installation.data)
+    yield examine_port(http or own_address(installation), installation.data)
     analysis = installation.settings.analysis
     yield from examine_models(
         models_directory(),
@@ -161,6 +161,13 @@ def _disk(path: Path, marks: DiskIdentities) -> CheckResult:
         text=f"writes {speed:.0f} MB/s, {free:.0f} GB free",
         remedy="1000 cameras of 256 kbit/s need 33 MB/s: use a faster disk, or fewer cameras",
     )
+
+
+def own_address(installation: Installation) -> str:
+    """`HOST:PORT` of the running server, which `--http` may have chosen; else of the settings."""
+    is_running = running_supervisor(installation.data.run) is not None
+    address = _address(installation.data).removeprefix("http://") if is_running else ""
+    return address or installation.settings.http.listen
 
 
 def examine_port(listen: str, data: DataDir) -> CheckResult:

@@ -167,7 +167,10 @@ class Startup:
             url = await self._publish_address()
             if await supervisor.wait_ready():
                 self._say(f"ready {url}")
-        elif await supervisor.wait_ready():
+            return
+        with suppress(OSError):  # the address of an earlier start with the role api
+            await asyncio.to_thread(self._installation.data.api_address.unlink)
+        if await supervisor.wait_ready():
             self._say("ready")
 
     async def _publish_address(self) -> str:

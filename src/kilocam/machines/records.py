@@ -62,6 +62,8 @@ class MachineReport(SharedValue):
     """It has cameras, and none of them has sent anything for some seconds."""
     unreachable: tuple[str, ...] = ()
     """Machines whose footage server it cannot reach."""
+    encrypts: bool | None = None
+    """Its `storage.encrypt`; None from versions that do not report it."""
     is_stopping: bool = False
     has_stopped: bool = False
 

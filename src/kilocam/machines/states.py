@@ -107,6 +107,12 @@ def _setup_problems(
         yield "version", (
             f"machine {name} runs Kilocam {report.version}, others run {newest}: upgrade it"
         )  # fmt: skip
+    encrypting = sorted(other for other, each in view.reports.items() if each.encrypts)
+    if encrypting and report.encrypts is False and (report.recorders or "api" in report.roles):
+        yield "encryption", (
+            f"machine {name} stores footage and clips without encryption, but {encrypting[0]} "
+            "encrypts them: set storage.encrypt on all machines"
+        )  # fmt: skip
     if rival := view.rival(name):
         yield "name", (
             f"two machines have the name {name}, on {report.host} and on {rival.host}; the second "

@@ -1,14 +1,15 @@
 """Finds cameras that are offline, whose footage is not stored, or that are not analysed.
 
-Too little space for the promised retention is a fault, too. It has no camera.
+Too little space for the promised retention is a fault, too. So is a machine that is away.
+These have no camera.
 """
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Protocol
 
 from kilocam.core import CameraKey
 from kilocam.events import EventQueries
-from kilocam.fleet import Fleet
+from kilocam.fleet import DEFAULT_TENANT, Fleet
 from kilocam.notifications.rules import FaultKind, Occurrence
 
 _ANALYSED_US = 120_000_000
@@ -17,6 +18,7 @@ _PATIENCE_US = {
     "disk": 30_000_000,
     "no_analysis": 180_000_000,
     "retention": 30_000_000,
+    "machine_away": 30_000_000,
 }
 """Shorter faults, such as a reconnect or a restart, are not worth a message."""
 
@@ -37,7 +39,9 @@ class HealthMonitor:
         events: EventQueries,
         statuses: Callable[[], Awaitable[Mapping[CameraKey, _Status]]],
         is_short_of_space: Callable[[], Awaitable[bool]] | None = None,
+        away_machines: Callable[[], Awaitable[Sequence[str]]] | None = None,
     ) -> None:
+        self._away_machines = away_machines
         self._is_short_of_space = is_short_of_space
         self._fleet = fleet
         self._events = events
@@ -58,6 +62,11 @@ class HealthMonitor:
         ]
         if self._is_short_of_space is not None and await self._is_short_of_space():
             faults.append(Occurrence(kind="retention", camera="", at_us=now_us))
+        if self._away_machines is not None and tenant == DEFAULT_TENANT:
+            faults += [
+                Occurrence(kind="machine_away", camera="", machine=name, at_us=now_us)
+                for name in await self._away_machines()
+            ]
         before = self._since.get(tenant, {})
         since = self._since[tenant] = {each.key: before.get(each.key, now_us) for each in faults}
         return list(since), [e for e in faults if now_us - since[e.key] >= _PATIENCE_US[e.kind]]

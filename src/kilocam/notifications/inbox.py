@@ -63,7 +63,8 @@ class Inbox:
                     each.at_us - quiet_us, each.at_us - _MAX_GROUP_US, each.at_us + quiet_us,
                 )  # fmt: skip
                 if not joined:
-                    label, event = (each.event.label, each.event.id) if each.event else ("", "")
+                    label = each.event.label if each.event else each.machine
+                    event = each.event.id if each.event else ""
                     await transaction.execute(
                         _SQL["add"], tenant, rule.owner, rule.id, rule.name, each.kind,
                         each.camera, label, event, each.at_us,

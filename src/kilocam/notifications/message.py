@@ -13,7 +13,7 @@ _WORDS = {
         "retention": "Too little space for footage", "frozen": "Frozen picture",
         "black": "Black picture", "moved": "Camera moved", "out_of_focus": "Out of focus",
         "wrong_clock": "Wrong clock", "low_frame_rate": "Low frame rate",
-        "low_bit_rate": "Low bit rate", "line": "Line crossed",
+        "low_bit_rate": "Low bit rate", "line": "Line crossed", "machine_away": "Machine is away",
     },
     "de": {
         "offline": "Nicht erreichbar", "disk": "Aufnahmen werden nicht gespeichert",
@@ -24,6 +24,7 @@ _WORDS = {
         "moved": "Kamera verstellt", "out_of_focus": "Unscharf", "wrong_clock": "Uhr falsch",
         "low_frame_rate": "Niedrige Bildrate", "low_bit_rate": "Niedrige Bitrate",
         "motion": "Bewegung", "vehicle": "Fahrzeug", "line": "Linie überquert", "input": "Eingang",
+        "machine_away": "Rechner nicht erreichbar",
     },
 }  # fmt: skip
 
@@ -49,6 +50,8 @@ def compose_message(
         notification.camera,
         notification.at_us,
     )
+    if notification.kind == "machine_away":
+        subject, camera_name = notification.kind, notification.label
     more = f" (+{notification.count - 1})" if notification.count > 1 else ""
     parts = (
         _WORDS[language].get(subject, subject.capitalize()),

@@ -14,6 +14,8 @@ from kilocam.events import Event, EventFilter, matches_filter
 from kilocam.fleet import DisplayName, Document, OptionalName, Tags
 
 FaultKind = Literal["offline", "disk", "no_analysis"]
+_NAMED_AS = {"retention": "disk", "machine_away": "offline"}
+"""Rules name these faults by another kind, because clients know only those of `FaultKind`."""
 _Clock = Annotated[str, Field(pattern="^([01][0-9]|2[0-3]):[0-5][0-9]$")]
 
 
@@ -21,11 +23,12 @@ _Clock = Annotated[str, Field(pattern="^([01][0-9]|2[0-3]):[0-5][0-9]$")]
 class Occurrence:
     """An event, a match of a saved search, or a fault of a camera."""
 
-    kind: Literal["event", "search", "retention"] | FaultKind | FaultLabel
+    kind: Literal["event", "search", "retention", "machine_away"] | FaultKind | FaultLabel
     camera: str
     at_us: int
     event: Event | None = None
     search: str = ""
+    machine: str = ""
 
     @property
     def is_fault(self) -> bool:
@@ -35,7 +38,7 @@ class Occurrence:
     @property
     def key(self) -> str:
         """Stays the same while the event or the fault lasts."""
-        return self.event.id if self.event else f"{self.kind}/{self.camera}"
+        return self.event.id if self.event else f"{self.kind}/{self.camera or self.machine}"
 
 
 class ActiveHours(BaseModel):
@@ -89,8 +92,7 @@ class RuleConditions(BaseModel):
             return False
         event = occurrence.event
         if event is None or occurrence.is_fault:
-            # Rules name too little space as a fault of the disk: clients know only these kinds.
-            fault = "disk" if occurrence.kind == "retention" else occurrence.kind
+            fault = _NAMED_AS.get(occurrence.kind, occurrence.kind)
             chosen = {*self.faults, *(each for each in self.classes if each in FAULT_LABELS)}
             return self.trigger == "health" and (not chosen or fault in chosen)
         if self.trigger != occurrence.kind or (self.zones and not {*self.zones} & {*event.zones}):

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import AsyncExitStack
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Protocol
 
@@ -74,6 +75,7 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.storage_reports import StorageReports
 from kilocam.fleet.store_reports import StoreReports
+from kilocam.machines import MachinesUnavailable
 from kilocam.notifications import (
     HealthMonitor,
     Inbox,
@@ -232,11 +234,20 @@ def _notification_service(installation: Installation, stores: ApiStores) -> Noti
         documents=documents, users=stores.users, events=stores.events, searches=stores.searches,
         health=HealthMonitor(
             stores.fleet, stores.events, stores.statuses.figures,
-            _storage_reports(installation, stores).is_short,
+            _storage_reports(installation, stores).is_short, partial(_away_machines, installation),
         ),
         inbox=inbox, sender=sender, visible=visible, zone=settings.site.zone,
         holder=random_id() if installation.is_shared else "",
     )  # fmt: skip
+
+
+async def _away_machines(installation: Installation) -> list[str]:
+    """The machines that are away, except drained ones: an administrator has planned that."""
+    try:
+        states = await MachineAdmin(installation).states()
+    except MachinesUnavailable:
+        return []
+    return [each.name for each in states.machines if each.state == "away" and not each.is_drained]
 
 
 def _camera_operations(

@@ -133,6 +133,7 @@ class _Machine:
             failure=self._state.failure or self._assign_error,
             gets_no_packets=self._state.gets_no_packets,
             unreachable=tuple(sorted(n for n, missed in self._missed_probes.items() if missed > 1)),
+            encrypts=settings.storage.encrypt,
             is_stopping=self._is_stopping,
             has_stopped=has_stopped,
         )

@@ -6,7 +6,10 @@ import socket
 import time
 from pathlib import Path
 
+import pytest
+
 from kilocam.analysis import ModelManifest
+from kilocam.cli.api_client import ApiClient
 from kilocam.cli.check_result import CheckResult
 from kilocam.cli.doctor import (
     examine_answers,
@@ -15,10 +18,13 @@ from kilocam.cli.doctor import (
     examine_llm,
     examine_models,
     examine_port,
+    own_address,
 )
+from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import CameraSettings, LlmSettings, Settings
 from kilocam.media.hwaccel import Codec, DeviceTrial
+from kilocam.roles.installation import Installation
 
 
 def test_doctor_reports_an_invalid_camera_address() -> None:
@@ -151,3 +157,18 @@ def test_doctor_reports_a_damaged_manifest(tmp_path: Path) -> None:
     assert "file is missing" in one.text
     assert one.remedy
     assert named.remedy
+
+
+def test_address_of_the_running_server_is_checked_in_place_of_the_setting(tmp_path: Path) -> None:
+    installation = Installation(DataDir(tmp_path), Settings())
+    runs(tmp_path, 8123, updated_s=time.time())
+    assert own_address(installation) == "127.0.0.1:8123"
+    runs(tmp_path, 8123, updated_s=time.time(), state="stopped")
+    assert own_address(installation) == installation.settings.http.listen
+
+
+def test_commands_say_that_a_running_machine_lacks_the_api(tmp_path: Path) -> None:
+    runs(tmp_path, 8123, updated_s=time.time())
+    DataDir(tmp_path).api_address.unlink()
+    with pytest.raises(ConfigError, match="without the role api"):
+        ApiClient.from_options(None, None, tmp_path)

@@ -55,3 +55,13 @@ def test_one_wrong_clock_is_outvoted(ahead_of_queue, wrong):
     for name, offset in zip("abcd", ahead_of_queue, strict=False):
         join(view, name, clock_offset_us=offset)
     assert list(clock_offsets(view).values()) == wrong
+
+
+def test_machine_without_encryption_is_named_if_another_one_encrypts():
+    view = view_of("")
+    join(view, "plain", encrypts=False)
+    join(view, "older")
+    assert not any("encryption" in e.problems for e in describe_machines(view, KEYS).machines)
+    join(view, "safe", encrypts=True)
+    machines = describe_machines(view, KEYS).machines
+    assert [each.name for each in machines if "encryption" in each.problems] == ["plain"]

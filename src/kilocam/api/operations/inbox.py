@@ -30,10 +30,14 @@ class NotificationOut(ApiModel):
     id: int
     rule_name: str
     kind: Annotated[
-        str, Field(description="`event`, `search`, `retention`, or a fault that a rule can name.")
+        str,
+        Field(
+            description="`event`, `search`, `retention`, `machine_away`, or a fault that a rule "
+            "can name."
+        ),
     ]
     camera: str
-    label: Annotated[str, Field(description="Class of the event.")]
+    label: Annotated[str, Field(description="Class of the event, or name of the machine.")]
     event_id: str
     at: str
     count: int

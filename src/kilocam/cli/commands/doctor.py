@@ -14,14 +14,17 @@ from kilocam.roles.installation import Installation
 @click.command(epilog="\b\nExample:\n  kilocam doctor --config kilocam.toml")
 @config_option()
 @data_option()
+@click.option(
+    "--http", help="HOST:PORT to check; default: that of the running server, or http.listen."
+)
 @click.pass_context
-def doctor(context: click.Context, *, config: Path | None, data: Path) -> None:
+def doctor(context: click.Context, *, config: Path | None, data: Path, http: str | None) -> None:
     """Check this machine, the models and the language model.
 
     The command says how to fix each problem. It ends with status 1 if there is one.
     """
     wrong = 0
-    for finding in run_checks(Installation(DataDir(data), load_settings(config))):
+    for finding in run_checks(Installation(DataDir(data), load_settings(config)), http):
         click.echo(f"{'ok ' if finding.ok else 'BAD'} {finding.name}: {finding.text}")
         if not finding.ok:
             wrong += 1
