@@ -3,10 +3,28 @@
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass
+from email.message import Message
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 _CODES = {501: "NotImplemented", 503: "SlowDown", 507: "XMinioStorageFull"}
+
+
+@dataclass(frozen=True)
+class Request:
+    method: str
+    path: str
+    headers: Message
+    body: bytes
+
+
+Answer = tuple[int, dict[str, str], bytes]
+
+
+def refusal(status: int, code: str, message: str = "") -> Answer:
+    text = f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode()
+    return status, {}, text
 
 
 class S3Proxy(ThreadingHTTPServer):
@@ -21,6 +39,9 @@ class S3Proxy(ThreadingHTTPServer):
         self.refuse: Callable[[str, str], int] = lambda _method, _path: 0
         """The status with which a request is refused; 0 lets it pass."""
         self.lose_answer: Callable[[str, str], bool] = lambda _method, _path: False
+        self.answer_instead: Callable[[Request], Answer | None] = lambda _request: None
+        """Answers in place of the store, as another kind of store would."""
+        self.change_answer: Callable[[Request, Answer], Answer] = lambda _request, answer: answer
         self.changes_uploads = False
         self.refuses_conditions = False
         self.flowing = threading.Event()
@@ -43,6 +64,10 @@ class _Handler(BaseHTTPRequestHandler):
         if status:
             self._refuse(status)
             return
+        request = Request(self.command, self.path, self.headers, body)
+        if own := proxy.answer_instead(request):
+            self._answer(*own)
+            return
         if proxy.changes_uploads and self.command == "PUT":
             body = bytes([body[0] ^ 1]) + body[1:]
         proxy.requests.append((self.command, self.path))
@@ -54,18 +79,17 @@ class _Handler(BaseHTTPRequestHandler):
             self._refuse(503)
             return
         headers = {k: v for k, v in answer.getheaders() if k != "Transfer-Encoding"}
-        self._answer(answer.status, {"Content-Length": str(len(data)), **headers}, data)
+        self._answer(*proxy.change_answer(request, (answer.status, headers, data)))
 
     do_GET = do_PUT = do_POST = do_HEAD = do_DELETE = _relay  # noqa: N815 - names of http.server
 
     def _refuse(self, status: int) -> None:
-        text = f"<Error><Code>{_CODES.get(status, 'InternalError')}</Code></Error>".encode()
-        self._answer(status, {"Content-Length": str(len(text))}, text)
+        self._answer(*refusal(status, _CODES.get(status, "InternalError")))
 
     def _answer(self, status: int, headers: dict[str, str], data: bytes) -> None:
         with suppress(ConnectionError):
             self.send_response_only(status)
-            for name, value in headers.items():
+            for name, value in {"Content-Length": str(len(data)), **headers}.items():
                 self.send_header(name, value)
             self.end_headers()
             if self.command != "HEAD":

@@ -1,28 +1,25 @@
 """The check of `kilocam doctor` for the object store."""
 
-import secrets
-
 from kilocam.cli.check_result import CheckResult
 from kilocam.core.settings import StorageSettings
 from kilocam.core.units import format_size
-from kilocam.object_store import Bucket, CatalogueReader, ObjectStoreError
+from kilocam.object_store import Bucket, CatalogueReader, ObjectStoreError, try_store
 
 _NAME = "object store"
 _TIMEOUT_S = 10.0
+_UPLOAD_TIMEOUT_S = 180.0
 
 
 def examine_store(storage: StorageSettings) -> CheckResult:
-    """List the catalogue; write, read and delete a small object."""
+    """Read the catalogue, and try each kind of request on objects that are deleted again."""
     bucket = Bucket.from_settings(storage, timeout_s=_TIMEOUT_S, retries=0)
-    key = f"check/{secrets.token_hex(8)}"
+    uploads = Bucket.from_settings(storage, timeout_s=_UPLOAD_TIMEOUT_S, retries=0)
     try:
         roots = CatalogueReader(bucket).refresh()
-        bucket.put(key, b"kilocam doctor")
-        bucket.get_range(key, 0, 7)
-        bucket.delete([key])
+        warnings = try_store(bucket, uploads)
     except ObjectStoreError as error:
         text, _, remedy = str(error).removeprefix(f"{_NAME} ").partition("; ")
         return CheckResult(name=_NAME, ok=False, text=text, remedy=remedy)
     size = format_size(sum(root.size for root in roots.values()))
     text = f"{bucket.url} can be listed, written, read and deleted in; it has {size} of footage"
-    return CheckResult(name=_NAME, ok=True, text=text)
+    return CheckResult(name=_NAME, ok=True, text=". Warning: ".join([text, *warnings]))

@@ -32,10 +32,9 @@ class ClipCopies:
         """Copy or move a file; raises `ClipUnavailable` if no store takes it."""
         for store in self._stores:
             try:
-                if (
-                    await store.size(tenant, clip_id)
-                    != (await asyncio.to_thread(file.stat)).st_size
-                ):
+                size = (await asyncio.to_thread(file.stat)).st_size
+                # The right size is not enough to give up the only other copy.
+                if self.moves or await store.size(tenant, clip_id) != size:
                     await store.put(tenant, clip_id, file)
             except FileNotFoundError:  # it was moved or removed meanwhile
                 return

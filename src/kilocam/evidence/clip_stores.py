@@ -12,7 +12,8 @@ if TYPE_CHECKING:
 
 _SQL = load_queries("kilocam.evidence")
 _PART_BYTES = 1 << 20
-"""Part of the stored format."""
+_OBJECT_BYTES = 8 << 20
+"""Both are part of the stored format."""
 
 
 class ClipStore(Protocol):
@@ -36,30 +37,67 @@ class ClipStore(Protocol):
 
 
 class BucketClips:
-    """The objects `kept/TENANT/CLIP.mp4` in the object store."""
+    """`kept/TENANT/CLIP.mp4` in the object store has the first 8 MiB, `CLIP.parts/` the others.
+
+    The first part is written last and deleted first, so it shows that a copy is complete. An
+    object of that name that is larger has a whole clip.
+    """
 
     def __init__(self, bucket: "Bucket") -> None:
         self._bucket = bucket
 
     async def put(self, tenant: str, clip_id: str, file: Path) -> None:
-        """See `ClipStore`."""
-        await asyncio.to_thread(self._bucket.put_file, _key(tenant, clip_id), file)
+        """See `ClipStore`; each part is compared with what the store has received."""
+        await asyncio.to_thread(self._put, _stem(tenant, clip_id), file)
 
     async def size(self, tenant: str, clip_id: str) -> int | None:
         """See `ClipStore`."""
-        return await asyncio.to_thread(self._bucket.size, _key(tenant, clip_id))
+        return await asyncio.to_thread(self._size, _stem(tenant, clip_id))
 
     async def read(self, tenant: str, clip_id: str, start: int, end: int) -> bytes:
         """See `ClipStore`."""
-        return await asyncio.to_thread(self._bucket.get_range, _key(tenant, clip_id), start, end)
+        return await asyncio.to_thread(self._read, _stem(tenant, clip_id), start, end)
 
     async def remove(self, tenant: str, clip_id: str) -> None:
         """See `ClipStore`."""
-        await asyncio.to_thread(self._bucket.delete, [_key(tenant, clip_id)])
+        await asyncio.to_thread(self._remove, _stem(tenant, clip_id))
+
+    def _put(self, stem: str, file: Path) -> None:
+        with file.open("rb") as opened:
+            count = -(-opened.seek(0, 2) // _OBJECT_BYTES)
+            for number in (*range(1, count), 0):
+                opened.seek(number * _OBJECT_BYTES)
+                key, data = _key(stem, number), opened.read(_OBJECT_BYTES)
+                if not self._bucket.has_object(key, data):
+                    self._bucket.put(key, data)
+
+    def _size(self, stem: str) -> int | None:
+        size = self._bucket.size(_key(stem, 0))
+        if size != _OBJECT_BYTES:
+            return size
+        return _OBJECT_BYTES + sum(part.size for part in self._bucket.list(f"{stem}.parts/"))
+
+    def _read(self, stem: str, start: int, end: int) -> bytes:
+        if end <= _OBJECT_BYTES or self._bucket.size(_key(stem, 0)) != _OBJECT_BYTES:
+            return self._bucket.get_range(_key(stem, 0), start, end)
+        found = []
+        for number in range(start // _OBJECT_BYTES, -(-end // _OBJECT_BYTES)):
+            base = number * _OBJECT_BYTES
+            inside = max(start - base, 0), min(end - base, _OBJECT_BYTES)
+            found.append(self._bucket.get_range(_key(stem, number), *inside))
+        return b"".join(found)
+
+    def _remove(self, stem: str) -> None:
+        self._bucket.delete([_key(stem, 0)])
+        self._bucket.delete([part.key for part in self._bucket.list(f"{stem}.parts/")])
 
 
-def _key(tenant: str, clip_id: str) -> str:
-    return f"kept/{tenant}/{clip_id}.mp4"
+def _stem(tenant: str, clip_id: str) -> str:
+    return f"kept/{tenant}/{clip_id}"
+
+
+def _key(stem: str, number: int) -> str:
+    return f"{stem}.parts/{number:05d}" if number else f"{stem}.mp4"
 
 
 class DatabaseClips:

@@ -10,6 +10,7 @@ from kilocam.object_store.errors import ObjectChanged, ObjectMissing, ObjectStor
 from kilocam.object_store.expiry import Thinning
 from kilocam.object_store.footage import StoredFootage
 from kilocam.object_store.service import StoreMachine, StoreService
+from kilocam.object_store.trial import try_store
 from kilocam.object_store.verify import StoreVerifier
 
 __all__ = [
@@ -24,4 +25,5 @@ __all__ = [
     "StoreVerifier",
     "StoredFootage",
     "Thinning",
+    "try_store",
 ]

@@ -3,12 +3,13 @@
 import hashlib
 import os
 import re
+import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import cached_property
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import obstore
@@ -17,10 +18,18 @@ from obstore.store import S3Store
 
 from kilocam.core.settings import StorageSettings
 from kilocam.core.store_url import StoreUrl, parse_store_url
+from kilocam.object_store.causes import (
+    CHANGED,
+    KEYS,
+    TOO_MANY,
+    UNAVAILABLE,
+    UNSUPPORTED,
+    describe_error,
+)
 from kilocam.object_store.errors import ObjectChanged, ObjectMissing, ObjectStoreError
 
 if TYPE_CHECKING:
-    from obstore import PutMode
+    from obstore import GetOptions, PutMode, PutResult
     from obstore.store import S3Config
 
 _CONNECT = timedelta(seconds=5)
@@ -28,45 +37,11 @@ _COALESCE_BYTES = 64 << 10
 """Ranges this close are fetched in one request."""
 _LARGE_BYTES = 1 << 20
 """Larger objects are checked by their MD5 alone. A second hash would cost a quarter more."""
-_KEYS = "storage.cold_access_key and storage.cold_secret_key"
-_CHANGED = "data was changed on its way there; check the network and the memory of this machine"
-_CAUSES = (
-    ("NoSuchBucket", "the bucket does not exist; create it, or correct storage.cold"),
-    ("RequestTimeTooSkewed", "it refuses the time of this machine; set the clock"),
-    (
-        r"Quota|StorageFull|status code: 507",
-        "it is full; give it more space, or keep footage for fewer days",
-    ),
-    (
-        r"InvalidAccessKeyId|SignatureDoesNotMatch|ExpiredToken|InvalidToken|401 Unauthorized",
-        f"it refuses the credentials; correct {_KEYS}",
-    ),
-    (
-        r"AccessDenied|403 Forbidden",
-        f"access is denied; let the user of {_KEYS} list, read, write and delete there",
-    ),
-    (
-        r"PermanentRedirect|AuthorizationHeaderMalformed|[Rr]edirect without",
-        "the bucket is in another region; add region=NAME to storage.cold",
-    ),
-    (r"BadDigest|SHA256Mismatch|InvalidDigest", _CHANGED),
-    (
-        r"status code: (503|429)|SlowDown",
-        "it is overloaded or in maintenance (503); if this lasts, check the store",
-    ),
-    (r"status code: 501|NotImplemented", "it does not support this request (501); update it"),
-    (r"status code: 5\d\d", "it reports an internal error; check its free space and its log"),
-    (r"[Cc]ertificate", "its certificate is not trusted; add its authority to this machine"),
-    (
-        r"timed out|TimedOut|Timeout",
-        "it answers too slowly or not at all; check it and the network",
-    ),
-    (
-        r"error sending request|[Cc]onnect|body error",
-        "it cannot be reached; check that it runs, and the endpoint in storage.cold",
-    ),
-)
-"""Patterns in the client's error, most specific first, with cause and remedy."""
+_PARALLEL_DELETES = 8
+_NO_CONDITIONS = rf"{UNSUPPORTED}|<Code>(InvalidArgument|InvalidRequest|Unsupported\w*)<"
+REPLACE_PAUSE_S = 1.1
+"""Cloudflare R2 and Google Cloud Storage take one write a second to a key, and answer 429."""
+_REPLACE_ATTEMPTS = 4
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,7 +59,8 @@ class Bucket:
     """The objects below the prefix of `storage.cold`. Calls block; threads can share it.
 
     All methods raise `ObjectStoreError`. Not all stores check the SHA-256 of an upload, so `put`
-    and `replace` compare what the store has received.
+    and `replace` compare what the store has received. Where a store differs from Amazon S3, the
+    first refusal shows it, and later requests use the form that has worked.
     """
 
     def __init__(
@@ -95,7 +71,10 @@ class Bucket:
         self._credentials = credentials
         self._timeout = timedelta(seconds=timeout_s)
         self._retries = retries
-        self._has_conditions = True
+        self._has_conditions = self._has_bulk_delete = True
+        self._wants_bare_tags = self._limits_writes = False
+        self._replaced_s: dict[str, float] = {}
+        """When each key was last replaced, by the monotonic clock."""
 
     @classmethod
     def from_settings(
@@ -115,20 +94,24 @@ class Bucket:
 
     @cached_property
     def _store(self) -> S3Store:
-        return self._client({"checksum_algorithm": "SHA256"})
+        return self._client({})  # the signature has the SHA-256; some stores refuse x-amz-checksum
+
+    @cached_property
+    def _store_without_bulk(self) -> S3Store:
+        return self._client({"disable_bulk_delete": True})
 
     @cached_property
     def _store_without_sha(self) -> S3Store:
         return self._client({"unsigned_payload": True})
 
-    def _client(self, hashing: "S3Config") -> S3Store:
+    def _client(self, options: "S3Config") -> S3Store:
         url = self.url
         if self._credentials is None:
             raise ObjectStoreError(
-                f"object store {url}: there are no credentials; set {_KEYS}, "
+                f"object store {url}: there are no credentials; set {KEYS}, "
                 "or add credentials=cloud to storage.cold to use the role of this machine"
             )
-        config: S3Config = {**self._credentials, **hashing}
+        config: S3Config = {**self._credentials, **options}
         if url.endpoint:
             config["endpoint"] = config["aws_endpoint_url_s3"] = url.endpoint
         if url.region:
@@ -151,12 +134,17 @@ class Bucket:
                 f"object store {url}: {reason}; check the variables that begin with AWS_"
             ) from None
 
-    def put(self, key: str, data: bytes | memoryview) -> None:
-        """Store an object in one request; afterwards the store has these bytes or none."""
-        etag = self._put(key, data, "overwrite")
-        if not self._has_bytes(key, data, etag):
+    def put(self, key: str, data: bytes | memoryview) -> str:
+        """Store an object in one request; afterwards the store has these bytes or none.
+
+        Returns the id of its version; empty if the store names none.
+        """
+        with self._translated(key):
+            answer = self._put(key, data, "overwrite")
+        if not self._has_bytes(key, data, answer["e_tag"] or ""):
             self.delete([key])
-            raise ObjectStoreError(f"object store {self.url}: {_CHANGED}")
+            raise ObjectStoreError(f"object store {self.url}: {CHANGED}")
+        return "" if answer["version"] == "null" else answer["version"] or ""
 
     def has_object(self, key: str, data: bytes | memoryview) -> bool:
         """Whether an object exists with exactly these bytes."""
@@ -170,24 +158,11 @@ class Bucket:
     def _has_bytes(self, key: str, data: bytes | memoryview, etag: str) -> bool:
         """The tag is the MD5 of what the store received; where it is not, the object is read."""
         digest = hashlib.md5(data, usedforsecurity=False).hexdigest()
-        return etag.strip('"').lower() == digest or self.get(key) == bytes(data)
+        return _bare(etag).lower() == digest or self.get(key) == bytes(data)
 
-    def _put(self, key: str, data: bytes | memoryview, mode: "PutMode") -> str:
-        with self._translated(key):
-            if self._has_conditions and mode != "overwrite":
-                try:
-                    return obstore.put(self._store, key, data, mode=mode)["e_tag"] or ""
-                except BaseError as error:
-                    if not re.search("status code: 501|NotImplemented", str(error)):
-                        raise
-                    self._has_conditions = False
-            store = self._store if len(data) < _LARGE_BYTES else self._store_without_sha
-            return obstore.put(store, key, data, use_multipart=False)["e_tag"] or ""
-
-    def put_file(self, key: str, file: Path) -> None:
-        """Store a file of any size."""
-        with file.open("rb") as opened, self._translated(key):
-            obstore.put(self._store, key, opened, max_concurrency=2)
+    def _put(self, key: str, data: bytes | memoryview, mode: "PutMode") -> "PutResult":
+        store = self._store if len(data) < _LARGE_BYTES else self._store_without_sha
+        return obstore.put(store, key, data, mode=mode, use_multipart=False)
 
     def replace(self, key: str, data: bytes, etag: str | None) -> str:
         """Store an object if it still has `etag`, or with None if it is new; returns the new tag.
@@ -198,19 +173,71 @@ class Bucket:
             ObjectChanged: another process has written it.
         """
         for _ in range(2):
-            etag = self._put(key, data, "create" if etag is None else {"e_tag": etag})
+            with self._translated(key):
+                etag = self._put_if(key, data, etag)["e_tag"] or ""
             if self._has_bytes(key, data, etag):
                 return etag
-        raise ObjectStoreError(f"object store {self.url}: {_CHANGED}")
+        raise ObjectStoreError(f"object store {self.url}: {CHANGED}")
+
+    def _put_if(self, key: str, data: bytes, etag: str | None) -> "PutResult":
+        if self._has_conditions:
+            try:
+                if etag is None:
+                    return self._put_paced(key, data, "create")
+                return self._put_if_match(key, data, _bare(etag))
+            except BaseError as error:
+                if not re.search(_NO_CONDITIONS, str(error)):
+                    raise
+        answer = self._put_paced(key, data, "overwrite")
+        self._has_conditions = False
+        return answer
+
+    def _put_if_match(self, key: str, data: bytes, tag: str) -> "PutResult":
+        """Ceph compares the header with a tag that has no quotes, against RFC 9110."""
+        for is_bare in (self._wants_bare_tags, not self._wants_bare_tags):
+            try:
+                answer = self._put_paced(key, data, {"e_tag": tag if is_bare else f'"{tag}"'})
+            except PreconditionError:
+                if self._stored_tag(key) != tag:
+                    raise
+            else:
+                self._wants_bare_tags = is_bare
+                return answer
+        raise ObjectStoreError(
+            f"object store {self.url}: it refuses to replace an object that is unchanged "
+            "(If-Match, 412); update it, and switch off caches before it"
+        )
+
+    def _stored_tag(self, key: str) -> str | None:
+        try:
+            return _bare(obstore.head(self._store, key)["e_tag"] or "")
+        except FileNotFoundError:
+            return None
+
+    def _put_paced(self, key: str, data: bytes, mode: "PutMode") -> "PutResult":
+        attempts = 0
+        while True:
+            if self._limits_writes and key in self._replaced_s:
+                time.sleep(max(self._replaced_s[key] + REPLACE_PAUSE_S - time.monotonic(), 0))
+            try:
+                return self._put(key, data, mode)
+            except BaseError as error:
+                attempts += 1
+                if attempts == _REPLACE_ATTEMPTS or not re.search(TOO_MANY, str(error)):
+                    raise
+                self._limits_writes = True
+            finally:
+                self._replaced_s[key] = time.monotonic()
 
     def get(self, key: str) -> bytes:
         """A whole object."""
         return self.get_tagged(key)[0]
 
-    def get_tagged(self, key: str) -> tuple[bytes, str]:
-        """A whole object, and its tag for `replace`."""
+    def get_tagged(self, key: str, version: str = "") -> tuple[bytes, str]:
+        """A whole object, by default its newest version, and its tag for `replace`."""
+        options: GetOptions = {"version": version} if version else {}
         with self._translated(key):
-            answer = obstore.get(self._store, key)
+            answer = obstore.get(self._store, key, options=options)
             etag = answer.meta["e_tag"] or ""
             return bytes(answer.bytes()), etag
 
@@ -228,18 +255,6 @@ class Bucket:
             )
         return [bytes(part) for part in parts]
 
-    def get_file(self, key: str, file: Path) -> None:
-        """Write an object of any size to a file. After an error the file may be incomplete."""
-        with self._translated(key):
-            chunks = iter(obstore.get(self._store, key))
-        with file.open("wb") as opened:
-            while True:
-                with self._translated(key):
-                    chunk = next(chunks, None)
-                if chunk is None:
-                    return
-                opened.write(chunk)
-
     def size(self, key: str) -> int | None:
         """The size of an object; None if there is none."""
         try:
@@ -250,9 +265,27 @@ class Bucket:
 
     def delete(self, keys: Sequence[str]) -> None:
         """Delete objects; those that do not exist are no error."""
-        if keys:
+        if not keys:
+            return
+        if self._has_bulk_delete:
             with self._translated(keys[0]):
-                obstore.delete(self._store, keys)
+                try:
+                    obstore.delete(self._store, keys)
+                except (BaseError, OSError) as error:
+                    if re.search(UNAVAILABLE, str(error)):
+                        raise
+                else:
+                    return
+        # Some stores have no bulk delete. Garage has, but reports missing keys as errors, and the
+        # client shows only the first error of an answer.
+        with ThreadPoolExecutor(_PARALLEL_DELETES, "store-delete") as threads:
+            for _ in threads.map(self._delete_one, keys):  # an error cancels the rest
+                pass
+        self._has_bulk_delete = False
+
+    def _delete_one(self, key: str) -> None:
+        with suppress(ObjectMissing), self._translated(key):
+            obstore.delete(self._store_without_bulk, key)
 
     def folders(self, prefix: str) -> set[str]:
         """The names of the folders in a folder; some stores also name empty ones."""
@@ -274,6 +307,7 @@ class Bucket:
                 etag=meta["e_tag"] or "",
             )
             for meta in found
+            if after is None or meta["path"] > after  # not all stores know start-after
         ]
 
     @contextmanager
@@ -289,17 +323,13 @@ class Bucket:
             text = str(error)
             if isinstance(error, FileNotFoundError) and "NoSuchBucket" not in text:
                 raise ObjectMissing(f"object store {self.url}: {key} is missing") from None
-            raise ObjectStoreError(f"object store {self.url}: {_cause(text)}") from None
+            cause = describe_error(text, map(str, (self._credentials or {}).values()))
+            raise ObjectStoreError(f"object store {self.url}: {cause}") from None
 
 
-def _cause(text: str) -> str:
-    text = re.sub(r"https?://\S+", "", text)  # a bucket may have any name
-    for pattern, cause in _CAUSES:
-        if re.search(pattern, text):
-            return cause
-    answer = re.search(r"<Code>(\w{1,60})</Code>", text) or re.search(r"status code: (\d+)", text)
-    detail = f" ({answer[1]})" if answer else ""
-    return f"its answer is not the expected one{detail}; check the endpoint in storage.cold"
+def _bare(etag: str) -> str:
+    """A tag without quotes. A proxy that compresses answers also marks their tags as weak."""
+    return etag.removeprefix("W/").strip('"')
 
 
 def _credentials(

@@ -14,7 +14,7 @@ from kilocam.core import Clock
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import StorageSettings
 from kilocam.object_store.bucket import Bucket
-from kilocam.object_store.catalogue.format import FOOTAGE, PageRef, Root
+from kilocam.object_store.catalogue.format import FOOTAGE, ROOTS, PageRef, Root
 from kilocam.object_store.catalogue.heads import PageHeads
 from kilocam.object_store.catalogue.reader import CatalogueReader
 from kilocam.object_store.catalogue.writer import CatalogueWriter
@@ -78,6 +78,7 @@ class StoreService:
         self._repaired: set[str] = set()
         """Folders without a root that were looked at."""
         self._deleted_of_others = 0
+        self._reads_ranges = False
         self._retention_clock = RetentionClock(clock)
         with suppress(OSError):
             self._retention_clock.restore((machine.state_dir / "clock").read_bytes())
@@ -160,6 +161,10 @@ class StoreService:
     def copy(self) -> bool:
         """Copy sealed files, oldest first."""
         files = self.local.scan(self._writer.open().id).files
+        if not self._reads_ranges:  # a copy that cannot be played must not replace a local file
+            self._bucket.get_range(ROOTS + self._writer.folder, 1, 2)
+            self._reads_ranges = True
+        self._writer.delete_garbage()
         now = self._clock.monotonic_us()
         self._unreadable = {path: each for path, each in self._unreadable.items() if each[0] > now}
         ready = [file for file in files if file.path not in self._unreadable]
@@ -175,6 +180,8 @@ class StoreService:
         has_more = len(ready) > _FILES_A_PASS
         if self._unreadable and not has_more:
             raise next(iter(self._unreadable.values()))[1]
+        if (undeleted := self._writer.garbage_error) and not has_more:
+            raise ObjectStoreError(f"{undeleted}. Copies arrive, but nothing is deleted there")
         return has_more
 
     def copy_tails(self) -> bool:
@@ -231,6 +238,7 @@ class StoreService:
             if self.catalogue.etag(folder) != writer.etag:
                 writer.invalidate()
             if writer.open().alive_us < now - GONE_AFTER_US:
+                writer.delete_garbage()
                 writer.abandon_uploads()
                 self._remove_needless_tails(writer)
                 has_more |= expiry.run_once(policy, now)

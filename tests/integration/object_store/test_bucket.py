@@ -2,7 +2,6 @@
 
 import os
 import socket
-from pathlib import Path
 
 import pytest
 from tests.fakes.s3 import S3Server
@@ -18,13 +17,11 @@ def through(server: S3Server, port: int, timeout_s: float = 30) -> Bucket:
     return Bucket.from_settings(settings, timeout_s=timeout_s, retries=0)
 
 
-def test_objects_are_stored_listed_and_deleted(s3_server: S3Server, tmp_path: Path) -> None:
+def test_objects_are_stored_listed_and_deleted(s3_server: S3Server) -> None:
     bucket, data = Bucket.from_settings(s3_server.settings()), os.urandom(6 << 20)
-    (tmp_path / "up").write_bytes(data)
-    bucket.put_file("a/large", tmp_path / "up")
+    bucket.put("a/large", data)
     bucket.put("b/small", b"0123456789")
-    bucket.get_file("a/large", tmp_path / "down")
-    assert (tmp_path / "down").read_bytes() == data
+    assert bucket.get("a/large") == data
     assert bucket.get_ranges("b/small", [(1, 3), (8, 10)]) == [b"12", b"89"]
     assert [(found.key, found.size) for found in bucket.list("b/")] == [("b/small", 10)]
     bucket.delete(["b/small", "b/never"])

@@ -1,7 +1,8 @@
 """Changes the catalogue of one machine, so that a crash at any moment leaves it complete.
 
 A file is uploaded first, then its page, then the root. What the new root no longer needs is deleted
-last. The root is written only if nobody else has written it; after any error it is read again.
+last; if that fails, the change stands. The root is written only if nobody else has written it;
+after any other error it is read again.
 """
 
 import logging
@@ -29,7 +30,12 @@ from kilocam.object_store.catalogue.format import (
 )
 from kilocam.object_store.catalogue.heads import PageHeads
 from kilocam.object_store.catalogue.rebuild import describe_stored_files, name_in_key, number_in_key
-from kilocam.object_store.errors import CatalogueDamaged, ObjectChanged, ObjectMissing
+from kilocam.object_store.errors import (
+    CatalogueDamaged,
+    ObjectChanged,
+    ObjectMissing,
+    ObjectStoreError,
+)
 from kilocam.object_store.parts import file_key, part_keys, upload
 
 MAX_PAGE_FILES = 64
@@ -58,6 +64,8 @@ class CatalogueWriter:
         self.etag: str | None = None
         self.deleted_bytes = 0
         """Of files that were deleted or thinned."""
+        self.garbage_error: ObjectStoreError | None = None
+        """Why objects that the root no longer needs are still there."""
         self.heads = heads
         self._bucket, self._uploads = bucket, uploads
         self._lock = threading.RLock()
@@ -136,6 +144,11 @@ class CatalogueWriter:
             if ended:
                 self._commit(self.root)
                 self._attempts = {k: each for k, each in self._attempts.items() if k not in ended}
+
+    def delete_garbage(self) -> None:
+        """Try again what a change could not delete; see `garbage_error`."""
+        with self._current():
+            self._delete_garbage()
 
     def delete_if_empty(self) -> bool:
         """Delete the root of a machine that is gone and has no files any more."""
@@ -314,5 +327,13 @@ class CatalogueWriter:
         )
         self.etag = self._bucket.replace(ROOTS + self.folder, pack_root(root), self.etag)
         self.root = root
-        self._bucket.delete(root.garbage)
-        self._garbage.clear()
+        self._delete_garbage()
+
+    def _delete_garbage(self) -> None:
+        try:
+            self._bucket.delete(sorted(self._garbage))
+        except ObjectStoreError as error:
+            self.garbage_error = error
+        else:
+            self.garbage_error = None
+            self._garbage.clear()
