@@ -4,6 +4,7 @@ A backup is a folder:
 
     backup.json     written last; without it the backup is not complete
     database/       the embedded database, see `engines/postgres_backup.py`
+    dump/           or the database of `database.url`, see `database/dump.py`
     data/           small files of the data directory, with the keys of footage
     evidence/       kept clips
     keys.json       the key file
@@ -24,6 +25,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from kilocam import __version__
+from kilocam.cli.database_backup import back_up_own_database, describe_dump, plan_database_restore
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.files import write_atomic
 from kilocam.engines.postgres import EmbeddedPostgres
@@ -33,7 +35,9 @@ from kilocam.record import list_names, prepare_paths
 from kilocam.roles.installation import Installation
 from kilocam.supervisor.status import DataLock
 
-FORMAT = 1
+FORMAT = 2
+_FORMAT_WITHOUT_DUMP = 1
+"""Older versions read this one. They would ignore a dump, and report success."""
 _ABOUT = "backup.json"
 _FOLDERS = ("assignments", "certificate-pins", "films")
 """Folders of the data directory that are copied, in addition to all files in it."""
@@ -50,15 +54,34 @@ class Backup:
     folder: Path
     made: str
     database: bool
-    """False if `database.url` names another server, which needs its own backup."""
+    """Whether it has the files of the embedded database."""
+    dump: str | None
+    """A summary of its dump of the database of `database.url`; None if it has none."""
     footage_bytes: int | None
     """None if the backup has no recordings."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RestoreResult:
+    """What a restore did with the database and with old data."""
+
+    has_database: bool
+    """False if the database was left as it is."""
+    old_folder: Path | None
+    old_schemas: list[str]
+
+
 def make_backup(
-    installation: Installation, folder: Path, *, config: Path | None, footage: bool
+    installation: Installation,
+    folder: Path,
+    *,
+    config: Path | None,
+    footage: bool,
+    own_database: bool = True,
 ) -> Backup:
     """Write a backup into `folder`, which must be new or empty.
+
+    Without `own_database`, it lacks the database of `database.url`.
 
     Raises:
         ConfigError: the data directory is not one of Kilocam, or `folder` is not empty.
@@ -73,10 +96,18 @@ def make_backup(
         raise ConfigError(f"key file {installation.key_file} is missing: name it in the settings")
     if folder.exists() and any(folder.iterdir()):
         raise ConfigError(f"backup folder {folder} is not empty: name a new folder")
+    postgres = installation.postgres
+    if postgres is not None and (
+        postgres.moved_marker.exists() or (config is None and _was_without_database(installation))
+    ):
+        raise ConfigError(
+            f"the database of {data.root} is on another server: name the settings file with its "
+            "database.url with --config"
+        )
     folder.mkdir(parents=True, exist_ok=True)
     folder.chmod(0o700)
     try:
-        return _write(installation, folder, config, footage=footage)
+        return _write(installation, folder, config, footage=footage, own_database=own_database)
     except OSError as error:
         raise KilocamError(
             f"backup {folder} is not complete ({error.strerror}: {error.filename}): free space or "
@@ -88,13 +119,27 @@ def make_backup(
                 shutil.rmtree(path) if path.is_dir() else path.unlink()
 
 
+def _was_without_database(installation: Installation) -> bool:
+    """Whether Kilocam has run here without an embedded database; a backup would make a new one."""
+    data = installation.data
+    has_run = data.admin_token.exists() or data.machine_name.exists()
+    return has_run and not (data.postgres / "cluster").exists()
+
+
 def _write(
-    installation: Installation, folder: Path, config: Path | None, *, footage: bool
+    installation: Installation,
+    folder: Path,
+    config: Path | None,
+    *,
+    footage: bool,
+    own_database: bool,
 ) -> Backup:
-    postgres = installation.postgres
+    postgres, dump = installation.postgres, None
     if postgres is not None:
         with _running(installation, postgres):
             back_up_database(postgres, folder / "database")
+    elif own_database:
+        dump = describe_dump(back_up_own_database(installation, folder / "dump"))
     _copy_state(installation.data.root, folder / "data")
     copy_clips(installation.data.evidence, folder / "evidence")
     _copy_secret(installation.key_file, folder / "keys.json")
@@ -109,10 +154,12 @@ def _write(
         folder=folder,
         made=datetime.now(UTC).isoformat(timespec="seconds"),
         database=postgres is not None,
+        dump=dump,
         footage_bytes=copied,
     )
-    about = {"format": FORMAT, "kilocam": __version__, "made": made.made,
-             "database": made.database, "footage_bytes": copied}  # fmt: skip
+    about = {"format": FORMAT if dump else _FORMAT_WITHOUT_DUMP, "kilocam": __version__,
+             "made": made.made, "database": made.database, "dump": dump,
+             "footage_bytes": copied}  # fmt: skip
     os.sync()  # backup.json must not be on disk before the other files
     write_atomic(folder / _ABOUT, json.dumps(about, indent=1) + "\n")
     return made
@@ -138,6 +185,7 @@ def read_backup(folder: Path) -> Backup:
             folder=folder,
             made=str(about["made"]),
             database=bool(about["database"]),
+            dump=about.get("dump"),
             footage_bytes=about["footage_bytes"],
         )
     except (OSError, ValueError, KeyError, TypeError):
@@ -149,16 +197,20 @@ def read_backup(folder: Path) -> Backup:
     return backup
 
 
-def restore_backup(installation: Installation, backup: Backup, *, replace: bool) -> Path | None:
+def restore_backup(
+    installation: Installation, backup: Backup, *, replace: bool, own_database: bool = True
+) -> RestoreResult:
     """Restore a backup into the data directory; existing footage stays.
 
-    Returns the folder to which old data was moved, if there was any.
+    The database of `database.url` is restored if it is empty, or with `replace`. Without
+    `own_database` it is left alone.
 
     Raises:
         ConfigError: Kilocam runs there, or there is old data and `replace` is false.
-        KilocamError: the backup is damaged, or the disk is full.
+        KilocamError: the backup is damaged, the disk is full, or the database refuses it.
     """
-    data, embedded = installation.data, not installation.settings.database.url
+    data, url = installation.data, installation.settings.database.url
+    embedded, planned = not url, None
     if embedded and not backup.database:
         raise ConfigError(
             f"backup {backup.folder} was made with an external database: name the settings file "
@@ -166,6 +218,9 @@ def restore_backup(installation: Installation, backup: Backup, *, replace: bool)
         )
     data.open()
     with DataLock(data.run):
+        if url and own_database and (backup.dump or backup.database):
+            dump = backup.folder / "dump" if backup.dump else None
+            planned = plan_database_restore(url, dump, replace=replace)
         before = _make_way(installation, replace=replace)
         try:
             if embedded:
@@ -182,7 +237,11 @@ def restore_backup(installation: Installation, backup: Backup, *, replace: bool)
                 "free space or make it writable, then restore again with --replace"
             ) from None
         os.sync()
-    return before
+        # A new object reads the restored key file.
+        schemas = planned.run(Installation(data, installation.settings)) if planned else []
+    return RestoreResult(
+        has_database=embedded or planned is not None, old_folder=before, old_schemas=schemas
+    )
 
 
 def _restore_footage(installation: Installation, backup: Backup) -> None:

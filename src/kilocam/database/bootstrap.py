@@ -25,38 +25,50 @@ from kilocam.database.credentials import (
 )
 from kilocam.database.error_mapping import map_driver_errors
 from kilocam.database.errors import DatabaseAccessDenied, DatabaseUnavailable, IsolationError
+from kilocam.database.named_queries import load_queries
 from kilocam.database.pool import PoolLimits
 from kilocam.database.primary import connect_to_primary, host_urls
 from kilocam.database.tenant_database import TenantProofSigner
 from kilocam.database.tenant_placement import EXTENSION_SCHEMAS, MAIN_SCHEMA
 
 _log = logging.getLogger(__name__)
+_SQL = load_queries("kilocam.database")
 _LOCK = 0x6B_63_62_73  # "kcbs"
 _LIMITS = PoolLimits(statement_s=60.0)
 _EXTENSIONS = ("vector", "pg_trgm", "btree_gin")
+UNFINISHED_IMPORT = "unfinished import"
+"""The comment on the main schema while a dump is loaded."""
 
 
 async def bootstrap(url: str, secrets: DatabaseSecrets) -> None:
     """Prepare the database of `url` with the login in `url`.
 
     Raises:
-        DatabaseUnavailable: the database cannot be reached.
+        DatabaseUnavailable: the database cannot be reached, or is only partly restored.
         DatabaseAccessDenied: the login may not create roles or schemas.
     """
+    where = redact_url(url)
     try:
-        connection = await _connect_or_create(url)
-        try:
-            with map_driver_errors(redact_url(url)):
-                await _check_sessions(url, connection)
-                await _prepare(connection, secrets, database_name(url))
-                await _check_replication(url, connection)
-        finally:
-            connection.terminate()
+        connection = await connect_or_create(url)
     except DatabaseAccessDenied as error:
         raise DatabaseAccessDenied(
-            f"the login of database {redact_url(url)} may not prepare it ({error}): give it "
-            "CREATEROLE and the ownership of the database"
+            f"the login of database {where} may not create or open it ({error}): create the "
+            "database, and give the login CREATEROLE and its ownership"
         ) from error
+    try:
+        with map_driver_errors(where):
+            await _check_sessions(url, connection)
+            await _check_schema(where, connection)
+            try:
+                await _prepare(connection, secrets, database_name(url))
+            except pg.InsufficientPrivilegeError as error:
+                raise DatabaseAccessDenied(
+                    f"the login of database {where} may not prepare it ({error.message}): "
+                    f"{await _find_remedy(connection)}"
+                ) from error
+            await _check_replication(url, connection)
+    finally:
+        connection.terminate()
 
 
 async def has_other_keys(url: str, secrets: DatabaseSecrets) -> bool:
@@ -65,7 +77,7 @@ async def has_other_keys(url: str, secrets: DatabaseSecrets) -> bool:
     Raises:
         DatabaseUnavailable: the database cannot be reached.
     """
-    connection = await _connect_or_create(url)
+    connection = await connect_or_create(url)
     try:
         with map_driver_errors(redact_url(url)):
             with suppress(pg.UndefinedTableError, pg.InsufficientPrivilegeError):
@@ -95,6 +107,38 @@ async def _check_sessions(url: str, first: "asyncpg.Connection[Any]") -> None:
     )
 
 
+async def _check_schema(where: str, connection: "asyncpg.Connection[Any]") -> None:
+    """Refuse what a restore has left incomplete."""
+    schema = await connection.fetchrow(_SQL["main_schema"], MAIN_SCHEMA, OWNER)
+    if schema is None:
+        return
+    if schema["comment"] == UNFINISHED_IMPORT:
+        raise DatabaseUnavailable(
+            f"database {where} is only partly restored: wait for `kilocam restore` or "
+            "`kilocam move-database`, or run it again"
+        )
+    if schema["has_foreign_tables"]:
+        raise DatabaseAccessDenied(
+            f"the tables in database {where} do not belong to role {OWNER}, as after a pg_restore "
+            "without Kilocam's roles: use `kilocam restore` with an empty database, or load the "
+            "roles of `pg_dumpall --roles-only` first and repeat pg_restore"
+        )
+
+
+async def _find_remedy(connection: "asyncpg.Connection[Any]") -> str:
+    """What the login lacks."""
+    [(login, creates_roles, owns_database)] = await connection.fetch(_SQL["own_rights"])
+    if not (creates_roles and owns_database):
+        rights = {"CREATEROLE": creates_roles, "the ownership of the database": owns_database}
+        return "give it " + " and ".join(name for name, has in rights.items() if not has)
+    # From Postgres 16 on, CREATEROLE only reaches the roles that the login has created itself.
+    return (
+        "another login has created Kilocam's roles or schema; have the server's administrator run "
+        f"`grant {OWNER}, {MIGRATE}, {APP} to {_quoted(login)} with admin option` and "
+        f"`alter schema {MAIN_SCHEMA} owner to {OWNER}`, if that schema exists"
+    )
+
+
 async def _check_replication(url: str, connection: "asyncpg.Connection[Any]") -> None:
     if len(host_urls(url)) > 1 and not await connection.fetchval("show synchronous_standby_names"):
         _log.warning(
@@ -113,7 +157,8 @@ async def _prepare(
     await _make_extensions(connection)
 
 
-async def _connect_or_create(url: str) -> "asyncpg.Connection[Any]":
+async def connect_or_create(url: str) -> "asyncpg.Connection[Any]":
+    """Connect with the login in `url`, and create its database if that is missing."""
     with map_driver_errors(redact_url(url)):
         with suppress(pg.InvalidCatalogNameError):
             return await _connect(url)

@@ -1,93 +1,200 @@
-"""Loads a plain dump of `pg_dump` into an empty database.
+"""Loads a dump into a database, with a login that owns it and has CREATEROLE.
 
-`psql` could do that, but the embedded one has no TLS, and an older server refuses one setting of a
-newer dump.
+One transaction cannot do that: the partitions of a year need more locks than a server has. So the
+main schema has a mark until all is loaded. `bootstrap` refuses a database with this mark, and the
+next import begins again.
 """
 
-import asyncio
-import re
-from collections.abc import AsyncIterator
+import gzip
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from datetime import UTC, date, datetime
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import Any
 
 import asyncpg
 from asyncpg import exceptions as pg
 
-from kilocam.database.bootstrap import bootstrap, has_other_keys
-from kilocam.database.credentials import DatabaseSecrets, redact_url
+from kilocam.database.bootstrap import UNFINISHED_IMPORT, bootstrap, connect_or_create
+from kilocam.database.control_database import DATABASE_MIGRATIONS
+from kilocam.database.credentials import APP, MIGRATE, DatabaseSecrets, redact_url, with_login
+from kilocam.database.dump import (
+    DUMP_LIMITS,
+    SESSION_SETTINGS,
+    DumpContents,
+    DumpedTable,
+    rows_file,
+)
 from kilocam.database.error_mapping import map_driver_errors
-from kilocam.database.errors import DatabaseError
-from kilocam.database.primary import connect_to_primary
-from kilocam.database.tenant_placement import MAIN_SCHEMA
+from kilocam.database.errors import DatabaseError, MigrationError
+from kilocam.database.migration_runner import Migration, MigrationPackage, migrate
+from kilocam.database.named_queries import load_queries
+from kilocam.database.pool import connect
+from kilocam.database.tenant_placement import MAIN_SCHEMA, SchemaLocation
 
-SECTIONS = ("pre-data", "data", "post-data")
-"""The files of a dump, named by the option `--section`."""
-_ONLY_FOR_PSQL = re.compile(r"^(\\(un)?restrict \w+|SET transaction_timeout = 0;)$", re.MULTILINE)
-_COPY = re.compile(r'COPY ("?)([\w-]+)\1\.("?)([\w-]+)\3 \((.+)\) FROM stdin;\n')
-_END_OF_ROWS = b"\\.\n"
-_CHUNK_BYTES = 1 << 20
+_SQL = load_queries("kilocam.database", "dump.sql")
+_DATABASE_SQL = load_queries("kilocam.database")
+_CHANGE_GAP = 1_000_000_000
+"""Changes that the old server numbered after the dump may have been delivered."""
 
 
-async def import_dump(url: str, secrets: DatabaseSecrets, folder: Path) -> None:
-    """Create roles and extensions, and load the `SECTIONS` in `folder` in one transaction.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ImportTarget:
+    """What a database holds before an import."""
+
+    has_data: bool
+    """It has the tables of a Kilocam; those of an unfinished import do not count."""
+    key_ids: tuple[str, ...]
+    is_in_use: bool
+
+
+async def inspect_target(url: str) -> ImportTarget:
+    """Look at the database of `url`; raises `DatabaseError`."""
+    async with _administrator(url) as connection:
+        schemas = await connection.fetch(_SQL["schemas"], UNFINISHED_IMPORT)
+        try:
+            key_ids = tuple(row["id"] for row in await connection.fetch(_SQL["key_ids"]))
+        except (pg.UndefinedTableError, pg.InsufficientPrivilegeError):
+            key_ids = ()
+        return ImportTarget(
+            has_data=any(row["has_tables"] for row in schemas)
+            and not any(row["is_unfinished"] for row in schemas),
+            key_ids=key_ids,
+            is_in_use=await connection.fetchval(_SQL["is_in_use"], [APP, MIGRATE]),
+        )
+
+
+async def set_data_aside(url: str) -> list[str]:
+    """Rename our schemas, so that the database is empty for Kilocam; returns the new names."""
+    renamed = []
+    async with _administrator(url) as connection, connection.transaction():
+        for row in await connection.fetch(_SQL["schemas"], UNFINISHED_IMPORT):
+            name = f"replaced_{datetime.now(UTC):%Y%m%d_%H%M%S_%f}_{row['name']}"
+            await connection.execute(f'alter schema "{row["name"]}" rename to "{name}"')
+            if await connection.fetchval("select to_regrole($1) is not null", APP):
+                await connection.execute(f'revoke all on schema "{name}" from {APP}')
+            renamed.append(name)
+    return renamed
+
+
+def plan_migrations(
+    contents: DumpContents, packages: Sequence[MigrationPackage]
+) -> dict[str, list[Migration]]:
+    """By schema, the migrations that create the tables of a dump; the main schema is first.
+
+    Later ones run at the next start, as after an upgrade.
 
     Raises:
-        DatabaseError: the database cannot be reached, is in use, or refuses the dump.
+        MigrationError: the dump needs a migration that this release does not have.
     """
-    in_use = DatabaseError(
-        f"database {redact_url(url)} has the tables of a Kilocam already: name an empty one in "
-        "database.url"
-    )
-    if await has_other_keys(url, secrets):
-        raise in_use
-    await bootstrap(url, secrets)
-    with map_driver_errors(redact_url(url)):
-        connection = await connect_to_primary(url)
-    try:
-        async with connection.transaction():
-            await connection.execute(f"drop schema {MAIN_SCHEMA}")  # only if it is empty
-            before, rows, after = (folder / section for section in SECTIONS)
-            await _run_script(connection, before)
-            with await asyncio.to_thread(rows.open, "rb") as file:
-                await _load_rows(connection, file)
-            await _run_script(connection, after)
-        await connection.execute("analyze")
-    except pg.DependentObjectsStillExistError:
-        raise in_use from None
-    except (asyncpg.PostgresError, asyncpg.InterfaceError, OSError) as error:
+    wanted = {(m.schema_name, m.room, m.number, m.checksum) for m in contents.migrations}
+    known = [each for package in (DATABASE_MIGRATIONS, *packages) for each in package.migrations()]
+    plan = {
+        schema: [m for m in known if (schema, m.room, m.number, m.checksum) in wanted]
+        for schema in sorted({each.schema_name for each in contents.migrations})
+    }
+    if sum(map(len, plan.values())) != len(wanted):
+        raise MigrationError("the data is from the database of a newer Kilocam: upgrade this one")
+    return plan
+
+
+async def import_dump(
+    url: str,
+    secrets: DatabaseSecrets,
+    folder: Path,
+    contents: DumpContents,
+    packages: Sequence[MigrationPackage],
+) -> None:
+    """Create roles, extensions and tables in an empty database, and load the dump in `folder`.
+
+    Raises:
+        DatabaseError: the database cannot be reached, is not empty, or refuses the dump.
+    """
+    where, plan = redact_url(url), plan_migrations(contents, packages)
+    if (await inspect_target(url)).has_data:
         raise DatabaseError(
-            f"database {redact_url(url)} refuses the data, and stays empty ({error}): it needs "
-            "the extension pgvector, free space, and a login that owns it"
-        ) from None
+            f"database {where} has the tables of a Kilocam already: name an empty one in "
+            "database.url"
+        )
+    await _discard_unfinished(url)
+    await bootstrap(url, secrets)
+    login = with_login(url, MIGRATE, secrets.password(MIGRATE))
+    connection = await connect(login, "kilocam-import", DUMP_LIMITS)
+    try:
+        with map_driver_errors(where):
+            await connection.execute(SESSION_SETTINGS)
+            await connection.execute(f"comment on schema {MAIN_SCHEMA} is '{UNFINISHED_IMPORT}'")
+            for schema, migrations in plan.items():
+                await migrate(login, SchemaLocation(schema=schema), migrations)
+            for table in contents.tables:
+                await _load_table(connection, table, folder)
+            await _continue_numbers(connection, contents)
+            await connection.execute(f"comment on schema {MAIN_SCHEMA} is null")
+    except DatabaseError as error:
+        raise DatabaseError(
+            f"database {where} has not taken all data ({error}): check that it has the extension "
+            "pgvector and free space"
+        ) from error
     finally:
         connection.terminate()
 
 
-async def _run_script(connection: "asyncpg.Connection[Any]", file: Path) -> None:
-    await connection.execute(
-        _ONLY_FOR_PSQL.sub("", await asyncio.to_thread(file.read_text, "utf-8"))
-    )
+@asynccontextmanager
+async def _administrator(url: str) -> AsyncIterator["asyncpg.Connection[Any]"]:
+    connection = await connect_or_create(url)
+    try:
+        with map_driver_errors(redact_url(url)):
+            yield connection
+    finally:
+        connection.terminate()
 
 
-async def _load_rows(connection: "asyncpg.Connection[Any]", file: BinaryIO) -> None:
-    """The section has a `COPY` with its rows for each table, and a line for each sequence."""
-    while line := file.readline().decode():
-        if copy := _COPY.fullmatch(line):
-            columns = [name.strip('"') for name in copy[5].split(", ")]
-            await connection.copy_to_table(
-                copy[4], schema_name=copy[2], columns=columns, source=_read_rows(file)
+async def _discard_unfinished(url: str) -> None:
+    async with _administrator(url) as connection:
+        schemas = await connection.fetch(_SQL["schemas"], UNFINISHED_IMPORT)
+        if not any(row["is_unfinished"] for row in schemas):
+            return
+        for table in await connection.fetch(_SQL["tables"]):
+            if table["parent"]:  # one by one, for the number of locks
+                await connection.execute(f"drop table {table['quoted']}")
+        names = ", ".join(f'"{row["name"]}"' for row in schemas)
+        await connection.execute(f"drop schema {names} cascade")
+
+
+async def _load_table(
+    connection: "asyncpg.Connection[Any]", table: DumpedTable, folder: Path
+) -> None:
+    if table.parent:
+        parent, day = f'"{table.schema_name}"."{table.parent}"', date.fromisoformat(table.name[-8:])
+        await connection.execute(_DATABASE_SQL["make_partition"], parent, day.isoformat())
+    if not table.row_count:
+        return
+    async with connection.transaction():
+        is_forced = await connection.fetchval(_SQL["is_forced"], str(table))
+        # COPY refuses row security, and triggers would count and publish the rows a second time.
+        await connection.execute(
+            f"alter table {table} no force row level security, disable trigger user;"
+            f"truncate {table}"
+        )
+        with gzip.open(rows_file(folder, table.schema_name, table.name), "rb") as file:
+            status = await connection.copy_to_table(
+                table.name, schema_name=table.schema_name, columns=table.columns, source=file
             )
-        elif line.startswith("SELECT "):
-            await connection.execute(line)
-        elif line.strip() and not line.startswith(("--", "SET ", "\\")):
-            raise DatabaseError(f"the dump has a statement that is not known: {line[:80]!r}")
+        if status != f"COPY {table.row_count}":
+            raise DatabaseError(f"table {table} should get {table.row_count} rows, not {status}")
+        await connection.execute(f"alter table {table} enable trigger user")
+        if is_forced:
+            await connection.execute(f"alter table {table} force row level security")
+    await connection.execute(f"analyze {table}")
 
 
-async def _read_rows(file: BinaryIO) -> AsyncIterator[bytes]:
-    chunk = bytearray()
-    while (row := file.readline()) not in (_END_OF_ROWS, b""):
-        chunk += row
-        if len(chunk) >= _CHUNK_BYTES:
-            yield bytes(chunk)
-            chunk.clear()
-    yield bytes(chunk)
+async def _continue_numbers(connection: "asyncpg.Connection[Any]", contents: DumpContents) -> None:
+    """Readers keep cursors, so new rows and changes must get higher numbers than the old ones."""
+    for name, value in contents.sequences.items():
+        await connection.execute(_SQL["set_sequence"], name, value)
+    for schema, number in contents.next_changes.items():
+        await connection.execute(
+            f'create or replace function "{schema}".changes_ahead() returns bigint language sql '
+            f"immutable parallel safe as 'select {number + _CHANGE_GAP}::bigint'"
+        )

@@ -107,3 +107,15 @@ select pg_snapshot_xmin(now.seen)::text::bigint as oldest,
                  usename, datname)
    from pg_stat_activity where backend_xid is not null order by age(backend_xid) desc limit 1) as who
 from (select pg_current_snapshot() as seen) as now;
+
+-- name: main_schema
+-- The comment on schema $1, and whether its list of migrations belongs to another role than $2.
+select obj_description(n.oid, 'pg_namespace') as comment, exists (
+  select from pg_class where relnamespace = n.oid and relname = 'migration'
+    and pg_get_userbyid(relowner) <> $2) as has_foreign_tables
+from pg_namespace n where nspname = $1;
+
+-- name: own_rights
+-- The login, and whether it has what `bootstrap` needs.
+select rolname::text, rolcreaterole, pg_has_role(datdba, 'usage') as owns_database
+from pg_roles, pg_database where rolname = current_user and datname = current_database();

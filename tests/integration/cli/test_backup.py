@@ -75,7 +75,7 @@ def test_backup_made_during_writes_restores_every_row_committed_before(place: Pa
     for path in (place / "backup").rglob("*"):
         assert stat.S_IMODE(path.stat().st_mode) & 0o077 == 0, path
     there = installed(place / "there")
-    assert restore_backup(there, read_backup(place / "backup"), replace=False) is None
+    assert restore_backup(there, read_backup(place / "backup"), replace=False).old_folder is None
     assert (
         there.data.restore_marker.exists()
     )  # so that numbers of changes go on behind those in use
@@ -100,7 +100,8 @@ def test_restore_needs_replace_for_existing_data_and_keeps_it(place: Path) -> No
     keys = here.data.keys.read_text()
     settings = place / "my.toml"
     settings.write_text("")
-    assert not make_backup(here, place / "backup", config=settings, footage=False).database
+    made = make_backup(here, place / "backup", config=settings, footage=False, own_database=False)
+    assert not made.database
     assert (place / "backup" / "kilocam.toml").exists()
     backup = read_backup(place / "backup")
     there = installed(place / "there", elsewhere)
@@ -109,7 +110,7 @@ def test_restore_needs_replace_for_existing_data_and_keeps_it(place: Path) -> No
     with pytest.raises(ConfigError, match="--replace"):
         restore_backup(there, backup, replace=False)
     assert there.data.keys.read_text() == others
-    aside = restore_backup(there, backup, replace=True)
+    aside = restore_backup(there, backup, replace=True).old_folder
     assert aside is not None
     assert (aside / "keys.json").read_text() == others
     assert there.data.keys.read_text() == keys

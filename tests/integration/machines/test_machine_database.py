@@ -9,7 +9,8 @@ from tests.fakes.whole_api import WholeApi, ok
 
 from kilocam.core.settings import CameraSettings
 from kilocam.database import ADMIN, SYSTEM, DatabaseError, DatabaseSecrets, has_other_keys
-from kilocam.database.dump_import import SECTIONS, import_dump
+from kilocam.database.dump_export import export_dump
+from kilocam.database.dump_import import import_dump
 from kilocam.database.exclusive_work import run_exclusively
 from kilocam.fleet import CameraInput, Fleet, FleetControl, Keyring
 
@@ -21,16 +22,11 @@ async def test_database_is_copied_only_into_an_empty_one(postgres, installation,
     async with installation.database() as database:
         camera = CameraInput(id="gate", url="rtsp://user:secret@host/1")
         await Fleet(database, keyring).set_declared_cameras("default", [camera], actor="\\.\n\tü")
-    for section in SECTIONS:
-        dumped = await asyncio.to_thread(
-            postgres.engine.run_client, "pg_dump", f"--section={section}",
-            f"--file={tmp_path / section}", "--exclude-schema=public", "--exclude-extension=*",
-            installation.name,
-        )  # fmt: skip
-        assert dumped.returncode == 0, dumped.stderr
+    dump = tmp_path / "dump"
+    contents = await export_dump(installation.url(ADMIN), fakes.SECRETS, dump)
     copy = fakes.Installation(postgres)
     postgres.copies.append(copy.name)
-    await import_dump(copy.url(ADMIN), fakes.SECRETS, tmp_path)
+    await import_dump(copy.url(ADMIN), fakes.SECRETS, dump, contents, fakes.ROOMS)
     async with copy.control() as control, copy.database() as database:
         assert await control.migrate() == []
         found = await FleetControl(control, Fleet(database, keyring), keyring).assignments()
@@ -39,7 +35,7 @@ async def test_database_is_copied_only_into_an_empty_one(postgres, installation,
     assert await has_other_keys(copy.url(ADMIN), strange)
     assert not await has_other_keys(copy.url(ADMIN), fakes.SECRETS)
     with pytest.raises(DatabaseError, match="empty one"):
-        await import_dump(copy.url(ADMIN), fakes.SECRETS, tmp_path)
+        await import_dump(copy.url(ADMIN), fakes.SECRETS, dump, contents, fakes.ROOMS)
 
 
 async def test_camera_that_is_no_longer_declared_meets_its_fate(installation, tmp_path):

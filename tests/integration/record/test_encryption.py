@@ -171,7 +171,7 @@ def test_restored_backup_reads_older_and_newer_footage(tmp_path: Path, open_log:
 
     here = installed("here")
     record(open_log, here.record_cipher, here.data.footage).close()
-    backup = make_backup(here, tmp_path / "backup", config=None, footage=True)
+    backup = make_backup(here, tmp_path / "backup", config=None, footage=True, own_database=False)
     restore_backup(installed("there"), backup, replace=False)
     assert read(open_local_archive(installed("there")), DOOR) == pieces(DOOR)
     newer = here.footage_keys.writing_key("newer")

@@ -17,22 +17,33 @@ from kilocam.roles.installation import Installation
 @config_option("Settings file of `kilocam up`; it is part of the backup.")
 @data_option()
 @click.option("--footage", is_flag=True, help="Add all recordings.")
-def backup(*, folder: Path, config: Path | None, data: Path, footage: bool) -> None:
+@click.option("--no-database", is_flag=True, help="Leave out the database of database.url.")
+def backup(
+    *, folder: Path, config: Path | None, data: Path, footage: bool, no_database: bool
+) -> None:
     """Write a backup into FOLDER, which must be new or empty. Kilocam can keep running.
 
     A backup holds cameras, events, rules, searches, tokens and keys. Keep it as safe as a password:
     with it anybody can read the passwords of the cameras. `kilocam restore` restores it.
+    The database is part of it, be it the embedded one or that of database.url.
 
     Recordings are part of it only with --footage. On the disk of the recordings they take hardly
     any space, because complete files become hard links.
     """
     settings = load_settings(config)
     installation = Installation(DataDir(data), settings)
-    made = make_backup(installation, folder, config=config, footage=footage)
-    if not made.database:
+    if no_database and not settings.database.url:
+        raise click.UsageError("--no-database needs database.url: name the settings with --config")
+    made = make_backup(
+        installation, folder, config=config, footage=footage, own_database=not no_database
+    )
+    if made.dump:
+        where = redact_url(settings.database.url)
+        click.echo(f"the database {where} is in this backup ({made.dump})", err=True)
+    elif not made.database:
         click.echo(
             f"the database {redact_url(settings.database.url)} is not in this backup: "
-            "back it up with pg_dump or with the tools of its provider",
+            "back it up on another machine, or with the tools of its provider",
             err=True,
         )
     if made.footage_bytes is None:

@@ -7,14 +7,15 @@ from pathlib import Path
 import click
 
 from kilocam.cli.options import config_option, data_option
-from kilocam.core import ConfigError, KilocamError
+from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.database import ADMIN, redact_url
-from kilocam.database.dump_import import SECTIONS, import_dump
-from kilocam.engines.postgres import DATABASE, EmbeddedPostgres
+from kilocam.database.dump_export import export_dump
+from kilocam.database.dump_import import import_dump
+from kilocam.engines.postgres import EmbeddedPostgres
 from kilocam.engines.postgres_backup import running_database
-from kilocam.roles.installation import Installation
+from kilocam.roles.installation import ROOMS, Installation
 from kilocam.supervisor.status import DataLock
 
 
@@ -40,22 +41,11 @@ def move_database(*, config: Path | None, data: Path) -> None:
     secrets = installation.database_secrets
     embedded = EmbeddedPostgres(folders.postgres, secrets.password(ADMIN))
     folders.open()
-    with DataLock(folders.run), tempfile.TemporaryDirectory(dir=folders.run) as dump:
+    with DataLock(folders.run), tempfile.TemporaryDirectory(dir=folders.run) as temporary:
+        dump = Path(temporary) / "dump"
         with running_database(embedded, folders.run / "postgres.log"):
-            _write_dump(embedded, Path(dump))
-        asyncio.run(import_dump(url, secrets, Path(dump)))
+            contents = asyncio.run(export_dump(embedded.url, secrets, dump))
+        asyncio.run(import_dump(url, secrets, dump, contents, ROOMS))
+        embedded.moved_marker.touch()
         folders.restore_marker.touch()  # numbers of changes must go on from the old ones
     click.echo(f"the database is copied to {redact_url(url)}; start Kilocam with these settings")
-
-
-def _write_dump(embedded: EmbeddedPostgres, folder: Path) -> None:
-    for section in SECTIONS:
-        dumped = embedded.run_client(
-            "pg_dump", f"--section={section}", f"--file={folder / section}", "--encoding=UTF8",
-            "--exclude-schema=public", "--exclude-extension=*", "--no-password", DATABASE,
-        )  # fmt: skip
-        if dumped.returncode != 0:
-            errors = dumped.stderr.strip().splitlines() or [f"exit status {dumped.returncode}"]
-            raise KilocamError(
-                f"the embedded database cannot be written to {folder} ({errors[-1]}): free space"
-            )

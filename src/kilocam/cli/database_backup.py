@@ -1,0 +1,95 @@
+"""The part of a backup and of a restore that concerns the database of `database.url`."""
+
+import asyncio
+from dataclasses import dataclass
+from pathlib import Path
+
+from kilocam.core import ConfigError, KilocamError
+from kilocam.database import DatabaseError, redact_url
+from kilocam.database.dump import DumpContents, read_dump
+from kilocam.database.dump_export import export_dump
+from kilocam.database.dump_import import (
+    import_dump,
+    inspect_target,
+    plan_migrations,
+    set_data_aside,
+)
+from kilocam.roles.installation import ROOMS, Installation
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DatabaseRestore:
+    """A checked dump, and the database that is going to get it."""
+
+    folder: Path
+    contents: DumpContents
+    replaces_data: bool
+
+    def run(self, installation: Installation) -> list[str]:
+        """Load the dump; returns the schemas to which old data was moved.
+
+        Raises:
+            DatabaseError: the database cannot be reached, or refuses the dump.
+        """
+        url, secrets = installation.settings.database.url, installation.database_secrets
+        aside = asyncio.run(set_data_aside(url)) if self.replaces_data else []
+        try:
+            asyncio.run(import_dump(url, secrets, self.folder, self.contents, ROOMS))
+        except DatabaseError as error:
+            old = f"; its old data is in schema {', '.join(aside)}" if aside else ""
+            raise DatabaseError(
+                f"the database is not restored: {error}; then restore again with --replace{old}"
+            ) from error
+        return aside
+
+
+def back_up_own_database(installation: Installation, folder: Path) -> DumpContents:
+    """Write a dump into the new `folder`; raises `KilocamError`."""
+    url = installation.settings.database.url
+    try:
+        return asyncio.run(export_dump(url, installation.database_secrets, folder))
+    except DatabaseError as error:
+        raise KilocamError(
+            f"no backup was made: {error}. --no-database makes one without the database"
+        ) from error
+
+
+def plan_database_restore(url: str, dump: Path | None, *, replace: bool) -> DatabaseRestore | None:
+    """Check dump and database before anything is changed; None if the database keeps its data.
+
+    `dump` is None for a backup of the embedded database.
+
+    Raises:
+        ConfigError: the database cannot get this backup.
+        DatabaseError: the dump is damaged or too new, or the database cannot be reached.
+    """
+    where, target = redact_url(url), asyncio.run(inspect_target(url))
+    if dump is None:
+        if target.has_data:
+            return None
+        raise ConfigError(
+            f"this backup has an embedded database, and database {where} is empty: restore it "
+            "without database.url, then run `kilocam move-database`"
+        )
+    contents = read_dump(dump)
+    if target.has_data and not replace:
+        if target.key_ids == contents.key_ids:  # only a machine is replaced
+            return None
+        raise ConfigError(
+            f"database {where} has the data of another Kilocam: name an empty one in "
+            "database.url, or replace the data with --replace"
+        )
+    if target.is_in_use:
+        raise ConfigError(
+            f"database {where} is in use: stop Kilocam on all machines, or restore only the files "
+            "of this machine with --no-database"
+        )
+    plan_migrations(contents, ROOMS)
+    return DatabaseRestore(folder=dump, contents=contents, replaces_data=target.has_data)
+
+
+def describe_dump(contents: DumpContents) -> str:
+    """The numbers by which a user sees that a dump is not empty."""
+    rows = sum(table.row_count for table in contents.tables)
+    cameras, events = contents.row_count("camera"), contents.row_count("event")
+    return f"cameras: {cameras}, events: {events}, rows in all: {rows}"
