@@ -4,10 +4,10 @@ from dataclasses import replace
 from datetime import UTC
 
 import pytest
+from tests.fakes.clock import FakeClock
 from tests.fakes.whole_api import ok
 
 from kilocam.core import now_us
-from kilocam.core.clock import FakeClock
 from kilocam.machines import MachineState, MachineStates
 from kilocam.notifications.message import compose_message
 from kilocam.roles.machine_admin import MachineAdmin
