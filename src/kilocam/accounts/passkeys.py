@@ -35,6 +35,18 @@ class Passkeys:
         claims = {"id": secrets.token_hex(16)}
         return self._sessions.sign("passkey", claims, now_us() + _CHALLENGE_US)
 
+    async def user_handle(self, tenant: str, user_id: str) -> str:
+        """The user handle for the passkeys of a user (WebAuthn section 14.6.1).
+
+        It is random: an authenticator keeps one passkey for each site and handle, and users of
+        two tenants can have the same name and id.
+        """
+
+        def edit(user: User) -> User:
+            return user.replace(passkey_handle=user.passkey_handle or secrets.token_urlsafe(32))
+
+        return (await self._directory.change(tenant, user_id, edit)).passkey_handle
+
     async def add(
         self, tenant: str, user_id: str, name: str, challenge: str, credential: dict[str, Any]
     ) -> User:
@@ -63,7 +75,7 @@ class Passkeys:
         return await self._directory.change(tenant, user_id, edit)
 
     async def sign_in(self, challenge: str, credential: dict[str, Any]) -> Principal:
-        """Check a signature. The user handle of a passkey is the id of its user."""
+        """Check a signature."""
         from webauthn import helpers, verify_authentication_response
 
         with _refusal():
@@ -80,11 +92,12 @@ class Passkeys:
         await self._use(challenge)
         return self._directory.admit(tenant, user.id, user.stamp)
 
-    def _find(self, user_id: str, passkey_id: str) -> tuple[str, User, Passkey]:
+    def _find(self, handle: str, passkey_id: str) -> tuple[str, User, Passkey]:
+        """Passkeys that were made without `user_handle` have the id of their user as handle."""
         for tenant in self._directory.tenants():
-            if user := self._directory.users(tenant).get(user_id):
+            for user in self._directory.users(tenant).values():
                 for passkey in user.passkeys:
-                    if passkey.id == passkey_id:
+                    if passkey.id == passkey_id and handle in {user.passkey_handle, user.id} - {""}:
                         return tenant, user, passkey
         raise Unauthenticated("this passkey is unknown here: sign in with your password")
 

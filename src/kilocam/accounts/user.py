@@ -53,6 +53,8 @@ class User(Document):
     code_key: str = Field(default="", repr=False)
     """Encrypted key of the one-time codes; empty if the password is enough."""
     passkeys: tuple[Passkey, ...] = ()
+    passkey_handle: str = ""
+    """Stands for the user in authenticators; empty until the user begins to add a passkey."""
     invitation_hash: str = Field(default="", repr=False)
     invited_until_us: int = 0
 

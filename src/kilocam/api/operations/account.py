@@ -47,8 +47,14 @@ class PasskeyAnswer(ApiModel):
     credential: Annotated[dict[str, Any], Field(description="`PublicKeyCredential` as JSON.")]
 
 
+class PasskeyHandleOut(ApiModel):
+    """What an authenticator needs to make a passkey."""
+
+    user_handle: Annotated[str, Field(description="For `user.id` of WebAuthn, as UTF-8.")]
+
+
 class AddPasskey(Confirmed, PasskeyAnswer):
-    """A new passkey; its user handle must be the id of the user."""
+    """A new passkey; its user handle comes from `prepare_passkey`."""
 
     name: DisplayName
 
@@ -98,6 +104,11 @@ class AccountOperations:
             takes=SetCodeKey, gives=UserOut, call=self.set_code_key,
         ))  # fmt: skip
         add(Operation(
+            name="prepare_passkey", summary="Get the user handle for your passkeys.",
+            method="POST", path="/v1/account/passkey-handle", needs=Role.VIEWER,
+            takes=Nothing, gives=PasskeyHandleOut, call=self.prepare_passkey, reach=Reach.PERMITTED,
+        ))  # fmt: skip
+        add(Operation(
             name="add_passkey", summary="Add a passkey.",
             method="POST", path="/v1/account/passkeys", needs=Role.VIEWER, reach=Reach.PERMITTED,
             takes=AddPasskey, gives=UserOut, call=self.add_passkey, status=201,
@@ -129,6 +140,11 @@ class AccountOperations:
         return user_out(
             await self._credentials.set_code_key(caller.tenant, id_, given.key, given.code)
         )
+
+    async def prepare_passkey(self, caller: Caller, _given: Nothing) -> PasskeyHandleOut:
+        """The handle, which is made at the first call."""
+        handle = await self._passkeys.user_handle(caller.tenant, self._user(caller).id)
+        return PasskeyHandleOut(user_handle=handle)
 
     async def add_passkey(self, caller: Caller, given: AddPasskey) -> UserOut:
         """Store a passkey."""
