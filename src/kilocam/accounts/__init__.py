@@ -7,7 +7,8 @@ Start reading at: `user.py`, then `directory.py`.
 
 from kilocam.accounts.credentials import Credentials
 from kilocam.accounts.directory import UserDirectory
-from kilocam.accounts.oidc import OidcClient, ProviderFailed
+from kilocam.accounts.oidc import OidcClient
+from kilocam.accounts.oidc_provider import ProviderFailed
 from kilocam.accounts.passkeys import Passkeys
 from kilocam.accounts.passwords import hash_password, verify_password
 from kilocam.accounts.user import Grant, User, UserRole, user_id

@@ -3,39 +3,42 @@
 The provider's configuration and keys are read at each sign-in, so a rotated key works at once.
 """
 
-import asyncio
 import base64
 import hashlib
 import json
+import logging
 import secrets
-from collections.abc import Mapping
-from typing import Any
-from urllib.parse import quote_plus, urlencode
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from urllib.parse import urlencode
 
 from blake3 import blake3
 
 from kilocam.accounts.directory import UserDirectory
+from kilocam.accounts.oidc_groups import (
+    explain_missing_groups,
+    find_groups,
+    has_too_many_groups,
+    list_names,
+)
+from kilocam.accounts.oidc_provider import Json, OidcProvider, ProviderFailed, provider_refusal
 from kilocam.accounts.user import Grant, User
-from kilocam.core import KilocamError, now_us
+from kilocam.core import now_us
 from kilocam.core.settings import OidcSettings
 from kilocam.fleet import Principal, SessionManager, Unauthenticated
 
 _FLOW_US = 600_000_000
-_TIMEOUT_S = 15
-_MAX_ANSWER_BYTES = 1 << 20
-_ALGORITHMS = ["RS256", "RS384", "RS512", "PS256", "ES256", "ES384", "ES512", "EdDSA"]
-_ENDPOINTS = ("issuer", "authorization_endpoint", "token_endpoint", "jwks_uri")
-_Json = dict[str, Any]
+_log = logging.getLogger(__name__)
 
 
-class ProviderFailed(KilocamError):
-    """The provider does not answer, or not as it should."""
+@dataclass(frozen=True, slots=True)
+class OidcSignIn:
+    """A user who has signed in, the end of the session, and the token for `sign_out_url`."""
 
-    def __init__(self, reason: str) -> None:
-        super().__init__(
-            f"the sign-in provider {reason}: try again later, or ask an administrator to check "
-            "the settings in [oidc]"
-        )
+    principal: Principal
+    until_us: int
+    id_token: str = field(repr=False)
 
 
 class OidcClient:
@@ -52,99 +55,103 @@ class OidcClient:
         """The provider's sign-in page, and a text that the browser must keep for `finish`."""
         flow = {name: secrets.token_urlsafe(32) for name in ("state", "nonce", "verifier")}
         challenge = base64.urlsafe_b64encode(hashlib.sha256(flow["verifier"].encode()).digest())
+        with _log_failure():
+            provider = await OidcProvider.discover(self._settings)
         url = _with_query(
-            (await self._discover())["authorization_endpoint"],
+            provider.configuration["authorization_endpoint"],
             response_type="code", client_id=self._settings.client_id, scope=self._settings.scopes,
             redirect_uri=redirect_uri, state=flow["state"], nonce=flow["nonce"],
             code_challenge=challenge.decode().rstrip("="), code_challenge_method="S256",
         )  # fmt: skip
         return url, self._sessions.sign("oidc", flow, now_us() + _FLOW_US)
 
-    async def finish(
-        self, redirect_uri: str, kept: str, answer: Mapping[str, str]
-    ) -> tuple[Principal, int]:
-        """The user for the query with which the browser returned, and the end of the session."""
+    async def finish(self, redirect_uri: str, kept: str, answer: Mapping[str, str]) -> OidcSignIn:
+        """Sign in with the query with which the browser returned."""
         flow = self._sessions.read("oidc", kept)
+        # First, so that strangers cannot choose the text of an error.
         if answer.get("state") != flow["state"]:
             raise Unauthenticated("this sign-in was begun in another window: try again")
-        if "code" not in answer:
-            raise Unauthenticated("the provider refused the sign-in: try again")
-        provider = await self._discover()
-        tokens = await self._redeem(
-            provider, code=answer["code"], redirect_uri=redirect_uri, code_verifier=flow["verifier"]
-        )
-        claims = await self._verify(provider, str(tokens.get("id_token")))
-        if claims.get("nonce") != flow["nonce"]:
-            raise ProviderFailed("answered another sign-in")
-        if self._settings.groups_claim not in claims and "userinfo_endpoint" in provider:
-            bearer = {"Authorization": f"Bearer {tokens.get('access_token')}"}
-            more = await _request("GET", provider["userinfo_endpoint"], headers=bearer)
-            if more.get("sub") == claims["sub"]:  # OpenID Connect Core section 5.3.2
-                claims = more | claims
-        return await self._admit(claims), now_us() + self._settings.session
+        with _log_failure():
+            if "code" not in answer:
+                raise provider_refusal("refused the sign-in", answer)
+            provider = await OidcProvider.discover(self._settings)
+            tokens = await provider.redeem(
+                code=answer["code"], redirect_uri=redirect_uri, code_verifier=flow["verifier"]
+            )
+            if not isinstance(id_token := tokens.get("id_token"), str):
+                remedy = "ask an administrator to add openid to oidc.scopes"
+                raise ProviderFailed("sent no ID token", remedy)
+            claims = await provider.verify_id_token(id_token)
+            if claims.get("nonce") != flow["nonce"]:
+                raise ProviderFailed("answered another sign-in")
+            claims, groups = await self._read_groups(
+                provider, claims, str(tokens.get("access_token"))
+            )
+        principal = await self._admit(claims, groups)
+        return OidcSignIn(principal, now_us() + self._settings.session, id_token)
 
-    async def sign_out_url(self, back: str) -> str:
-        """The page that ends the session at the provider; `back` if it has none."""
-        if endpoint := (await self._discover()).get("end_session_endpoint"):
-            client_id = self._settings.client_id
-            return _with_query(endpoint, client_id=client_id, post_logout_redirect_uri=back)
+    async def sign_out_url(self, back: str, id_token: str) -> str:
+        """The page that ends the session at the provider; `back` if it has none.
+
+        Without the ID token, providers may refuse to lead back (RP-Initiated Logout section 3).
+        """
+        with _log_failure():
+            provider = await OidcProvider.discover(self._settings)
+        if endpoint := provider.configuration.get("end_session_endpoint"):
+            more = {"id_token_hint": id_token, "post_logout_redirect_uri": back} if id_token else {}
+            return _with_query(endpoint, client_id=self._settings.client_id, **more)
         return back
 
-    async def _discover(self) -> _Json:
-        issuer = self._settings.issuer.rstrip("/")
-        found = await _request("GET", f"{issuer}/.well-known/openid-configuration")
-        if not all(isinstance(found.get(name), str) for name in _ENDPOINTS):
-            raise ProviderFailed("sent an incomplete configuration")
-        if found["issuer"].rstrip("/") != issuer:
-            raise ProviderFailed(f"names another issuer, {found['issuer'][:200]!r}")
-        return found
+    async def _read_groups(
+        self, provider: OidcProvider, claims: Json, access_token: str
+    ) -> tuple[Json, list[str] | None]:
+        """All claims, and the groups of the ID token, else of UserInfo or of the access token."""
+        name, failure = self._settings.groups_claim, None
+        groups = find_groups(claims, name)
+        for read in (provider.read_userinfo, provider.read_access_token):
+            if groups is not None:
+                break
+            try:
+                more = await read(access_token)
+            except ProviderFailed as error:
+                more, failure = {}, error
+            if more.get("sub") == claims["sub"]:  # OpenID Connect Core section 5.3.2
+                claims, groups = more | claims, find_groups(more, name)
+        if groups is None and failure and not has_too_many_groups(claims, name):
+            raise failure
+        return claims, groups
 
-    async def _redeem(self, provider: _Json, **form: str) -> _Json:
-        client_id, secret = self._settings.client_id, self._settings.client_secret
-        form["grant_type"], login = "authorization_code", None
-        methods = provider.get("token_endpoint_auth_methods_supported") or ["client_secret_basic"]
-        if secret and "client_secret_basic" in methods:
-            login = (quote_plus(client_id), quote_plus(secret))  # RFC 6749 section 2.3.1
-        else:
-            form |= {"client_id": client_id} | ({"client_secret": secret} if secret else {})
-        return await _request("POST", provider["token_endpoint"], data=form, auth=login)
+    async def _admit(self, claims: Json, groups: list[str] | None) -> Principal:
+        """Store the user with the permissions of the groups; an unchanged one needs no database.
 
-    async def _verify(self, provider: _Json, token: str) -> _Json:
-        """The claims of an ID token (OpenID Connect Core section 3.1.3.7)."""
-        import jwt  # only installations with a provider load it
-
-        published = await _request("GET", provider["jwks_uri"])
-        try:
-            keys = jwt.PyJWKSet.from_dict(published)
-            key_id = jwt.get_unverified_header(token).get("kid")
-            return jwt.decode(
-                token, (keys[key_id] if key_id else keys.keys[0]).key, _ALGORITHMS,
-                audience=self._settings.client_id, issuer=provider["issuer"], leeway=60,
-                options={"require": ["exp", "sub"]},
-            )  # fmt: skip
-        except (jwt.PyJWTError, KeyError, TypeError) as error:
-            raise ProviderFailed(f"sent a token that is not valid ({error})") from None
-
-    async def _admit(self, claims: _Json) -> Principal:
-        """Store the user with the permissions of the groups; an unchanged one needs no database."""
-        tenant, values = self._settings.tenant, self._user_values(claims)
+        Providers omit the claim of a user without groups, so a missing one removes all roles.
+        They stay if the provider says that it left groups out.
+        """
+        tenant, values = self._settings.tenant, self._user_values(claims, groups or [])
         id_ = "oidc-" + blake3(json.dumps([claims["iss"], claims["sub"]]).encode()).hexdigest(12)
-        allowed = values["role"] or values["grants"]
+        is_known = groups is not None or not has_too_many_groups(
+            claims, self._settings.groups_claim
+        )
         user = self._directory.users(tenant).get(id_)
-        if user is not None and user != user.replace(**values):
+        if is_known and user is not None and user != user.replace(**values):
             user = await self._directory.change(tenant, id_, lambda old: old.replace(**values))
-        if not allowed:
-            raise Unauthenticated(
-                "none of your groups has a role here: ask an administrator to add one to oidc.roles"
-            )
+        if not (values["role"] or values["grants"]):
+            _log.warning("%r is refused: %s", values["name"], self._explain(claims, groups, 4000))
+            raise Unauthenticated(self._explain(claims, groups, 250))
         if user is None:
             user = User(id=id_, kind="oidc", **values)
             await self._directory.add(tenant, user, actor="oidc")
         return self._directory.admit(tenant, id_, user.stamp)
 
-    def _user_values(self, claims: _Json) -> _Json:
-        groups = claims.get(self._settings.groups_claim)
-        groups = groups if isinstance(groups, list) else [groups]
+    def _explain(self, claims: Json, groups: list[str] | None, max_length: int) -> str:
+        if groups is None:
+            return explain_missing_groups(claims, self._settings.groups_claim)
+        return (
+            "none of your groups has a role here: ask an administrator to add one to oidc.roles. "
+            f"The provider sent these groups: {list_names(groups, max_length)}"
+        )
+
+    def _user_values(self, claims: Json, groups: list[str]) -> Json:
         roles = [role for group, role in self._settings.roles.items() if group in groups]
         name = next(filter(None, map(claims.get, ("name", "preferred_username", "email"))), "")
         return {
@@ -162,25 +169,10 @@ def _with_query(url: str, **query: str) -> str:
     return f"{url}{'&' if '?' in url else '?'}{urlencode(query)}"
 
 
-async def _request(method: str, url: str, **options: Any) -> _Json:
-    """A JSON object from the provider; `options` are those of the HTTP client."""
-    import httpx2  # only installations with a provider load it
-
-    body = bytearray()
+@contextmanager
+def _log_failure() -> Iterator[None]:
     try:
-        async with (
-            asyncio.timeout(_TIMEOUT_S),
-            httpx2.AsyncClient(timeout=_TIMEOUT_S) as client,
-            client.stream(method, url, **options) as answer,
-        ):
-            if not answer.is_success:
-                raise ProviderFailed(f"answered {answer.status_code} at {answer.url.path}")
-            async for chunk in answer.aiter_bytes():
-                body += chunk
-                if len(body) > _MAX_ANSWER_BYTES:
-                    raise ProviderFailed("sent too long an answer")
-        return dict(json.loads(body))
-    except (httpx2.HTTPError, httpx2.InvalidURL, TimeoutError):
-        raise ProviderFailed("cannot be reached") from None
-    except (ValueError, TypeError):
-        raise ProviderFailed("sent no JSON object") from None
+        yield
+    except ProviderFailed as error:
+        _log.warning("%s", error)
+        raise

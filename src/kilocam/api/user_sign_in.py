@@ -29,6 +29,10 @@ from kilocam.fleet.sessions import LINK_US
 
 _OIDC = "/v1/session/oidc"
 _FLOW_COOKIE = "kilocam_oidc"
+_END = f"{_OIDC}/end"
+_ID_TOKEN_COOKIE = "kilocam_id_token"  # noqa: S105 - a name
+_MAX_COOKIE_BYTES = 2600
+"""By default, nginx refuses an answer with more than 4 KiB of headers."""
 _PROBLEM_COOKIE = "kilocam_problem"
 """Tells the page why a sign-in failed. In the address, strangers could choose the text."""
 
@@ -164,24 +168,27 @@ class UserSignInRoutes:
     async def _finish(self, request: Request) -> Response:
         flow = request.cookies.get(_FLOW_COOKIE, "")
         try:
-            principal, until_us = await self._provider().finish(
+            done = await self._provider().finish(
                 self._url(request, f"{_OIDC}/callback"), flow, request.query_params
             )
             response = RedirectResponse("/", 303)
-            cookie = self.sessions.issue(principal, until_us=until_us)
+            cookie = self.sessions.issue(done.principal, until_us=done.until_us)
             self.identity.sign_in(request, response, cookie, "OpenID Connect")
+            kept = done.id_token if len(done.id_token) <= _MAX_COOKIE_BYTES else ""
+            set_private_cookie(request, response, _ID_TOKEN_COOKIE, kept, done.until_us, path=_END)
         except KilocamError as error:
             response = _back_to_page(error)
         response.delete_cookie(_FLOW_COOKIE, _OIDC)
         return response
 
     async def _end(self, request: Request) -> Response:
+        back, id_token = self._url(request, "/"), request.cookies.get(_ID_TOKEN_COOKIE, "")
         try:
-            return RedirectResponse(
-                await self._provider().sign_out_url(self._url(request, "/")), 303
-            )
+            response = RedirectResponse(await self._provider().sign_out_url(back, id_token), 303)
         except KilocamError as error:
-            return _back_to_page(error)
+            response = _back_to_page(error)
+        response.delete_cookie(_ID_TOKEN_COOKIE, _END)
+        return response
 
     def _provider(self) -> OidcClient:
         if self.oidc is None:
@@ -194,5 +201,7 @@ class UserSignInRoutes:
 
 def _back_to_page(error: KilocamError) -> RedirectResponse:
     response = RedirectResponse("/", 303)
-    response.set_cookie(_PROBLEM_COOKIE, quote(str(error)[:600], safe=""), max_age=60)
+    # Quoting makes three bytes of one.
+    text = str(error).encode(errors="replace")[: _MAX_COOKIE_BYTES // 3].decode(errors="ignore")
+    response.set_cookie(_PROBLEM_COOKIE, quote(text, safe=""), max_age=60)
     return response
