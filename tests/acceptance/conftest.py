@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import re
 import signal
 import socket
@@ -9,9 +10,10 @@ import subprocess
 import sys
 import threading
 import time
+import tty
 from collections.abc import Callable, Coroutine, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeVar
@@ -51,17 +53,20 @@ class KilocamProcess:
 
     def __init__(self, arguments: list[str], log: Path) -> None:
         self._log = log
-        with log.open("wb") as errors:
+        # Only a terminal outside of a pod gets a sign-in link.
+        self._screen, terminal = os.openpty()
+        tty.setraw(terminal)
+        env = {name: each for name, each in os.environ.items() if name != "KUBERNETES_SERVICE_HOST"}
+        with log.open("wb") as errors, os.fdopen(terminal, "wb") as output:
             self._process = subprocess.Popen(
-                [*_KILOCAM, *arguments], stdout=subprocess.PIPE, stderr=errors, text=True
+                [*_KILOCAM, *arguments], stdout=output, stderr=errors, env=env
             )
         self._lines: list[str] = []
         self._reader = threading.Thread(target=self._read)
         self._reader.start()
 
     def _read(self) -> None:
-        assert self._process.stdout is not None
-        with self._process.stdout as out:
+        with os.fdopen(self._screen) as out, suppress(OSError):  # a closed terminal gives EIO
             self._lines.extend(iter(out.readline, ""))
 
     def wait_line(self, pattern: str) -> str:
