@@ -141,8 +141,7 @@ class CaseOperations:
     async def _check_request(self, caller: Caller, given: KeepFootage) -> None:
         for camera in given.cameras:
             caller.for_camera(camera).need(Role.OPERATOR, "keep_footage", reach=Reach.CAMERA)
-        if not 0 < min(given.end, now_us()) - given.start <= _MAX_CLIP_US:
-            raise InvalidField("to", "choose a start in the past, and an end up to an hour later")
+        _check_times(given.start, given.end)
         if bool(given.id) == bool(given.name):
             raise InvalidField("name", "give either a name for a new case, or an existing case")
         if given.id:
@@ -259,6 +258,21 @@ class CaseOperations:
             return case
 
         return await self._documents.change(caller.tenant, Case, id_, checked_edit)
+
+
+def _check_times(start_us: int, end_us: int) -> None:
+    if end_us == start_us:
+        raise InvalidField(
+            "to",
+            "the end equals the start, as in an event of one picture: add some seconds before "
+            "and after it",
+        )
+    if end_us < start_us:
+        raise InvalidField("to", "the end is before the start: choose a later end")
+    if start_us >= now_us():
+        raise InvalidField("to", "the start is in the future: choose a start in the past")
+    if min(end_us, now_us()) - start_us > _MAX_CLIP_US:
+        raise InvalidField("to", "a clip lasts up to an hour: keep a longer time in several parts")
 
 
 def _author(caller: Caller) -> str:
