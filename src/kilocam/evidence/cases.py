@@ -58,6 +58,11 @@ class ShareLink(BaseModel):
     expires_us: int
     secret_hash: str = Field(repr=False)
     password_hash: str = Field(repr=False)
+    author: str = ""
+    """Name of the user or token that made it. Older links name nobody."""
+    author_subject: str = ""
+    author_tenant: str = ""
+    """A token of the installation belongs to another tenant than the case."""
 
 
 class Case(Document):
