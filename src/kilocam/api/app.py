@@ -9,7 +9,7 @@ from datetime import UTC, tzinfo
 from pathlib import Path
 from typing import Any
 
-from fastapi import FastAPI
+from fastapi import Depends, FastAPI
 from starlette.requests import Request
 from starlette.responses import FileResponse, JSONResponse, PlainTextResponse, Response
 from starlette.staticfiles import StaticFiles
@@ -30,7 +30,7 @@ from kilocam.api.middleware import (
     GzipRequestMiddleware,
     HeadRequestMiddleware,
 )
-from kilocam.api.openapi import PROBLEM_RESPONSE, openapi_document
+from kilocam.api.openapi import PROBLEM_RESPONSE, OpenApiDocument
 from kilocam.api.operations.camera_controls import CONTROL_PROBLEMS
 from kilocam.api.operations.events import EVENT_PROBLEMS
 from kilocam.api.operations.outputs import OUTPUT_PROBLEMS
@@ -40,11 +40,13 @@ from kilocam.api.problems import Problem, ProblemTranslator, install_error_handl
 from kilocam.api.rate_limit import RateLimit
 from kilocam.api.rest import mount_operations
 from kilocam.api.sign_in import mount_sign_in
+from kilocam.api.text_limits import RequestTextLimits
 from kilocam.api.whep import mount_whep
 from kilocam.core import CameraKey, KilocamError
 from kilocam.core.metrics import Metrics, collect_metrics
 from kilocam.evidence import ClipUnavailable
 from kilocam.fleet import (
+    DEFAULT_TENANT,
     SYSTEM,
     AuditLog,
     DecryptionFailed,
@@ -170,6 +172,8 @@ def make_app(services: ApiServices) -> FastAPI:
         redirect_slashes=False,
         responses={"default": PROBLEM_RESPONSE},
     )
+    document = OpenApiDocument(app)
+    app.router.dependencies.append(Depends(RequestTextLimits(document.get)))
     translator = ProblemTranslator(PROBLEMS)
     identity = services.identity
     install_error_handlers(app, translator)
@@ -181,6 +185,7 @@ def make_app(services: ApiServices) -> FastAPI:
     app.add_middleware(AccessLogMiddleware, meter=RequestMetrics(services.metrics))
     _mount_serving(app, services.drain)
     _mount_health(app, identity, services.health)
+    _mount_openapi(app, identity, document)
     mount_sign_in(
         app, services.tokens, services.sessions, identity, services.limit, zone=services.zone
     )
@@ -263,8 +268,8 @@ def _mount_health(app: FastAPI, identity: CallerAuthenticator, health: HealthSou
         text = await asyncio.to_thread(collect)
         return PlainTextResponse(text, media_type="text/plain; version=0.0.4; charset=utf-8")
 
-    document_lock = asyncio.Lock()
 
+def _mount_openapi(app: FastAPI, identity: CallerAuthenticator, document: OpenApiDocument) -> None:
     @app.get(
         "/v1/openapi.json",
         operation_id="openapi",
@@ -273,18 +278,23 @@ def _mount_health(app: FastAPI, identity: CallerAuthenticator, health: HealthSou
     )
     async def openapi(request: Request) -> Response:
         await identity.caller(request)
-        async with document_lock:  # the first call takes a second
-            return JSONResponse(await asyncio.to_thread(openapi_document, app))
+        return JSONResponse(await document.get())
 
 
 def filter_metrics(tenant: str, text: str, outputs: Mapping[str, str]) -> str:
-    """The metrics without those of other tenants' outputs."""
+    """The metrics of a tenant's own outputs; `default` also gets those of the installation."""
+    lines = text.splitlines(keepends=True)
 
     def shown(line: str) -> bool:
         found = _OUTPUT.search(line)
-        return found is None or outputs.get(found[1]) == tenant
+        return outputs.get(found[1]) == tenant if found else tenant == DEFAULT_TENANT
 
-    return "".join(line for line in text.splitlines(keepends=True) if shown(line))
+    names = {line.partition("{")[0] for line in lines if shown(line)}
+    return "".join(
+        line
+        for line in lines
+        if shown(line) or (line.startswith(("# HELP ", "# TYPE ")) and line.split()[2] in names)
+    )
 
 
 _OUTPUT = re.compile(r'^[^#].*[{,]stream="([^"]*)"')
@@ -293,7 +303,7 @@ _OUTPUT = re.compile(r'^[^#].*[{,]stream="([^"]*)"')
 def _mount_hls_segments(app: FastAPI, playback: Playback, limit: RateLimit) -> None:
     """Serve segments of playlists, without authentication and without the database.
 
-    Their URLs contain the permission, and caches may store them.
+    Their URLs contain the permission, and caches may store them until it ends.
     """
 
     @app.get(
@@ -310,7 +320,8 @@ def _mount_hls_segments(app: FastAPI, playback: Playback, limit: RateLimit) -> N
     ) -> Response:
         limit.take(client_address(request))
         data = await playback.media(token, CameraKey(tenant, camera), name)
-        return Response(data, media_type="video/mp4", headers={"Cache-Control": _CACHE_FOREVER})
+        caching = f"public, max-age={playback.seconds_left(token)}, immutable"
+        return Response(data, media_type="video/mp4", headers={"Cache-Control": caching})
 
 
 class _Assets(StaticFiles):

@@ -9,17 +9,24 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, TypeVar
 
-from pydantic import BaseModel, ValidationError
+from pydantic import BaseModel, GetJsonSchemaHandler, ValidationError
 from pydantic.fields import FieldInfo
+from pydantic_core import CoreSchema
 
 from kilocam.api.catalogue import Caller, Operation
 from kilocam.api.problems import Problem, validation_problem
+from kilocam.api.text_limits import MAX_LONG_TEXT_LENGTH, Schema, check_text_lengths
 from kilocam.core import ConfigError, format_time, parse_duration
 from kilocam.fleet import InvalidField
 
 
 class _Repeatable:
     """Marks a field that holds names separated by commas."""
+
+    def __get_pydantic_json_schema__(
+        self, schema: CoreSchema, handler: GetJsonSchemaHandler
+    ) -> Schema:
+        return {"maxLength": MAX_LONG_TEXT_LENGTH, **handler(schema)}
 
 
 REPEATABLE: Final = _Repeatable()
@@ -133,6 +140,7 @@ def parse_input(takes: type[_M], given: Mapping[str, Any]) -> _M:
     Raises:
         Problem: it is not valid.
     """
+    check_text_lengths(given, takes.model_json_schema)
     try:
         return takes.model_validate(dict(given), by_alias=True, by_name=False)
     except ValidationError as error:

@@ -45,6 +45,7 @@ from kilocam import __version__
 from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Operation, close_body
 from kilocam.api.input_checks import call_operation, read_query
 from kilocam.api.problems import Problem, ProblemTranslator
+from kilocam.api.text_limits import add_text_limits
 
 SCHEME = "kilocam://"
 MAX_TEXT_BYTES = 256 << 10
@@ -217,7 +218,7 @@ def _tool(operation: _Op) -> Tool:
     return Tool(
         name=operation.name,
         description=_description(operation),
-        input_schema=operation.takes.model_json_schema(by_alias=True),
+        input_schema=add_text_limits(operation.takes.model_json_schema(by_alias=True)),
         output_schema=output,
         annotations=_READS,
     )

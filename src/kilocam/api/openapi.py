@@ -1,9 +1,10 @@
 """The OpenAPI document, completed for generated clients.
 
 FastAPI describes operations, inputs and answers. This module adds authentication, the parameter
-`tenant` and the schema of problems.
+`tenant`, the length limits of text and the schema of problems.
 """
 
+import asyncio
 from collections.abc import Iterator
 from typing import Any
 
@@ -12,6 +13,7 @@ from pydantic import BaseModel
 
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.api.problems import CONTENT_TYPE
+from kilocam.api.text_limits import MAX_TEXT_LENGTH, add_text_limits
 
 JsonObject = dict[str, Any]
 """`Any`: JSON."""
@@ -56,7 +58,7 @@ _TENANT: JsonObject = {
     "in": "query",
     "required": False,
     "description": "The tenant to act in, for tokens of the installation; `default` if not given.",
-    "schema": {"type": "string"},
+    "schema": {"type": "string", "maxLength": MAX_TEXT_LENGTH},
 }
 OPEN_OPERATIONS = frozenset({
     "alive", "serving", "ready", "sign_in", "sign_out", "get_media", "get_sign_in_options",
@@ -91,7 +93,23 @@ def openapi_document(app: FastAPI) -> JsonObject:
                 operation["security"] = []
             else:
                 operation.setdefault("parameters", []).append(_TENANT)
+            bodies = operation.get("requestBody", {}).get("content", {}).values()
+            for each in (*operation.get("parameters", ()), *bodies):
+                add_text_limits(each["schema"], document)
     return app.openapi_schema or {}
+
+
+class OpenApiDocument:
+    """The document of an application. It is built in a thread, as that takes a second."""
+
+    def __init__(self, app: FastAPI) -> None:
+        self._app = app
+        self._lock = asyncio.Lock()
+
+    async def get(self) -> JsonObject:
+        """The whole document."""
+        async with self._lock:
+            return await asyncio.to_thread(openapi_document, self._app)
 
 
 def _operations(document: JsonObject) -> Iterator[JsonObject]:

@@ -26,6 +26,7 @@ from kilocam.playback import NoSuchSession, Playback
 
 SDP = "application/sdp"
 _PATH = "/v1/cameras/{id}/whep"
+_OFFER = {"type": "string", "maxLength": 32 << 10}
 _PATHS = re.compile(r"/v1/cameras/[^/]+/whep(/[^/]+)?")
 
 
@@ -59,9 +60,7 @@ def mount_whep(
         status_code=201,
         response_class=Response,
         responses={201: {"content": {SDP: {"schema": {"type": "string"}}}}},
-        openapi_extra={
-            "requestBody": {"required": True, "content": {SDP: {"schema": {"type": "string"}}}}
-        },
+        openapi_extra={"requestBody": {"required": True, "content": {SDP: {"schema": _OFFER}}}},
     )
     async def watch_by_webrtc(
         request: Request, camera: Annotated[str, Path(alias="id")]

@@ -48,9 +48,21 @@ def mark_login(url: str, user: str, password: str) -> str:
     """`url` with `{user}` and `{password}` where its parameters have this login."""
     for (mark, names), value in zip(_NAMES.items(), (user, password), strict=True):
         if value:
-            forms = f"{re.escape(value)}|{re.escape(_escape(value))}"
-            url = re.sub(rf"((?i:{names})=)(?:{forms})(?=[&/?#;_]|$)", rf"\1{mark}", url)
+            url = _mark_values(url, names, (value, _escape(value)), mark)
     return url
+
+
+def _mark_values(url: str, names: str, values: tuple[str, ...], mark: str) -> str:
+    """Compares as text: compiling an expression from a login takes quadratic time."""
+    parts, done = [], 0
+    for name in re.finditer(rf"(?i:{names})=", url):
+        for value in values:
+            end = name.end() + len(value)
+            is_whole = url[end : end + 1] in "&/?#;_"  # also at the end of the address
+            if name.start() >= done and is_whole and url.startswith(value, name.end()):
+                parts += [url[done : name.end()], mark]
+                done = end
+    return "".join(parts) + url[done:]
 
 
 def share_login(url: str, detect_url: str, *, earlier_url: str = "") -> str:

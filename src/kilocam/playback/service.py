@@ -34,7 +34,12 @@ from kilocam.playback.live_broadcaster import LiveBroadcaster
 from kilocam.playback.live_fragments import LiveMessage, ViewerFormat
 from kilocam.playback.segment_muxer import make_init
 from kilocam.playback.segmenter import SegmentName
-from kilocam.playback.signed_urls import MediaUrlKeys, sign_media_url, verify_media_url
+from kilocam.playback.signed_urls import (
+    MediaUrlKeys,
+    media_url_end_us,
+    sign_media_url,
+    verify_media_url,
+)
 from kilocam.playback.snapshot import snapshot
 from kilocam.playback.timelapse import timelapse
 from kilocam.playback.timeline import FootageTimeline, footage, newest_moment
@@ -186,6 +191,10 @@ class Playback:
         made = await self._threads.run_patiently(limit, make, key, segment, view)
         await self._view(key, segment)  # masks may have changed while the segment was made
         return made
+
+    def seconds_left(self, token: str) -> int:
+        """How long a token that `media` has accepted is still valid."""
+        return max(0, media_url_end_us(token) - self._clock.wall_us()) // 1_000_000
 
     async def _view(self, key: CameraKey, segment: SegmentName) -> ViewOptions:
         """The view that a segment's name refers to."""

@@ -58,6 +58,11 @@ def verify_media_url(keys: MediaUrlKeys, token: str, resource: str, now_us: int)
         )
 
 
+def media_url_end_us(token: str) -> int:
+    """When a token expires that `verify_media_url` has accepted."""
+    return int(token.split(".")[1][:12]) * PERIOD_US
+
+
 def _mac(key: bytes, resource: str, expires: int) -> str:
     message = b"\0".join((_PURPOSE, str(expires).encode(), resource.encode()))
     digest = hmac.digest(key, message, "sha256")[:_MAC_BYTES]

@@ -67,7 +67,10 @@ async def test_playlist_links_need_no_authentication(
                 continue
             part = await nobody.get(link[1])
             assert part.status_code == 200
-            assert part.headers["cache-control"] == "public, max-age=31536000, immutable"
+            caching = re.fullmatch(
+                r"public, max-age=(\d+), immutable", part.headers["cache-control"]
+            )
+            assert 5 * 3600 < int(caching[1]) <= 12 * 3600  # as long as the link is valid
             if line.startswith("#"):
                 init = part.content
             else:

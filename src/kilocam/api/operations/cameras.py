@@ -37,7 +37,11 @@ from kilocam.fleet import (
 CameraId = Annotated[str, Field(description="Id of the camera, unique in its tenant.")]
 DetectUrl = Annotated[
     str,
-    Field(repr=False, description="The sub stream, which is analysed in place of `url`."),
+    Field(
+        repr=False,
+        max_length=2000,
+        description="The sub stream, which is analysed in place of `url`.",
+    ),
 ]
 Keep = Annotated[
     str | None, Field(max_length=30, description="How long footage is stored, such as 30d.")
@@ -198,13 +202,14 @@ class CameraAddress(ApiModel):
         str,
         Field(
             repr=False,
+            max_length=2000,
             description="Address, such as rtsp://user:password@host/path; with `brand` the host.",
         ),
     ]
     brand: Annotated[str, Field(description="One of `list_brands`, which gives the path.")] = ""
     sub_stream: Annotated[bool, Field(description="With `brand`: the smaller stream.")] = False
-    user: Annotated[str, Field(description="Login, if it is not in `url`.")] = ""
-    password: Annotated[str, Field(repr=False)] = ""
+    user: Annotated[str, Field(max_length=2000, description="Login, if it is not in `url`.")] = ""
+    password: Annotated[str, Field(max_length=2000, repr=False)] = ""
 
     def full_url(self) -> str:
         """The address with path and login."""
@@ -249,7 +254,7 @@ class ChangeCamera(CameraOptions, DescribedCamera):
     """Changed fields of a camera; all others stay."""
 
     id: CameraId
-    url: str = ""
+    url: Annotated[str, Field(repr=False, max_length=2000)] = ""
     detect_url: DetectUrl = ""
     transport: Transport = "auto"
     keep: Keep = None
