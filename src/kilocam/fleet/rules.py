@@ -7,6 +7,7 @@ import json
 import logging
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
+from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
 
@@ -37,6 +38,15 @@ _SQL = load_queries("kilocam.fleet")
 _log = logging.getLogger(__name__)
 MOST_RULES = 64
 """Largest number for a camera; every change of an event applies all of them."""
+
+
+@dataclass(frozen=True, slots=True)
+class CameraZone:
+    """A zone of a camera; without `classes` it is for all objects."""
+
+    camera: str
+    name: str
+    classes: tuple[str, ...]
 
 
 async def load_zone_names(transaction: Transaction, cameras: Sequence[str]) -> Sequence[str]:
@@ -104,6 +114,17 @@ class CameraRuleStore:
             FleetNotFound: there is no such camera or rule.
         """
         return _find_rule(await self.rules(tenant, camera), camera, name)
+
+    async def zones(self, tenant: str) -> tuple[Sequence[str], Sequence[CameraZone]]:
+        """The ids of all cameras, and their zones by name."""
+        async with tenant_transaction(self._database, tenant) as transaction:
+            rows = await transaction.fetch(_SQL["zones"], tenant)
+        zones = [
+            CameraZone(row["camera"], row["name"], tuple(row["classes"] or ()))
+            for row in rows
+            if row["name"] is not None
+        ]
+        return sorted({row["camera"] for row in rows}), zones
 
     async def masks(self, tenant: str, camera: str) -> Redactions:
         """The masks and blurs of a camera, also of a removed one."""
