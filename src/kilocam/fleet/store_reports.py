@@ -28,7 +28,7 @@ class StoreReport(Document):
     stored_bytes: int | None = None
     """Footage of all machines in the store; None before the store has answered."""
     waiting_bytes: int = 0
-    """Sealed files of this machine that have no copy yet."""
+    """Footage of this machine that has no copy yet, also in open files."""
     problem: str = ""
 
 

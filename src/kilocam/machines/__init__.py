@@ -27,6 +27,7 @@ from kilocam.machines.records import (
 )
 from kilocam.machines.registry import PLAN_NAME, MachineRegistry
 from kilocam.machines.states import MachineState, MachineStates, StateName, describe_machines
+from kilocam.machines.uncopied import UncopiedFootage, describe_loss
 from kilocam.machines.view import MachinesView
 
 __all__ = [
@@ -52,7 +53,9 @@ __all__ = [
     "PlacementPlan",
     "RecordedCameras",
     "StateName",
+    "UncopiedFootage",
     "clock_offsets",
+    "describe_loss",
     "describe_machines",
     "forget_machine",
     "give_order",

@@ -92,6 +92,8 @@ def _is_version(name: FileName, stored: StoredFile) -> bool:
 class _OpenFile:
     due_us: int
     """By the monotonic clock."""
+    copied_end: int = 0
+    """The store has the records before this offset."""
     follower: RecordFollower = field(default_factory=RecordFollower)
 
 
@@ -115,6 +117,11 @@ class TailCopier:
                     self._copy(opened.fileno(), file.name, state)
                 state.due_us = now + self._every_us
 
+    def copied_end(self, file: LogFile) -> int:
+        """How much of an open file is in the store; for any thread."""
+        state = self._files.get(file)
+        return state.copied_end if state else 0
+
     def _new(self, file: LogFile, now: int) -> _OpenFile:
         age_us = max(self._clock.wall_us() - file.name.created_us, 0)
         return _OpenFile(due_us=now + self._every_us - age_us)
@@ -122,6 +129,7 @@ class TailCopier:
     def _copy(self, fd: int, name: FileName, state: _OpenFile) -> None:
         """The catalogue says where to continue, as an attempt that failed may have had effect."""
         done = max((tail.source_end for tail in self._writer.find(name.identity)), default=0)
+        state.copied_end = done
         if state.follower.end > done:
             state.follower = RecordFollower()
         follower, size = state.follower, os.fstat(fd).st_size
@@ -137,3 +145,4 @@ class TailCopier:
                 ):
                     return
                 self.copied_bytes += file.size
+                state.copied_end = follower.end

@@ -3,9 +3,9 @@
 import logging
 import shutil
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from operator import attrgetter
 from pathlib import Path
 
@@ -29,11 +29,14 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Backlog:
-    """Sealed files without a copy."""
+    """Files without a copy."""
 
     files: Sequence[LogFile] = ()
-    """Oldest first."""
+    """The sealed ones, oldest first."""
     size: int = 0
+    """Of the sealed ones."""
+    open_sizes: Mapping[LogFile, int] = field(default_factory=dict)
+    """The files that recorders write to."""
     copied_count: int = 0
     """Files on the disks that have a copy."""
 
@@ -57,6 +60,7 @@ class _StoragePath:
         self.catalogue_id = ""
         self.waiting: dict[LogFile, int] = {}
         """With their sizes."""
+        self.open_sizes: dict[LogFile, int] = {}
 
 
 class LocalFiles:
@@ -80,7 +84,7 @@ class LocalFiles:
     def open_files(self) -> list[LogFile]:
         """The files that recorders write to, if they need a copy."""
         files = (file for storage in self._paths for file in storage.directory.files())
-        return [file for file in files if not (file.name.sealed or file.name.is_for_analysis)]
+        return [file for file in files if _is_open(file.name)]
 
     def versions_of(self, identity: Identity) -> list[LogFile]:
         """Sealed files whose names suggest this identity."""
@@ -104,10 +108,12 @@ class LocalFiles:
                         self._scan(storage, files, catalogue_id)
                     else:
                         storage.files, storage.marks, storage.waiting = (), None, {}
+                        storage.open_sizes = {}
             waiting = (file for each in self._paths for file in each.waiting)
             return Backlog(
                 files=sorted(waiting, key=attrgetter("name.created_us")),
                 size=sum(sum(each.waiting.values()) for each in self._paths),
+                open_sizes={f: n for each in self._paths for f, n in each.open_sizes.items()},
                 copied_count=sum(len(each.marks or ()) for each in self._paths) + len(self._copied),
             )
 
@@ -135,6 +141,9 @@ class LocalFiles:
                 write_atomic(storage.path / _CATALOGUE_FILE, catalogue_id)
         if files is not storage.files:
             self._update(storage, storage.marks, files)
+        for file in storage.open_sizes:
+            with suppress(FileNotFoundError):  # it was sealed; the next scan finds it
+                storage.open_sizes[file] = file.path.stat().st_size
         now = self._clock.monotonic_us()
         for file, at in list(self._copied.items()):
             if at <= now and file.path.parent == storage.path:
@@ -156,6 +165,7 @@ class LocalFiles:
             if not self._is_due(file.name):
                 self._lost(file.name)
         storage.files, storage.waiting = files, waiting
+        storage.open_sizes = {f: storage.open_sizes.get(f, 0) for f in files if _is_open(f.name)}
 
     def _lost(self, name: FileName) -> None:
         _log.error(
@@ -172,6 +182,10 @@ class LocalFiles:
             last_us=max(name.last_us, old.last_us) if old else name.last_us,
             noticed_us=now,
         )
+
+
+def _is_open(name: FileName) -> bool:
+    return not (name.sealed or name.is_for_analysis)
 
 
 def _may_be(name: FileName, identity: Identity) -> bool:

@@ -102,6 +102,19 @@ class StoreService:
         return self._files.copied_bytes + self._tails.copied_bytes
 
     @property
+    def waiting_bytes(self) -> int:
+        """Sealed files without a copy, and the records of open files that no tail has."""
+        backlog = self.backlog
+        rests = (size - self._tails.copied_end(file) for file, size in backlog.open_sizes.items())
+        return backlog.size + sum(max(rest, 0) for rest in rests)
+
+    @property
+    def waiting_files(self) -> int:
+        """Sealed files without a copy, and open files."""
+        backlog = self.backlog
+        return len(backlog.files) + len(backlog.open_sizes)
+
+    @property
     def writers(self) -> list[CatalogueWriter]:
         """The catalogue of this machine, and those of gone machines that it maintains."""
         return [self._writer, *(writer for writer, _ in list(self._gone.values()))]

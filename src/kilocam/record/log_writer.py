@@ -313,6 +313,11 @@ class LogWriter:
             time.sleep(0.005)
         return True
 
+    def seal_soon(self) -> None:
+        """Seal the active files within about a second, with all accepted records; never blocks."""
+        for writer in self._disk_writers:
+            writer.seal_soon()
+
     def where(self, key: CameraKey, from_us: int, to_us: int) -> UnsealedFileList:
         """Index entries of a camera in the unsealed files, with all of its sessions."""
         files = []

@@ -119,7 +119,7 @@ def _report_of(installation: Installation, service: StoreService) -> StoreReport
         id=installation.machine_name,
         at_us=now_us(),
         stored_bytes=service.stored_bytes,
-        waiting_bytes=service.backlog.size,
+        waiting_bytes=service.waiting_bytes,
         problem=service.health.problem,
     )
 
@@ -173,10 +173,12 @@ def _watch_metrics(metrics: Metrics, service: StoreService) -> None:
     )
     metrics.watch_counter("copied_files", "Sealed files copied.", lambda: service.copied_files)
     metrics.watch_gauge(
-        "waiting_bytes", "Size of the sealed files without a copy.", lambda: service.backlog.size
+        "waiting_bytes",
+        "Footage without a copy, also in open files.",
+        lambda: service.waiting_bytes,
     )
     metrics.watch_gauge(
-        "waiting_files", "Sealed files without a copy.", lambda: len(service.backlog.files)
+        "waiting_files", "Sealed and open files without a copy.", lambda: service.waiting_files
     )
     metrics.watch_gauge(
         "lag_seconds", "Age of the oldest sealed file without a copy.", lambda: health.lag_us / 1e6

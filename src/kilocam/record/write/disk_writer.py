@@ -96,6 +96,7 @@ class DiskWriter:
         )
         self._files = self._committer.files
         self._write_requested = threading.Event()
+        self._seal_requested = threading.Event()
         self._start_decided = threading.Event()
         self._stopping = threading.Event()
         self._last_created_us = 0
@@ -145,6 +146,11 @@ class DiskWriter:
         self._write_requested.set()
         self.buffer.filled.set()
         self._committer.commit_now()
+
+    def seal_soon(self) -> None:
+        """Seal the active files after the next write, whatever their age."""
+        if self._files or len(self.buffer):
+            self._seal_requested.set()
 
     def files(self) -> list[ActiveFile]:
         """Unsealed files. Any thread may read their indexes."""
@@ -263,8 +269,10 @@ class DiskWriter:
                 self._probe()
             else:
                 self._check_path()
+                if seals_all := self._seal_requested.is_set():
+                    self._seal_requested.clear()
                 self._write_buffer()
-                self._committer.seal_where(self._is_old)
+                self._committer.seal_where(lambda file: seals_all or self._is_old(file))
         except Exception as error:  # noqa: BLE001 - logged; the thread must continue
             self._handle_error(error)
         # At a stop, records that a failed disk does not take are lost or on another disk.
