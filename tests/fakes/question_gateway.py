@@ -4,7 +4,7 @@ Two cameras, two minutes: `gate` was dark from second 40 to 60 and has windows t
 at, `yard` has neither.
 """
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
