@@ -47,6 +47,7 @@ class UserDirectory:
 
     Attributes:
         share: tells other API servers that a tenant has changed; None if there are no others.
+        on_administrator: gets the tenant and the id of each user who becomes an administrator.
         loaded: set once all tenants have been read.
         default_zone: the time zone of tenants that have not chosen one.
     """
@@ -63,6 +64,7 @@ class UserDirectory:
         self._rechecks: dict[str, asyncio.Task[None]] = {}
         self._reads: dict[str, asyncio.Event] = {}
         self.share: Callable[[str], Awaitable[None]] | None = None
+        self.on_administrator: Callable[[str, str], Awaitable[None]] | None = None
         self.loaded = asyncio.Event()
         try:
             with suppress(FileNotFoundError):
@@ -110,12 +112,20 @@ class UserDirectory:
         await self._fleet.ensure_tenant(tenant, actor=actor)
         await self._documents.put(tenant, user, replace=False)
         await self.refresh(tenant)
+        await self._report_administrator(tenant, None, user)
 
     async def change(self, tenant: str, user_id: str, edit: Callable[[User], User]) -> User:
         """Replace a user by the result of `edit`."""
+        before = self.users(tenant).get(user_id)
         user = await self._documents.change(tenant, User, user_id, edit)
         await self.refresh(tenant)
+        await self._report_administrator(tenant, before or user, user)
         return user
+
+    async def _report_administrator(self, tenant: str, before: User | None, user: User) -> None:
+        is_new = user.role == "admin" and (before is None or before.role != "admin")
+        if is_new and self.on_administrator is not None:
+            await self.on_administrator(tenant, user.id)
 
     async def remove(self, tenant: str, user_id: str) -> User:
         """Remove a user and everything that the user owns; raises `FleetNotFound`."""

@@ -133,7 +133,7 @@ class ApiServices:
         health: For `/readyz` and `/metrics`.
         metrics: The gateway's own metrics.
         page: Directory of the built page.
-        zone: The site's time zone.
+        zone_of: Gives the time zone of a tenant.
         users, audit_log: Named users, and the log of all callers' actions.
         peers, drain: The other API servers, and whether this one wants new requests.
     """
@@ -147,7 +147,7 @@ class ApiServices:
     health: HealthSources
     metrics: Metrics
     page: Path
-    zone: tzinfo = UTC
+    zone_of: Callable[[str], tzinfo] = lambda _tenant: UTC
     users: UserDirectory | None = None
     audit_log: AuditLog | None = None
     peers: ApiPeers = field(default_factory=ApiPeers)
@@ -187,7 +187,7 @@ def make_app(services: ApiServices) -> FastAPI:
     _mount_health(app, identity, services.health)
     _mount_openapi(app, identity, document)
     mount_sign_in(
-        app, services.tokens, services.sessions, identity, services.limit, zone=services.zone
+        app, services.tokens, services.sessions, identity, services.limit, zone_of=services.zone_of
     )
     mount_operations(app, services.catalogue, identity)
     McpEndpoint(services.catalogue, identity, translator).mount(app)

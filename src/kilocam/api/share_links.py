@@ -4,7 +4,9 @@ The link's secret and password are exchanged for a cookie, so that neither stand
 """
 
 import asyncio
+from collections.abc import Callable
 from dataclasses import dataclass, field
+from datetime import tzinfo
 from typing import Any
 
 from fastapi import Depends, FastAPI
@@ -72,7 +74,7 @@ class ShareLinkRoutes:
     sessions: SessionManager
     identity: CallerAuthenticator
     guesses: GuessLimit
-    timezone: str
+    zone_of: Callable[[str], tzinfo]
     clock: Clock = field(default_factory=SystemClock)
 
     def mount(self, app: FastAPI) -> None:
@@ -172,6 +174,6 @@ class ShareLinkRoutes:
             id=shared.link.id,
             name=shared.case.name,
             expires=format_time(shared.link.expires_us),
-            timezone=self.timezone,
+            timezone=str(self.zone_of(shared.tenant)),
             clips=[clip_out(each) for each in shared.case.clips],
         )

@@ -4,7 +4,8 @@ A link needs no database. A token needs it, unless it was checked within the las
 """
 
 import asyncio
-from datetime import UTC, tzinfo
+from collections.abc import Callable
+from datetime import tzinfo
 from typing import Annotated, Self
 
 from fastapi import FastAPI
@@ -64,9 +65,9 @@ def mount_sign_in(
     identity: CallerAuthenticator,
     limit: RateLimit,
     *,
-    zone: tzinfo = UTC,
+    zone_of: Callable[[str], tzinfo],
 ) -> None:
-    """Add the routes for signing in and out, and for the signed-in user and the time `zone`."""
+    """Add the routes for signing in and out, and for the signed-in user and time zone."""
 
     async def redeem(link: str, request: Request, response: Response) -> None:
         identity.sign_in(request, response, await asyncio.to_thread(sessions.redeem, link), "link")
@@ -113,7 +114,7 @@ def mount_sign_in(
             tenant=caller.tenant,
             role=caller.principal.role,
             subject=caller.principal.subject,
-            timezone=str(zone),
+            timezone=str(zone_of(caller.tenant)),
             name=caller.principal.name,
             user=caller.principal.user,
             all_cameras=caller.principal.cameras is None,

@@ -252,6 +252,12 @@ order by at desc, audit_log.id desc limit $5;
 delete from document
 where tenant = $1 and data->>'owner' = $2 and data->'shared' is distinct from 'true';
 
+-- name: zones
+-- All cameras with their zones; a camera without zones has one row without a name.
+select c.id as camera, r.name, r.definition->'classes' as classes from camera c
+left join rule r on (r.tenant, r.camera) = (c.tenant, c.id) and r.definition->>'kind' = 'zone'
+where c.tenant = $1 order by r.name, c.id;
+
 -- name: zone_names
 -- Names of the zones of some cameras, or of all.
 select distinct name from rule

@@ -86,6 +86,10 @@ class Inbox:
         rows = await self._run("newest", tenant, user.subject, cameras, before, limit)
         return [Notification(**row) for row in rows]
 
+    async def last_fired(self, tenant: str, rules: Sequence[str]) -> dict[str, int]:
+        """When each of these rules has last notified, within the 30 days that are stored."""
+        return {row["rule"]: row["last"] for row in await self._run("last_fired", tenant, rules)}
+
     async def acknowledge(self, tenant: str, owner: str, ids: Sequence[int]) -> None:
         """Mark notifications of a user as seen."""
         await self._run("acknowledge", tenant, owner, ids)

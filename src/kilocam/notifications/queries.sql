@@ -42,6 +42,12 @@ where tenant = $1 and owner = $2 and ($3::text[] is null or camera = any($3))
   and ($4::bigint is null or id < $4)
 order by id desc limit $5;
 
+-- name: last_fired
+-- The newest occurrence of each of some rules.
+select each.rule, newest.last from unnest($2::text[]) each (rule), lateral (
+  select last from notification where tenant = $1 and rule = each.rule order by at desc limit 1
+) newest;
+
 -- name: acknowledge
 -- Mark notifications of a user.
 update notification set acknowledged = true where tenant = $1 and owner = $2 and id = any($3);

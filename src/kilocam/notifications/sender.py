@@ -5,7 +5,6 @@ from collections.abc import Awaitable, Callable
 from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from datetime import tzinfo
 from functools import partial
 
 from kilocam.accounts import UserDirectory
@@ -35,7 +34,6 @@ class NotificationSender:
     cipher: AddressCipher
     picture: Callable[[Principal, str, int], Awaitable[bytes]]
     public_url: str
-    zone: tzinfo
     threads: Executor = field(default_factory=partial(ThreadPoolExecutor, _AT_ONCE, "apprise"))
     """Its own, so that slow services hold up no request."""
 
@@ -68,7 +66,8 @@ class NotificationSender:
         """Try all receivers that it has not reached; the result has `reached` and `problem`."""
         details = self.users.cameras(user.tenant).get(notification.camera)
         camera_name = (details.name if details else "") or notification.camera
-        message = compose_message(notification, camera_name, rule.language, self.zone)
+        zone = self.users.zone(user.tenant)
+        message = compose_message(notification, camera_name, rule.language, zone)
         picture = b""
         if rule.services and notification.event:
             with suppress(KilocamError):  # a message without a picture is better than none

@@ -3,8 +3,8 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
-from datetime import tzinfo
 from functools import partial
 
 from kilocam.accounts import UserDirectory
@@ -12,7 +12,7 @@ from kilocam.core import Clock, SystemClock
 from kilocam.core.reported_events import FAULT_LABELS
 from kilocam.core.retry import RetryDelay
 from kilocam.events import ChangeCursor, Event, EventQueries, SavedSearchStore
-from kilocam.fleet import Document, DocumentStore, Principal
+from kilocam.fleet import Document, DocumentStore, InvalidFleetRequest, Principal
 from kilocam.notifications.health import HealthMonitor
 from kilocam.notifications.inbox import Inbox
 from kilocam.notifications.rules import NotificationRule, Occurrence, Presence
@@ -49,7 +49,6 @@ class NotificationService:
     inbox: Inbox
     sender: NotificationSender
     visible: Callable[[Principal, Sequence[Event]], Awaitable[Sequence[Event]]]
-    zone: tzinfo
     holder: str = ""
     clock: Clock = field(default_factory=SystemClock)
 
@@ -85,6 +84,16 @@ class NotificationService:
             events = str(await self.events.latest_cursor(tenant))
             await self.documents.put(tenant, _Cursor(events=events, alerts=alerts))
         await self.documents.put(tenant, rule)
+
+    async def add_fault_rule(self, tenant: str, user: str) -> None:
+        """Give a new administrator a rule for all faults, unless the user has a rule for faults."""
+        owner = f"user/{user}"
+        rules = await self.documents.list(tenant, NotificationRule)
+        id_ = f"faults-{user}"
+        if not any(r.id == id_ or (r.owner, r.trigger) == (owner, "health") for r in rules):
+            rule = NotificationRule(id=id_, owner=owner, name="A camera fails", trigger="health")
+            with suppress(InvalidFleetRequest):  # the tenant has too many rules
+                await self.put_rule(tenant, rule)
 
     async def check_events(self, tenant: str) -> None:
         """Apply the rules to everything since the last call."""
@@ -126,6 +135,7 @@ class NotificationService:
         if not found:
             return
         presence = await self.documents.get_or(tenant, Presence())
+        zone = self.users.zone(tenant)
         groups = {id_: each.groups for id_, each in self.users.cameras(tenant).items()}
         for rule in rules:
             if (user := self.users.principal(tenant, rule.user)) is None:
@@ -135,7 +145,7 @@ class NotificationService:
                 for each in found
                 if user.sees(each.camera)
                 and rule.matches(each, groups.get(each.camera, ()))
-                and rule.is_active(each.at_us, presence, self.zone)
+                and rule.is_active(each.at_us, presence, zone)
             ]
             visible = {
                 e.id for e in await self.visible(user, [m.event for m in matching if m.event])

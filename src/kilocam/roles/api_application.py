@@ -47,6 +47,7 @@ from kilocam.api.operations.sign_in_links import SignInLinkOperations
 from kilocam.api.operations.similarity import SimilarityOperations
 from kilocam.api.operations.sites import SiteOperations
 from kilocam.api.operations.streams import StreamOperations
+from kilocam.api.operations.time_zone import TimeZoneOperations
 from kilocam.api.operations.tokens import TokenOperations
 from kilocam.api.operations.users import UserOperations
 from kilocam.api.problems import ProblemTranslator
@@ -136,6 +137,7 @@ async def build_application(
     catalogue, identity, documents = services.catalogue, services.identity, stores.fleet.documents
     sign_in = _user_sign_in(installation, stores, identity, GuessLimit(peers=peers))
     notifications = _notification_service(installation, stores)
+    stores.users.on_administrator = notifications.add_fault_rule
     health = CameraHealthMonitor(
         stores.database, stores.statuses, tenants=stores.fleet.tenant_ids,
         footage=stores.playback.footage, lease=notifications.checks_health,
@@ -156,7 +158,7 @@ async def build_application(
             documents=documents, files=clips, playback=stores.playback, cameras=stores.cameras,
             events=stores.events, users=stores.users,
         ),
-        NotificationRuleOperations(notifications),
+        NotificationRuleOperations(notifications, stores.fleet.rules),
         InboxOperations(notifications.sender),
         servers,
     )  # fmt: skip
@@ -171,7 +173,7 @@ async def build_application(
     sign_in.mount(app)
     ShareLinkRoutes(
         documents=documents, files=clips, sessions=stores.sessions, identity=identity,
-        guesses=sign_in.guesses, timezone=str(services.zone),
+        guesses=sign_in.guesses, zone_of=stores.users.zone,
     ).mount(app)  # fmt: skip
     return ApiApplication(app, catalogue, notifications, services.limit, servers, clips, health)
 
@@ -191,7 +193,7 @@ def _services(installation: Installation, stores: ApiStores, metrics: Metrics) -
         ),
         metrics=metrics,
         page=page_directory(),
-        zone=installation.settings.site.zone,
+        zone_of=stores.users.zone,
         users=stores.users,
         audit_log=stores.audit_log,
     )
@@ -228,7 +230,7 @@ def _notification_service(installation: Installation, stores: ApiStores) -> Noti
     sender = NotificationSender(
         documents=documents, users=stores.users, inbox=inbox, picture=picture,
         push=PushSender(keyring, settings.push), cipher=AddressCipher(keyring),
-        public_url=settings.http.public_url, zone=settings.site.zone,
+        public_url=settings.http.public_url,
     )  # fmt: skip
     return NotificationService(
         documents=documents, users=stores.users, events=stores.events, searches=stores.searches,
@@ -236,7 +238,7 @@ def _notification_service(installation: Installation, stores: ApiStores) -> Noti
             stores.fleet, stores.events, stores.statuses.figures,
             _storage_reports(installation, stores).is_short, partial(_away_machines, installation),
         ),
-        inbox=inbox, sender=sender, visible=visible, zone=settings.site.zone,
+        inbox=inbox, sender=sender, visible=visible,
         holder=random_id() if installation.is_shared else "",
     )  # fmt: skip
 
@@ -310,7 +312,7 @@ async def _operations(
     )  # fmt: skip
     return (
         SignInLinkOperations(stores.sessions),
-        FootageOperations(stores.playback, cameras, zone),
+        FootageOperations(stores.playback, cameras, stores.users.zone),
         StreamOperations(fleet, stores.statuses, stores.streams),
         TokenOperations(fleet, stores.sessions),
         models,
@@ -319,8 +321,9 @@ async def _operations(
         similarity,
         AnalysisOperations(events, cameras, backfills),
         BackfillOperations(backfills, cameras),
-        DigestOperations(DigestService(database, zone), fleet, cameras),
+        DigestOperations(DigestService(database, zone), fleet, cameras, zone_of=stores.users.zone),
         RuleOperations(fleet, hits, cameras),
+        TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
         OutputOperations(OutputStatusReader(database)),
         SiteOperations(
             SiteCameras(database, fleet),

@@ -46,6 +46,7 @@ from kilocam.fleet import (
     FleetUnavailable,
 )
 from kilocam.fleet.storage_reports import oldest_reported_footage
+from kilocam.fleet.time_zone import load_time_zone
 from kilocam.roles.digest_mailer import DigestMailer
 from kilocam.roles.erased_tenants import complete_erasures
 from kilocam.roles.event_retention import EventRetention
@@ -90,7 +91,8 @@ async def main(child: RoleProcess) -> None:
         fleet = Fleet(database, installation.keyring)
         settings = installation.settings
         digests = DigestService(database, settings.site.zone)
-        mail = DigestMailer(settings.mail, digests, fleet.enabled_cameras, settings.site.zone)
+        load_zone = partial(load_time_zone, fleet.documents, default=settings.site.zone)
+        mail = DigestMailer(settings.mail, digests, fleet.enabled_cameras, load_zone)
         loop = _ControlLoop(
             child, installation, control, fleet, bus, mail=mail, placement=placement
         )

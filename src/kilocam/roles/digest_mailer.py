@@ -9,6 +9,7 @@ message, it does not.
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from datetime import date, datetime, timedelta, tzinfo
 
 from kilocam.core import Clock, RetryDelay, SystemClock
@@ -16,6 +17,7 @@ from kilocam.core.settings import MailSettings
 from kilocam.core.smtp import MailUnconfirmed, SmtpMailer
 from kilocam.events import DayNotStored, DigestService
 from kilocam.events.digest.digest_email import write_digest_email
+from kilocam.fleet import FleetError
 
 _log = logging.getLogger(__name__)
 _CHECK_EVERY_S = 20.0
@@ -33,18 +35,22 @@ class DigestMailer:
         settings: MailSettings,
         digests: DigestService,
         recorded: Callable[[str], Awaitable[Mapping[str, int]]],
-        zone: tzinfo,
+        load_zone: Callable[[str], Awaitable[tzinfo]],
         *,
         mailer: SmtpMailer | None = None,
         clock: Clock | None = None,
     ) -> None:
-        """`recorded` returns the enabled cameras of a tenant, and since when they are enabled."""
+        """`recorded` returns the enabled cameras of a tenant, and since when they are enabled.
+
+        `load_zone` returns the time zone of a tenant, which may change at any time.
+        """
         self._settings = settings
         self._digests = digests
         self._recorded = recorded
-        self._zone = zone
+        self._load_zone = load_zone
         self._mailer = mailer or SmtpMailer(settings)
         self._clock = clock or SystemClock()
+        self._zone: tzinfo | None = None
         self._accepted: date | None = None
         self._done: date | None = None
         self._trying: date | None = None
@@ -60,26 +66,30 @@ class DigestMailer:
 
     async def turn(self) -> None:
         """Send the digest that is due, if any."""
-        day = self._due()
+        with suppress(FleetError):  # the last known zone applies
+            self._zone = await self._load_zone(self._settings.tenant)
+        if (zone := self._zone) is None:
+            return
+        day = self._due(zone)
         if day != self._trying:
             self._trying, self._next_us = day, 0
             self._retry.succeeded()
         if day == self._done or self._clock.monotonic_us() < self._next_us:
             return
         try:
-            if await self._send(day):
+            if await self._send(day, zone):
                 self._done, self.problem = day, ""
         except Exception as error:  # noqa: BLE001 - edge of a task; other work must go on
             self._next_us = self._clock.monotonic_us() + int(self._retry.failed(error) * 1e6)
             self.problem = f"the digest of {day} is not sent: {self._retry.problem}"
 
-    def _due(self) -> date:
+    def _due(self, zone: tzinfo) -> date:
         """The newest day whose digest is due."""
-        now = datetime.fromtimestamp(self._clock.wall_us() / 1e6, self._zone)
+        now = datetime.fromtimestamp(self._clock.wall_us() / 1e6, zone)
         early = 60 * now.hour + now.minute < self._settings.minute
         return now.date() - timedelta(days=2 if early else 1)
 
-    async def _send(self, day: date) -> bool:
+    async def _send(self, day: date, zone: tzinfo) -> bool:
         """Whether the day is finished, by this process or another one."""
         tenant = self._settings.tenant
         if self._accepted == day:  # but the database was unavailable
@@ -88,16 +98,16 @@ class DigestMailer:
         if not await self._digests.claim_sending(tenant, day):
             return await self._digests.is_sent(tenant, day)
         try:
-            await self._deliver(tenant, day)
+            await self._deliver(tenant, day, zone)
         except DayNotStored as error:
             _log.info("no digest is sent: %s", error)
         finally:
             await self._digests.finish_sending(tenant, day, sent=self._accepted == day)
         return True
 
-    async def _deliver(self, tenant: str, day: date) -> None:
-        digest = await self._digests.build(tenant, day, await self._recorded(tenant))
-        message = write_digest_email(digest, self._settings, self._zone)
+    async def _deliver(self, tenant: str, day: date, zone: tzinfo) -> None:
+        digest = await self._digests.in_zone(zone).build(tenant, day, await self._recorded(tenant))
+        message = write_digest_email(digest, self._settings, zone)
         try:
             refused = await self._mailer.send(message)
         except MailUnconfirmed as error:

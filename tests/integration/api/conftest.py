@@ -202,7 +202,7 @@ async def open_gateway(
                 ),
                 metrics=Metrics("api", CollectorRegistry()),
                 page=page,
-                zone=SITE_ZONE,
+                zone_of=lambda _tenant: SITE_ZONE,
             )
         )
         yield GatewayFixture(app, fleet, sessions, board, replay, folder, masks)

@@ -76,9 +76,9 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
         install_error_handlers(app, ProblemTranslator(PROBLEMS))
         clock = FakeClock(site_time_us(7, day=NEXT))
         cameras = CameraLookup(NoRecorders(), frozenset, fleet)
-        DigestOperations(DigestService(database, BERLIN, clock), fleet, cameras, clock).register(
-            catalogue
-        )
+        DigestOperations(
+            DigestService(database, BERLIN, clock), fleet, cameras, clock, zone_of=lambda _: BERLIN
+        ).register(catalogue)
         mount_operations(app, catalogue, CallerAuthenticator(fleet.tokens, sessions, RateLimit()))
         who = Principal(tenant="default", role=Role.VIEWER, subject="user/test")
         async with httpx.AsyncClient(

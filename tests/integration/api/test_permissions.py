@@ -35,7 +35,7 @@ TABLE = [
     (set(), None, "list_machines drain_machine resume_machine remove_machine"),
     ({"admin"}, None, """create_token list_tokens revoke_token create_link list_streams
         list_letters list_users invite_user renew_invitation change_user remove_user
-        list_audit_entries"""),
+        set_timezone list_audit_entries"""),
     (OPERATORS, None, """add_camera list_brands probe_camera get_storage export_cameras set_mode
         import_cameras save_search remove_search begin_operation cancel_operation put_plan"""),
     (OPERATORS, None, "discover_cameras find_streams"),
@@ -47,6 +47,7 @@ TABLE = [
     (GATE_OPERATORS, OPERATORS, """get_controls move_camera stop_camera go_home list_presets
         save_preset go_to_preset remove_preset"""),
     (GATE_OPERATORS, None, "list_cases"),
+    (PEOPLE, None, "get_timezone list_zones"),
     (VIEWERS, None, """show_digest list_models plan_operation list_operations get_operation
         follow_operation"""),
     (PEOPLE, VIEWERS, """get_camera get_footage get_playlist get_clip get_timelapse fetch_footage
@@ -64,7 +65,7 @@ VALUES = {
     **SPAN, "name": str(uuid.UUID(int=2)), "role": "viewer", "url": "rtsp://127.0.0.1:9/",
     "query": "person",
     "question": "was anybody here?", "classes": ["person"], "kind": "zone", "mode": "home",
-    "version": 1, "key": "", "machine": str(uuid.UUID(int=1)),
+    "version": 1, "key": "", "timezone": "UTC", "machine": str(uuid.UUID(int=1)),
 }  # fmt: skip
 BY_TYPE = {"string": "1", "array": [], "object": {}, "integer": 1, "number": 1, "boolean": False}
 

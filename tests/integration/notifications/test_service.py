@@ -49,6 +49,8 @@ async def test_only_matching_rules_notify(api):
             json={"kind": "zone", "polygon": [[0, 0], [1, 0], [1, 1], [0, 1]]},
         )
     )
+    lawn = {"kind": "zone", "polygon": [[0, 0], [1, 0], [1, 1]]}
+    ok(await ann.put("/v1/cameras/yard/rules/lawn", json=lawn))
     for query in ("person", "dog"):
         ok(await ann.post("/v1/searches", json={"name": query, "query": query}))
     ok(await ann.put("/v1/mode", json={"mode": "away"}))

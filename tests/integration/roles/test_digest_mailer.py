@@ -2,9 +2,10 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
-from datetime import date, timedelta
+from datetime import date, timedelta, tzinfo
 from email.message import EmailMessage
 from pathlib import Path
+from zoneinfo import ZoneInfo
 
 import pytest
 import pytest_asyncio
@@ -62,11 +63,15 @@ async def database(postgres: PostgresServer) -> AsyncIterator[TenantDatabase]:
         yield database
 
 
+async def in_berlin(_tenant: str) -> tzinfo:
+    return BERLIN
+
+
 def daily(
     database: TenantDatabase, server: SmtpServer, clock: FakeClock, **more: object
 ) -> DigestMailer:
     digests = DigestService(database, BERLIN, clock)
-    return DigestMailer(settings(server, **more), digests, recorded, BERLIN, clock=clock)
+    return DigestMailer(settings(server, **more), digests, recorded, in_berlin, clock=clock)
 
 
 async def test_digest_is_sent_once_at_seven_by_one_of_two_processes(
@@ -91,6 +96,22 @@ async def test_digest_is_sent_once_at_seven_by_one_of_two_processes(
         assert part in text
     assert "&lt;b&gt;yard" in html.get_content()
     assert "<b>" not in html.get_content()
+
+
+async def test_digest_is_due_by_the_time_zone_that_is_chosen_now(database: TenantDatabase) -> None:
+    clock, zones = FakeClock(site_time_us(6, 59, day=NEXT)), [BERLIN]
+
+    async def load_zone(_tenant: str) -> tzinfo:
+        return zones[-1]
+
+    async with running_smtp_server(SmtpServer()) as server:
+        digests = DigestService(database, BERLIN, clock)
+        mail = DigestMailer(settings(server), digests, recorded, load_zone, clock=clock)
+        await mail.turn()
+        assert server.taken == []
+        zones.append(ZoneInfo("Europe/Athens"))
+        await mail.turn()
+    assert len(server.taken) == 1
 
 
 async def test_failed_digest_is_retried_and_its_error_has_no_password(
@@ -139,7 +160,7 @@ async def test_slow_mail_server_gets_the_message_once(
 
         confirms.clear()
         impatient = SmtpMailer(given, taken_s=0.1)
-        mail = DigestMailer(given, digests, recorded, BERLIN, mailer=impatient, clock=clock)
+        mail = DigestMailer(given, digests, recorded, in_berlin, mailer=impatient, clock=clock)
         await mail.turn()
         clock.advance(2 * HOUR)
         await mail.turn()
@@ -154,7 +175,7 @@ async def test_accepted_digest_is_not_sent_again_after_a_database_error(
     clock = FakeClock(site_time_us(7, day=NEXT))
     digests = Forgetful(database, BERLIN, clock)
     async with running_smtp_server(SmtpServer()) as server:
-        mail = DigestMailer(settings(server), digests, recorded, BERLIN, clock=clock)
+        mail = DigestMailer(settings(server), digests, recorded, in_berlin, clock=clock)
         await mail.turn()
         assert "the database is away" in mail.problem
         clock.advance(61 * S)

@@ -3,8 +3,8 @@
 import asyncio
 import re
 from collections import Counter, OrderedDict
-from collections.abc import Mapping, Sequence
-from datetime import date
+from collections.abc import Callable, Mapping, Sequence
+from datetime import date, tzinfo
 from typing import Annotated
 
 from pydantic import BeforeValidator, Field, WithJsonSchema
@@ -152,14 +152,17 @@ class DigestOperations:
         fleet: Fleet,
         cameras: CameraLookup,
         clock: Clock | None = None,
+        *,
+        zone_of: Callable[[str], tzinfo],
     ) -> None:
+        self._zone_of = zone_of
         self._digests = digests
         self._fleet = fleet
         self._cameras = cameras
         self._clock = clock or SystemClock()
         self._build_lock = asyncio.Lock()
         self._requests: Counter[str] = Counter()
-        self._cache: OrderedDict[tuple[str, date], tuple[int, Digest]] = OrderedDict()
+        self._cache: OrderedDict[tuple[str, tzinfo, date], tuple[int, Digest]] = OrderedDict()
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -179,20 +182,23 @@ class DigestOperations:
         self._requests[tenant] += 1
         try:
             async with self._build_lock:
-                digest = await self._cached_digest(tenant, given.day or self._digests.yesterday())
+                digest = await self._cached_digest(tenant, given.day)
         finally:
             self._requests[tenant] -= 1
         shown = [each.event for each in digest.unusual if each.event is not None]
         return _digest_out(digest, await self._cameras.redact_events(caller, shown))
 
-    async def _cached_digest(self, tenant: str, day: date) -> Digest:
+    async def _cached_digest(self, tenant: str, day: date | None) -> Digest:
+        zone = self._zone_of(tenant)
+        digests = self._digests.in_zone(zone)
+        day = day or digests.yesterday()
         now_us = self._clock.monotonic_us()
-        cached_us, digest = self._cache.get((tenant, day), (0, None))
+        cached_us, digest = self._cache.get((tenant, zone, day), (0, None))
         if digest is None or now_us - cached_us > _CACHE_US:
             expected = await self._fleet.enabled_cameras(tenant)
-            digest = await self._digests.build(tenant, day, expected)
-            self._cache.pop((tenant, day), None)
-            self._cache[tenant, day] = now_us, digest
+            digest = await digests.build(tenant, day, expected)
+            self._cache.pop((tenant, zone, day), None)
+            self._cache[tenant, zone, day] = now_us, digest
             if len(self._cache) > _MAX_CACHED:
                 self._cache.popitem(last=False)
         return digest

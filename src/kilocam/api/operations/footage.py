@@ -1,7 +1,7 @@
 """Operations on footage: ranges, playlists, pictures, clips. They work without the database."""
 
 import re
-from collections.abc import AsyncGenerator, AsyncIterator, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
 from contextlib import aclosing, asynccontextmanager
 from datetime import UTC, datetime, tzinfo
 from typing import Annotated
@@ -155,12 +155,17 @@ class FootageOut(ApiModel):
 
 
 class FootageOperations:
-    """The operations on footage; file names have the local time of `zone`."""
+    """The operations on footage; file names have the local time of the tenant."""
 
-    def __init__(self, playback: Playback, cameras: CameraLookup, zone: tzinfo = UTC) -> None:
+    def __init__(
+        self,
+        playback: Playback,
+        cameras: CameraLookup,
+        zone_of: Callable[[str], tzinfo] = lambda _tenant: UTC,
+    ) -> None:
         self._playback = playback
         self._cameras = cameras
-        self._zone = zone
+        self._zone_of = zone_of
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -265,7 +270,7 @@ class FootageOperations:
         stream, shown = await self._stream(key, view, given, given.end)
         async with self._explain_gaps(caller, stream, given.start, given.end):
             made = await self._playback.clip(stream, given.start, given.end, shown)
-        headers = file_headers(given.id, given.start, self._zone)
+        headers = file_headers(given.id, given.start, self._zone_of(caller.tenant))
         if made.left_out:
             headers["Kilocam-Left-Out"] = header_text("; ".join(made.left_out))
         body = self._while_masks_hold(caller, key, view, made.chunks)
@@ -287,7 +292,7 @@ class FootageOperations:
                 key, given.start, given.end, given.seconds, given.shown(view)
             )
         body = self._while_masks_hold(caller, key, view, made.chunks)
-        headers = file_headers(f"{given.id}_timelapse", given.start, self._zone)
+        headers = file_headers(f"{given.id}_timelapse", given.start, self._zone_of(caller.tenant))
 
         async def sized() -> SizedBody | None:
             file = await self._playback.timelapse_file(

@@ -1,6 +1,8 @@
 """Operations on notification rules and on the mode home or away."""
 
 import asyncio
+from collections import defaultdict
+from collections.abc import Sequence
 from typing import Annotated, Literal
 
 from pydantic import Field
@@ -11,6 +13,7 @@ from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.layouts import ChosenId
 from kilocam.core import format_time, now_us
 from kilocam.fleet import InvalidField, Principal, Role, missing_document
+from kilocam.fleet.rules import CameraRuleStore, CameraZone
 from kilocam.notifications import (
     Notification,
     NotificationRule,
@@ -19,6 +22,7 @@ from kilocam.notifications import (
     RuleConditions,
     check_service_url,
 )
+from kilocam.notifications.rule_targets import Obstacle, RuleTargets
 
 
 class OneNotificationRule(ApiModel):
@@ -46,6 +50,30 @@ class NotificationRuleOut(RuleConditions, OneNotificationRule):
     user: str
     paused_until: str | None
     service_names: list[str]
+    last_fired: Annotated[str | None, Field(description="Null: not within 30 days.")]
+    obstacle: Annotated[
+        Obstacle | None,
+        Field(
+            description="Why it cannot fire: none of its cameras or zones exists, its zones are "
+            "for other objects, or its saved search is gone."
+        ),
+    ]
+
+
+class ZoneOut(ApiModel):
+    """A zone of a camera, and the notification rules that name it."""
+
+    camera: str
+    name: str
+    rules: Annotated[list[str], Field(description="Names of the rules that you may change.")]
+    other_rules: Annotated[int, Field(description="Number of further rules.")]
+
+
+class ZoneList(ApiModel):
+    """The zones of all cameras that you see, by name."""
+
+    items: list[ZoneOut]
+    next_cursor: None = None
 
 
 class PresenceMode(ApiModel):
@@ -71,7 +99,8 @@ class DeliveryOut(ApiModel):
 class NotificationRuleOperations:
     """The operations on notification rules."""
 
-    def __init__(self, service: NotificationService) -> None:
+    def __init__(self, service: NotificationService, camera_rules: CameraRuleStore) -> None:
+        self._camera_rules = camera_rules
         self._service = service
         self._documents = service.documents
 
@@ -99,6 +128,11 @@ class NotificationRuleOperations:
             takes=OneNotificationRule, gives=DeliveryOut, call=self.send_test,
         ))  # fmt: skip
         add(Operation(
+            name="list_zones", summary="List the zones that notification rules can name.",
+            method="GET", path="/v1/zones", needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=Nothing, gives=ZoneList, call=self.zones,
+        ))  # fmt: skip
+        add(Operation(
             name="set_mode", summary="Switch between home and away.",
             method="PUT", path="/v1/mode", needs=Role.OPERATOR,
             takes=PresenceMode, gives=PresenceMode, call=self.set_mode,
@@ -108,24 +142,50 @@ class NotificationRuleOperations:
         """The rules that the caller may change."""
         rules = await self._documents.list(caller.tenant, NotificationRule)
         rules.sort(key=lambda rule: rule.name.casefold())
+        rules = [rule for rule in rules if _may_change(caller, rule)]
+        targets = await self._targets(caller.tenant)
+        fired = await self._service.inbox.last_fired(caller.tenant, [rule.id for rule in rules])
         return NotificationRuleList(
-            items=[_out(rule) for rule in rules if _may_change(caller, rule)],
+            items=[self._out(caller, rule, targets, fired.get(rule.id)) for rule in rules],
             mode=(await self._documents.get_or(caller.tenant, Presence())).mode,
         )
+
+    async def zones(self, caller: Caller, _given: Nothing) -> ZoneList:
+        """The zones of the caller's cameras."""
+        targets = await self._targets(caller.tenant)
+        naming: defaultdict[CameraZone, list[NotificationRule]] = defaultdict(list)
+        for rule in await self._documents.list(caller.tenant, NotificationRule):
+            if rule.zones and rule.trigger != "health":
+                for zone in targets.zones_of(rule, self._owner(caller, rule)):
+                    if zone.name in rule.zones:
+                        naming[zone].append(rule)
+        items = []
+        for zone in targets.zones:
+            if caller.principal.sees(zone.camera):
+                names = sorted(rule.name for rule in naming[zone] if _may_change(caller, rule))
+                others = len(naming[zone]) - len(names)
+                items.append(
+                    ZoneOut(camera=zone.camera, name=zone.name, rules=names, other_rules=others)
+                )
+        return ZoneList(items=items)
 
     async def put(self, caller: Caller, given: PutNotificationRule) -> NotificationRuleOut:
         """Add or replace a rule."""
         conditions = {name: getattr(given, name) for name in RuleConditions.model_fields}
         new = NotificationRule(id=given.id, owner=caller.actor, **conditions)
         before = _checked(caller, await self._documents.get_or(caller.tenant, new))
+        targets = await self._targets(caller.tenant)
         if given.services or given.user not in ("", caller.principal.user):
             caller.need(Role.ADMIN, "a rule with services or for another user")
-        await self._check_conditions(caller, given)
+        _check_conditions(caller, given, targets)
         rule = before.replace(
             **conditions,
             owner=self._user(caller, given.user or before.user).subject,
             active_from_us=given.paused_until or min(before.active_from_us, now_us()),
         )
+        # A rule whose zone was removed can still be paused or renamed.
+        if before is new or _place(before) != _place(rule):
+            _check_zones(rule, targets.zones_of(rule, self._owner(caller, rule)))
         if given.services is not None:
             urls = [url.strip() for url in given.services]
             rule = rule.replace(
@@ -133,16 +193,8 @@ class NotificationRuleOperations:
                 services=[self._service.sender.seal_service(caller.tenant, url) for url in urls],
             )
         await self._service.put_rule(caller.tenant, rule)
-        return _out(rule)
-
-    async def _check_conditions(self, caller: Caller, given: RuleConditions) -> None:
-        check_labels("classes", given.classes)
-        for camera in given.cameras:
-            caller.for_camera(camera)
-        if given.trigger == "search":
-            searches = await self._service.searches.list_searches(caller.tenant)
-            if given.search not in (each.name for each in searches):
-                raise InvalidField("search", "no saved search has this name: save one first")
+        fired = await self._service.inbox.last_fired(caller.tenant, [rule.id])
+        return self._out(caller, rule, targets, fired.get(rule.id))
 
     async def remove(self, caller: Caller, given: OneNotificationRule) -> Nothing:
         """Remove a rule; its notifications stay."""
@@ -174,6 +226,52 @@ class NotificationRuleOperations:
             raise InvalidField("user", "notifications need a person: sign in as one, or name one")
         return user
 
+    def _owner(self, caller: Caller, rule: NotificationRule) -> Principal:
+        """The rule of a disabled user is judged by the caller's cameras."""
+        return self._service.users.principal(caller.tenant, rule.user) or caller.principal
+
+    async def _targets(self, tenant: str) -> RuleTargets:
+        cameras, zones = await self._camera_rules.zones(tenant)
+        details = self._service.users.cameras(tenant)
+        return RuleTargets(
+            cameras={id_: details[id_].groups if id_ in details else () for id_ in cameras},
+            zones=zones,
+            searches=await self._service.searches.list_searches(tenant),
+        )
+
+    def _out(
+        self, caller: Caller, rule: NotificationRule, targets: RuleTargets, fired_us: int | None
+    ) -> NotificationRuleOut:
+        is_paused = rule.active_from_us > now_us()
+        return NotificationRuleOut(
+            **rule.model_dump(include={*RuleConditions.model_fields, "id", "service_names"}),
+            user=rule.user,
+            paused_until=format_time(rule.active_from_us) if is_paused else None,
+            last_fired=None if fired_us is None else format_time(fired_us),
+            obstacle=targets.find_obstacle(rule, self._owner(caller, rule)),
+        )
+
+
+def _check_conditions(caller: Caller, given: RuleConditions, targets: RuleTargets) -> None:
+    check_labels("classes", given.classes)
+    for camera in given.cameras:
+        caller.for_camera(camera)
+    visible = (each for each in targets.searches if all(map(caller.principal.sees, each.cameras)))
+    if given.trigger == "search" and given.search not in (each.name for each in visible):
+        raise InvalidField("search", "no saved search has this name: save one first")
+
+
+def _place(rule: RuleConditions) -> tuple[set[str], ...]:
+    return set(rule.zones), set(rule.cameras), set(rule.groups)
+
+
+def _check_zones(rule: RuleConditions, zones: Sequence[CameraZone]) -> None:
+    known = sorted({zone.name for zone in zones})
+    for name in rule.zones:
+        if name not in known:
+            remedy = f"choose from {', '.join(known[:20])}" if known else "draw it first"
+            raise InvalidField("zones", f"the cameras of this rule have no zone {name!r}: {remedy}")
+
 
 def _may_change(caller: Caller, rule: NotificationRule) -> bool:
     return rule.owner == caller.actor or caller.principal.role is Role.ADMIN
@@ -183,11 +281,3 @@ def _checked(caller: Caller, rule: NotificationRule) -> NotificationRule:
     if not _may_change(caller, rule):
         raise missing_document(NotificationRule, rule.id)
     return rule
-
-
-def _out(rule: NotificationRule) -> NotificationRuleOut:
-    return NotificationRuleOut(
-        **rule.model_dump(include={*RuleConditions.model_fields, "id", "service_names"}),
-        user=rule.user,
-        paused_until=format_time(rule.active_from_us) if rule.active_from_us > now_us() else None,
-    )
