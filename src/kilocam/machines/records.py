@@ -9,6 +9,8 @@ from typing import Annotated, ClassVar, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from kilocam.machines.uncopied import UncopiedFootage
+
 PROTOCOL = 1
 CAMERA_LISTS = 16
 """Cameras are spread over this many values, because one value has at most 1 MB."""
@@ -64,6 +66,8 @@ class MachineReport(SharedValue):
     """Machines whose footage server it cannot reach."""
     encrypts: bool | None = None
     """Its `storage.encrypt`; None from versions that do not report it."""
+    uncopied: UncopiedFootage | None = None
+    """The footage that only it has; None while that is unknown."""
     is_stopping: bool = False
     has_stopped: bool = False
 

@@ -9,6 +9,7 @@ from pydantic import BaseModel, ConfigDict
 
 from kilocam.machines.clock_offsets import MAX_OFFSET_US, clock_offsets
 from kilocam.machines.records import PROTOCOL, MachineReport, PlacementPlan
+from kilocam.machines.uncopied import UncopiedFootage, describe_loss
 from kilocam.machines.view import MachinesView
 
 StateName = Literal["running", "draining", "drained", "refused", "away"]
@@ -31,6 +32,8 @@ class MachineState(BaseModel):
     recording: int = 0
     clock_offset_us: int = 0
     away_since_us: int | None = None
+    uncopied: UncopiedFootage | None = None
+    """The footage that only it has; None if that is unknown."""
     problems: dict[str, str] = {}
 
 
@@ -59,7 +62,9 @@ def describe_machines(view: MachinesView, own_keys: str) -> MachineStates:
         if is_away or not view.fits(name, plan.keys):
             state = "away" if is_away else "refused"
         elif is_drained or report.is_stopping:
-            state = "draining" if cameras else "drained"
+            left = report.uncopied
+            is_copying = left is not None and left.is_being_copied and left.size > 0
+            state = "draining" if cameras or is_copying else "drained"
         problems = _away_problems(name, report) if is_away else dict([
             *_setup_problems(view, name, plan.keys, newest, offsets.get(name, 0)),
             *_recording_problems(view, name, owned[name]),
@@ -71,6 +76,7 @@ def describe_machines(view: MachinesView, own_keys: str) -> MachineStates:
             recording=min(cameras, len(view.recorded_by(name))),  # it follows a plan a moment later
             clock_offset_us=offsets.get(name, 0), problems=problems,
             away_since_us=view.stamps[name].at_us if is_away else None,
+            uncopied=report.uncopied if report.recorders else UncopiedFootage(),
         ))  # fmt: skip
     return MachineStates(
         machines=tuple(machines),
@@ -82,7 +88,8 @@ def describe_machines(view: MachinesView, own_keys: str) -> MachineStates:
 
 def _away_problems(name: str, report: MachineReport) -> dict[str, str]:
     what = "was stopped" if report.has_stopped else "does not answer"
-    footage = ", so footage that only it has is away" if report.recorders else ""
+    loss = describe_loss(name, report.uncopied) if report.recorders else ""
+    footage = f", so footage that only it has is away ({loss})" if loss else ""
     return {
         "away": f"machine {name} {what}{footage}: start or reconnect it, or run "
         f"`kilocam machine remove {name}` if it is gone for good"

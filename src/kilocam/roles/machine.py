@@ -27,6 +27,7 @@ from kilocam.machines import (
     MachineRegistry,
     MachineReport,
     RecordedCameras,
+    UncopiedFootage,
     describe_machines,
 )
 from kilocam.record import BootTimeClock
@@ -38,6 +39,7 @@ from kilocam.roles.machine_identity import remember_declared
 from kilocam.roles.machine_overview import MachineOverview
 from kilocam.roles.machine_recording import MachineRecording, RecordingState
 from kilocam.roles.message_schemas import create_bus
+from kilocam.roles.uncopied_files import UncopiedFiles
 from kilocam.supervisor.role_process import RoleProcess
 
 HANDOVER_S = 10.0
@@ -92,6 +94,12 @@ class _Machine:
         self._overview = MachineOverview(data, child)
         self._clock = ClockCheck(ClockCorrection(data.clock_correction))
         self._state = RecordingState()
+        self._files = UncopiedFiles(
+            installation.footage,
+            BootTimeClock(),
+            has_store=bool(installation.settings.storage.cold),
+        )
+        self._uncopied: UncopiedFootage | None = None
         self._declaration: Declaration | None = None
         self._address = self._assign_error = ""
         self._missed_probes: dict[str, int] = {}
@@ -113,6 +121,7 @@ class _Machine:
             steps["assigning cameras"] = self._assign, 0.1
             steps["reporting the recorded cameras"] = self._report_recording, 0.5
             steps["finding this machine's address"] = self._find_address, 5
+            steps["finding footage without a copy"] = self._find_uncopied, 1
         if {"api", "analyst", "edge"}.intersection(self._roles):
             steps["probing footage servers"] = self._probe, _PROBE_EVERY_S
         return [_repeat(name, step, every_s) for name, (step, every_s) in steps.items()]
@@ -134,6 +143,7 @@ class _Machine:
             gets_no_packets=self._state.gets_no_packets,
             unreachable=tuple(sorted(n for n, missed in self._missed_probes.items() if missed > 1)),
             encrypts=settings.storage.encrypt,
+            uncopied=self._uncopied,
             is_stopping=self._is_stopping,
             has_stopped=has_stopped,
         )
@@ -210,6 +220,10 @@ class _Machine:
             self._assign_error = f"its data directory: {error.strerror}"
             raise
         self._assigned_for, self._assign_error = inputs, ""
+
+    async def _find_uncopied(self) -> None:
+        is_recording = bool(self._state.cameras) and not self._is_stopping
+        self._uncopied = await asyncio.to_thread(self._files.find, is_recording=is_recording)
 
     async def _report_recording(self) -> None:
         assert self._recording is not None

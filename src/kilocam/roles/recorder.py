@@ -172,6 +172,8 @@ async def _follow_assignment(
 
 async def _report(child: RoleProcess, cameras: RecordedCameras, writer: LogWriter) -> None:
     while True:
+        if not cameras.cameras:  # as after a drain; only sealed files are copied whole
+            writer.seal_soon()
         recording = cameras.recording
         state = [f"recording {recording} of {cameras.cameras} cameras", writer.trouble()]
         child.report(
