@@ -50,6 +50,7 @@ from kilocam.client.schemas import (
     OneEventOut,
     OperationList,
     OperationOut,
+    PasskeyHandleOut,
     PipelineOut,
     PlannedChange,
     PlanOut,
@@ -71,9 +72,11 @@ from kilocam.client.schemas import (
     SimilarList,
     StorageOut,
     StreamList,
+    TimeZoneOut,
     TokenList,
     UserList,
     UserOut,
+    ZoneList,
 )
 from kilocam.client.transport import operation
 
@@ -94,6 +97,10 @@ class ClientOperations:
     @operation("POST", "/v1/account/codes")
     def propose_code_key(self) -> CodeKeyOut:
         """Get a new key for one-time codes."""
+
+    @operation("POST", "/v1/account/passkey-handle")
+    def prepare_passkey(self) -> PasskeyHandleOut:
+        """Get the user handle for your passkeys."""
 
     @operation("POST", "/v1/account/passkeys")
     def add_passkey(
@@ -584,6 +591,10 @@ class ClientOperations:
     def send_test_notification(self, *, id: str) -> DeliveryOut:
         """Send a test to the receivers of a rule."""
 
+    @operation("GET", "/v1/zones")
+    def list_zones(self) -> ZoneList:
+        """List the zones that notification rules can name."""
+
     @operation("PUT", "/v1/mode")
     def set_mode(self, *, mode: Literal["home", "away"]) -> PresenceMode:
         """Switch between home and away."""
@@ -734,6 +745,14 @@ class ClientOperations:
     @operation("GET", "/v1/cameras/{id}/streams")
     def get_streams(self, *, id: str) -> CameraStreamsOut:
         """List the main and the sub stream of a camera with their size and cost."""
+
+    @operation("GET", "/v1/timezone")
+    def get_timezone(self) -> TimeZoneOut:
+        """Get the time zone of the cameras."""
+
+    @operation("PUT", "/v1/timezone")
+    def set_timezone(self, *, timezone: str) -> TimeZoneOut:
+        """Choose the time zone of the cameras; it applies at once."""
 
     @operation("POST", "/v1/tokens")
     def create_token(

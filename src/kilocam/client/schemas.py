@@ -32,6 +32,10 @@ class CodeKeyOut(TypedDict):
     uri: str
 
 
+class PasskeyHandleOut(TypedDict):
+    user_handle: str
+
+
 class StageOut(TypedDict):
     name: str
     seen: int
@@ -797,6 +801,8 @@ class NotificationRuleOut(TypedDict):
     user: str
     paused_until: str | None
     service_names: list[str]
+    last_fired: str | None
+    obstacle: Literal["no_camera", "no_zone", "other_objects", "no_search"] | None
 
 
 class NotificationRuleList(TypedDict):
@@ -808,6 +814,18 @@ class NotificationRuleList(TypedDict):
 class DeliveryOut(TypedDict):
     reached: int
     problem: str
+
+
+class ZoneOut(TypedDict):
+    camera: str
+    name: str
+    rules: list[str]
+    other_rules: int
+
+
+class ZoneList(TypedDict):
+    items: list[ZoneOut]
+    next_cursor: NotRequired[None]
 
 
 class PresenceMode(TypedDict):
@@ -1066,6 +1084,13 @@ class CameraStreamsOut(TypedDict):
     items: list[CameraStreamOut]
     fit: Literal["same", "squeezed", "cropped", "letterboxed"] | None
     area: list[float] | None
+
+
+class TimeZoneOut(TypedDict):
+    timezone: str
+    source: Literal["chosen", "settings", "machine"]
+    default: str
+    is_default_set: bool
 
 
 class NewTokenOut(TypedDict):

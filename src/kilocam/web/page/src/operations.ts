@@ -5,6 +5,7 @@ export type Grant = { role?: "operator" | "viewer"; groups?: Array<string>; came
 export type PasskeyOut = { id: string; name: string; };
 export type UserOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; };
 export type CodeKeyOut = { key: string; uri: string; };
+export type PasskeyHandleOut = { user_handle: string; };
 export type StageOut = { name: string; seen: number; passed: number; share: number | null; cost_ms: number | null; };
 export type MissedOut = { audited: number; moving: number; low: number; high: number; };
 export type CascadeOut = { stages: Array<StageOut>; missed: MissedOut; };
@@ -86,9 +87,11 @@ export type TrialOut = { beside: string; verdict: "undecided" | "promoted" | "ro
 export type ModelOut = { name: string; version: string; sha256: string; licence: string; source: string; runtime: string; input: Array<number>; classes: Array<string>; role: "current" | "canary" | "rolled back" | "promoted" | "replaced" | "reader" | "listener" | "likeness" | "idle"; trial: TrialOut | null; };
 export type ModelList = { items: Array<ModelOut>; next_cursor?: string | null; problem?: string; likeness_problem?: string; };
 export type ActiveHours = { start?: string; end?: string; days?: Array<number>; };
-export type NotificationRuleOut = { id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; user: string; paused_until: string | null; service_names: Array<string>; };
+export type NotificationRuleOut = { id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; user: string; paused_until: string | null; service_names: Array<string>; last_fired: string | null; obstacle: "no_camera" | "no_zone" | "other_objects" | "no_search" | null; };
 export type NotificationRuleList = { mode: "home" | "away"; items: Array<NotificationRuleOut>; next_cursor?: null; };
 export type DeliveryOut = { reached: number; problem: string; };
+export type ZoneOut = { camera: string; name: string; rules: Array<string>; other_rules: number; };
+export type ZoneList = { items: Array<ZoneOut>; next_cursor?: null; };
 export type PresenceMode = { mode: "home" | "away"; };
 export type StreamOut = { name: string; delivered: number; dead_letters: number; updated: string; };
 export type StreamList = { items: Array<StreamOut>; next_cursor?: null; };
@@ -119,6 +122,7 @@ export type SimilarList = { items: Array<SimilarOut>; next_cursor?: null; };
 export type FetchOut = { id: string; camera: string; start: string; end: string; state: string; come: number; size: number; problem: string; };
 export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
 export type CameraStreamsOut = { items: Array<CameraStreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; };
+export type TimeZoneOut = { timezone: string; source: "chosen" | "settings" | "machine"; default: string; is_default_set: boolean; };
 export type NewTokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; token: string; };
 export type TokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; };
 export type TokenList = { items: Array<TokenOut>; next_cursor: string | null; };
@@ -138,6 +142,7 @@ export type Operations = {
   change_password: [{ current_password: string; password: string; }, null];
   set_code_key: [{ current_password: string; key: string; code?: string; }, UserOut];
   propose_code_key: [{ }, CodeKeyOut];
+  prepare_passkey: [{ }, PasskeyHandleOut];
   add_passkey: [{ challenge: string; credential: Record<string, unknown>; current_password: string; name: string; }, UserOut];
   remove_passkey: [{ id: string; }, UserOut];
   show_analysis: [{ camera?: string; from?: string | null; }, AnalysisOut];
@@ -214,6 +219,7 @@ export type Operations = {
   put_notification_rule: [{ id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; user?: string; paused_until?: string | null; services?: Array<string> | null; }, NotificationRuleOut];
   remove_notification_rule: [{ id: string; }, null];
   send_test_notification: [{ id: string; }, DeliveryOut];
+  list_zones: [{ }, ZoneList];
   set_mode: [{ mode: "home" | "away"; }, PresenceMode];
   list_streams: [{ }, StreamList];
   list_letters: [{ name: string; limit?: number; }, LetterList];
@@ -238,6 +244,8 @@ export type Operations = {
   fetch_footage: [{ id: string; from: string; to: string; }, FetchOut];
   get_fetch: [{ id: string; }, FetchOut];
   get_streams: [{ id: string; }, CameraStreamsOut];
+  get_timezone: [{ }, TimeZoneOut];
+  set_timezone: [{ timezone: string; }, TimeZoneOut];
   create_token: [{ role: "admin" | "operator" | "viewer" | "service" | "site"; name?: string; expires_in?: string | null; }, NewTokenOut];
   list_tokens: [{ cursor?: string | null; limit?: number; }, TokenList];
   revoke_token: [{ id: string; }, null];
@@ -265,6 +273,7 @@ export const ROUTES = {
   change_password: ["PUT", "/v1/account/password"],
   set_code_key: ["PUT", "/v1/account/codes"],
   propose_code_key: ["POST", "/v1/account/codes"],
+  prepare_passkey: ["POST", "/v1/account/passkey-handle"],
   add_passkey: ["POST", "/v1/account/passkeys"],
   remove_passkey: ["DELETE", "/v1/account/passkeys/{id}"],
   show_analysis: ["GET", "/v1/analysis"],
@@ -341,6 +350,7 @@ export const ROUTES = {
   put_notification_rule: ["PUT", "/v1/notification-rules/{id}"],
   remove_notification_rule: ["DELETE", "/v1/notification-rules/{id}"],
   send_test_notification: ["POST", "/v1/notification-rules/{id}/test"],
+  list_zones: ["GET", "/v1/zones"],
   set_mode: ["PUT", "/v1/mode"],
   list_streams: ["GET", "/v1/streams"],
   list_letters: ["GET", "/v1/streams/{name}/letters"],
@@ -365,6 +375,8 @@ export const ROUTES = {
   fetch_footage: ["POST", "/v1/cameras/{id}/fetch"],
   get_fetch: ["GET", "/v1/fetches/{id}"],
   get_streams: ["GET", "/v1/cameras/{id}/streams"],
+  get_timezone: ["GET", "/v1/timezone"],
+  set_timezone: ["PUT", "/v1/timezone"],
   create_token: ["POST", "/v1/tokens"],
   list_tokens: ["GET", "/v1/tokens"],
   revoke_token: ["DELETE", "/v1/tokens/{id}"],
