@@ -1,12 +1,14 @@
 """The values of a camera list, as people type them and spreadsheets save them."""
 
 import re
+import unicodedata
 from decimal import Decimal
 
 from kilocam.core import ConfigError, format_duration, parse_duration
+from kilocam.core.retention_rule import FOR_EVER_US
 from kilocam.fleet.errors import InvalidFleetRequest
 
-_NUMBER = r"(?:\d{1,9}(?:[.,]\d{1,9})?|[.,]\d{1,9})"
+_NUMBER = r"\+?(?:\d{1,9}(?:[.,]\d{0,18})?|[.,]\d{1,18})(?:[eE][+-]?\d\d?)?"
 _THOUSANDS = re.compile(r"[1-9]\d{0,2}[.,]\d{3}")
 _AMOUNT = re.compile(rf"({_NUMBER})\s*([^\W\d_]*)\.?")
 _DAY_S = 86_400
@@ -36,6 +38,7 @@ def is_placeholder(cell: str) -> bool:
 
 def read_number(column: str, cell: str) -> Decimal:
     """A number with a decimal point or comma; raises `InvalidFleetRequest`."""
+    cell = unicodedata.normalize("NFKC", cell)  # full-width digits
     if not re.fullmatch(_NUMBER, cell):
         raise InvalidFleetRequest(f"{column}: {cell[:40]!r} is no number: write it as 2 or 0.5")
     if _THOUSANDS.fullmatch(cell):
@@ -60,6 +63,7 @@ def read_keep(cell: str) -> str:
     Raises:
         InvalidFleetRequest: it is no duration, or has two meanings.
     """
+    cell = unicodedata.normalize("NFKC", cell)
     amount = _AMOUNT.fullmatch(cell)
     if amount and (unit_s := _UNITS_S.get(amount[2].lower() or "d")):
         duration_us = round(read_number("keep", amount[1]) * unit_s) * 1_000_000
@@ -72,7 +76,7 @@ def read_keep(cell: str) -> str:
         duration_us = _read_combination(cell)
     if duration_us < 1_000_000:
         raise InvalidFleetRequest("keep: it would delete all footage at once: write 1s or more")
-    return format_duration(duration_us)
+    return format_duration(min(duration_us, FOR_EVER_US))
 
 
 def _read_combination(cell: str) -> int:

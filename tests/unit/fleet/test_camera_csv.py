@@ -100,6 +100,6 @@ def test_unclear_retention_is_refused(cell):
 def test_switches_and_numbers_of_spreadsheets():
     words = ("FAUX", "VRAI", "Falso", "WAHR", "1.0", "0")
     assert [read_switch("health", each) for each in words] == [False, True] * 2 + [True, False]
-    assert read_number("weight", "0,5") == 0.5
+    assert {float(read_number("weight", each)) for each in ("0,5", "5.0E-01", "０．５")} == {0.5}
     with pytest.raises(InvalidFleetRequest, match="yes or no"):
         read_switch("health", "maybe")
