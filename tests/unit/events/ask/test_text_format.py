@@ -72,7 +72,7 @@ def test_cameras_with_the_same_gap_share_a_sentence() -> None:
             CoverageGap(start_us=at_10_us, end_us=ended_us, cause="not_connected"),
         )
         return CameraCoverage(
-            camera=camera, start_us=day_us, end_us=now_us, recorded=0.1, gaps=gaps
+            camera=camera, start_us=day_us, end_us=now_us, recorded=0.1, gaps=gaps, looked=9
         )
 
     found = [dark("gate", "10:00:01"), dark("dock", "10:00:02"), dark("yard", "10:03:00")]
