@@ -38,7 +38,7 @@ TABLE = [
         set_timezone list_audit_entries"""),
     (OPERATORS, None, """add_camera list_brands probe_camera get_storage export_cameras set_mode
         import_cameras save_search remove_search begin_operation cancel_operation put_plan"""),
-    (OPERATORS, None, "discover_cameras find_streams"),
+    (OPERATORS, None, "discover_cameras find_streams preview_retention"),
     (OPERATORS, None, "get_retention list_retention_rules change_retention_rule"),
     (OPERATORS, OPERATORS, "change_camera remove_camera restore_camera"),
     (GATE_OPERATORS, OPERATORS, """get_pipeline put_rule remove_rule evaluate_rule keep_footage
