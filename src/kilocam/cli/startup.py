@@ -5,24 +5,22 @@ import errno
 import logging
 import os
 import socket
+import sys
 from collections.abc import Callable, Collection, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
 
 from kilocam.cli.preflight import ROLES_WITH_ENGINES, check_can_start
+from kilocam.cli.sign_in_line import sign_in_line
 from kilocam.core import ConfigError
 from kilocam.core.compiled import COMPILED_VARIABLE
 from kilocam.core.data_dir import data_dir_error
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import Settings
-from kilocam.database import SYSTEM
 from kilocam.engines.nats import NatsEngine
 from kilocam.fleet import (
     InvalidField,
     InvalidFleetRequest,
-    Principal,
-    Role,
-    SessionManager,
     check_camera_url,
 )
 from kilocam.record import DiskIdentities, prepare_paths
@@ -174,7 +172,7 @@ class Startup:
             self._say("ready")
 
     async def _publish_address(self) -> str:
-        """Print the address with a sign-in link, and store it for commands on this machine."""
+        """Print how to sign in, and store the address for commands on this machine."""
         host, port = self._address
         shown = f"[{host}]" if ":" in host else host
         url = f"http://{shown}:{port}"
@@ -183,9 +181,7 @@ class Startup:
             await asyncio.to_thread(write_atomic, file, url + "\n", durable=False)
         except OSError as error:
             _log.warning("%s: %s; commands on this machine need --server", file, error.strerror)
-        admin = Principal(tenant=SYSTEM, role=Role.ADMIN, subject="link/administrator")
-        link = SessionManager(self._installation.keyring).issue_link(admin)
-        self._say(f"sign in: {url}/v1/session/link?link={link}")
+        self._say(sign_in_line(self._installation, url, sys.stdout))
         return url
 
     def _stages(self) -> list[list[ChildSpec]]:
