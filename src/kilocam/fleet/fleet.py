@@ -6,6 +6,7 @@ from functools import partial
 from typing import Literal
 
 from kilocam.core import CameraKey, Clock, SystemClock, check_id
+from kilocam.core.names import NamedCamera
 from kilocam.database import SYSTEM, Row, TenantDatabase, Transaction, UnknownTenant, load_queries
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.camera_names import load_camera_names
@@ -177,6 +178,11 @@ class Fleet:
                 _SQL["cameras"], tenant, cursor or "", check_limit(limit) + 1, ids
             )
         return make_page([camera_from_row(row) for row in rows], limit, lambda camera: camera.id)
+
+    async def camera_names(self, tenant: str) -> tuple[NamedCamera, ...]:
+        """All cameras by id, with their names and groups."""
+        async with tenant_transaction(self._database, tenant) as transaction:
+            return await load_camera_names(transaction, tenant)
 
     async def enabled_cameras(self, tenant: str) -> Mapping[str, int]:
         """Enabled cameras, and when each was added (microseconds)."""
