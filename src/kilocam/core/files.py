@@ -1,6 +1,7 @@
 """Replaces files in one step, so that a crash leaves the old content or the new one."""
 
 import os
+import threading
 from contextlib import suppress
 from pathlib import Path
 
@@ -15,8 +16,8 @@ def write_atomic(
 ) -> None:
     """Replace a file; readers see the old content or the new one, never a part.
 
-    The content goes to a file beside it that ends in `.new`. Its name has the process id, so
-    several processes may write the same file.
+    The content goes to a file beside it that ends in `.new`. Its name has the system's id of the
+    thread, so several processes and threads may write the same file.
 
     Args:
         path: the file; its directory exists.
@@ -30,7 +31,7 @@ def write_atomic(
         OSError: the file cannot be written; the old content is still there.
     """
     data = content.encode() if isinstance(content, str) else content
-    temporary = path.with_name(f"{path.name}.{os.getpid()}.new")
+    temporary = path.with_name(f"{path.name}.{threading.get_native_id()}.new")
     # Without O_NOFOLLOW the directory's owner could make root write through a link.
     flags = os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW | os.O_CLOEXEC
     descriptor = os.open(temporary, flags, mode)
