@@ -1,8 +1,10 @@
 """Errors of camera connections.
 
 IngestError             a KilocamError
+├── HttpAnswerTooLarge  a camera's web server sends more than the limit
 └── ConnectFailed       a camera sends no footage; has the cause of the gap
     ├── TransportRefused    another transport may work
+    ├── EndlessGarbage      a camera that plays sends too much that is no video
     └── NotRtsp             the port may be that of a web server
 """
 
@@ -11,6 +13,10 @@ from kilocam.core import GapCause, KilocamError
 
 class IngestError(KilocamError):
     """Base class of the errors in this package."""
+
+
+class HttpAnswerTooLarge(IngestError):
+    """The answer of a camera's web server exceeds its limit."""
 
 
 class ConnectFailed(IngestError):
@@ -31,6 +37,14 @@ class ConnectFailed(IngestError):
 
 class TransportRefused(ConnectFailed):
     """A camera does not play with this transport, but may with another one."""
+
+
+class EndlessGarbage(ConnectFailed):
+    """A camera sends so much garbage that reading it would delay the other cameras."""
+
+    def __init__(self) -> None:
+        text = "the camera sends garbage instead of video; restart it, or update its firmware"
+        super().__init__(GapCause.PROTOCOL, text)
 
 
 class NotRtsp(ConnectFailed):

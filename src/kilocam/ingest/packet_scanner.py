@@ -18,6 +18,7 @@ from typing import NamedTuple
 from kilocam.core import PieceFlag, Track
 from kilocam.core.compiled import shared_with
 from kilocam.ingest.compiled_loop import choose_loop, compiled_packet_loop
+from kilocam.ingest.errors import EndlessGarbage
 from kilocam.ingest.frame_complexity import (
     BEGIN,
     NO_COMPLEXITY,
@@ -43,6 +44,7 @@ from kilocam.rtsp import (
     sprop_parameter_sets,
 )
 from kilocam.rtsp.depacketize_mpeg4 import mpeg4_parameter_sets
+from kilocam.rtsp.interleaved import UNLIMITED_STEPS
 
 MAX_PIECE_S = 0.5
 """Maximum media time of a piece, unless it is changed."""
@@ -157,7 +159,7 @@ class PieceScanner(ScannerState):
     __slots__ = (
         "_activity_meter", "_bye_prefix", "_channels", "_frame_starts", "_gop_ts", "_key_spacing",
         "_last_key", "_packet_filter", "_scan", "_tail", "bye_received", "messages", "rtcp",
-        "skipped",
+        "skipped", "steps_left",
     )  # fmt: skip
 
     def __init__(
@@ -208,6 +210,8 @@ class PieceScanner(ScannerState):
         """The last RTCP packet of the reference track; the caller empties it."""
         self.skipped = 0
         """Number of skipped garbage bytes."""
+        self.steps_left = UNLIMITED_STEPS
+        """Work for unusual data, after which `feed` raises `EndlessGarbage`; the caller sets it."""
         self._scan = self._choose_scan(reference)
 
     def _choose_scan(self, reference: int) -> Callable[..., tuple[int, int]]:
@@ -240,6 +244,7 @@ class PieceScanner(ScannerState):
             pos, stop = scan(self, data, pos, size, pieces)
             if stop == _NEED_MORE:
                 break
+            self._spend(1)
             if stop == _OTHER:
                 before = pos
                 pos = self._resync(data, pos)
@@ -250,6 +255,12 @@ class PieceScanner(ScannerState):
         if _FRAME_SIZE < len(self._tail) < _HEAD_SIZE and self._tail.startswith(self._bye_prefix):
             self.bye_received = self.bye_received or has_rtcp_bye(self._tail[_FRAME_SIZE:])
         return pieces
+
+    def _spend(self, steps: int) -> None:
+        self.steps_left -= steps
+        if self.steps_left < 0:
+            self._tail = b""
+            raise EndlessGarbage
 
     def finish(self) -> list[ScannedPiece]:
         """Return the last packets as a piece, if they were too short for the loop (RTCP BYE)."""
@@ -485,6 +496,7 @@ class PieceScanner(ScannerState):
 
     def _belongs(self, data: bytes, pos: int, end: int, expected: int, newest: int) -> bool:
         """Whether a packet on the reference track's channel is the track's; called if in doubt."""
+        self._spend(1)
         if end - pos < _HEAD_SIZE:
             return False
         seq, ts, ssrc = _REST(data, pos + 6)
@@ -498,7 +510,8 @@ class PieceScanner(ScannerState):
 
     def _resync(self, data: bytes, pos: int) -> int:
         """Skip data that is no packet of this session; returns `pos` if more bytes are needed."""
-        found = resync(data, pos, self._channels)
+        found = resync(data, pos, self._channels, max_steps=self.steps_left)
+        self._spend(found.steps)
         if found.message is not None:
             self.messages.append(found.message)
         if found.skipped:

@@ -13,6 +13,9 @@ from kilocam.ingest.packet_scanner import ScannedPiece
 from kilocam.ingest.piece_sink import PieceSink
 
 MIN_GAP_US = 1_000_000
+_MAX_PAUSE_US = 30_000_000
+_PAUSE_FACTOR = 2.5
+"""A pause of up to this many usual distances of frames belongs to the camera's frame rate."""
 _MAX_CLOCK_RATE = 1 << 62
 """A camera may state any number, but those of C are limited."""
 _KEY, _DISCONTINUITY = PieceFlag.KEY, PieceFlag.DISCONTINUITY
@@ -42,8 +45,8 @@ class PieceStamper(StamperState):
     """
 
     __slots__ = (
-        "_arrival_clock", "_camera", "_last_freeze", "_media_clock", "_number", "_sink",
-        "_stamp_usual", "_started_us", "_tenant", "stalls",
+        "_arrival_clock", "_camera", "_last_freeze", "_media_clock", "_number", "_pause",
+        "_sink", "_stamp_usual", "_started_us", "_tenant", "stalls",
     )  # fmt: skip
 
     def __init__(
@@ -71,6 +74,8 @@ class PieceStamper(StamperState):
         """Nothing is missing since the last key frame."""
         self._wall_us = self._frame_ts = 0
         self._media_ts = -1
+        self._pause = 0, 0, 0
+        """Of the last pause of a second or more: its end, the frames before it, and its length."""
         self._key_us = self.gop_us = 0
         """Wall time of the last key frame, and its distance from the one before."""
         self.end_us = 0
@@ -78,6 +83,11 @@ class PieceStamper(StamperState):
         self.has_media_arrived = False
         """Set by each piece with media; the caller clears it."""
         self.packets = self.frames = self.playable_frames = self.stalls = self.last_packet_us = 0
+
+    @property
+    def key_us(self) -> int:
+        """Wall time of the last key frame; 0 without one."""
+        return self._key_us
 
     def note_arrival(self, now_us: int) -> int:
         """Note that packets have arrived at this monotonic time; returns the wall time."""
@@ -127,6 +137,8 @@ class PieceStamper(StamperState):
         if media:
             rate, wall_of = self._rate, self._media_clock.wall_us
             self._wall_us = wall_us = wall_of(first_ts * 1_000_000 // rate)
+            if wall_us - self.end_us >= MIN_GAP_US:
+                self._fill_pause(flags, now_us)
             self._media_ts = first_ts
             self.has_media_arrived = True
             span_ts = last_ts - first_ts if last_ts > first_ts else 0
@@ -136,8 +148,6 @@ class PieceStamper(StamperState):
             if key_offset >= 0:
                 key_us = wall_of(key_ts * 1_000_000 // rate)
                 self.gop_us, self._key_us = key_us - (self._key_us or key_us), key_us
-            if wall_us - self.end_us >= MIN_GAP_US:
-                self._write_gap(now_us)
             self.end_us = wall_us + duration_us
             if key_offset >= 0:
                 self._is_decodable = True
@@ -154,6 +164,28 @@ class PieceStamper(StamperState):
             self._media_ts, key_offset, key_us, flags, packets, frames, complexity, sampled,
             payload, onset,
         ))  # fmt: skip
+        self._sink.append(piece)
+
+    def _fill_pause(self, flags: PieceFlag, now_us: int) -> None:
+        """Store the time without frames before `_wall_us`: as footage of a slow camera, or a gap.
+
+        A piece is stored before the next frame tells how long its picture stays. So a piece without
+        packets follows it.
+        """
+        pause_us = self._wall_us - self.end_us if self.end_us else 0
+        since_us, frames_before, usual_us = self._pause
+        self._pause = self._wall_us, self.frames, pause_us
+        if (frames := self.frames - frames_before) > 1:
+            usual_us = max(1, (self.end_us - since_us) // (frames - 1))
+        max_us = min(_MAX_PAUSE_US, _PAUSE_FACTOR * usual_us or _MAX_PAUSE_US)
+        if not 0 < pause_us <= max_us or flags & (PieceFlag.LOST | PieceFlag.DAMAGED):
+            self._write_gap(now_us)
+            return
+        piece = Piece(
+            tenant=self._tenant, camera=self._camera, session=self._number, wall_us=self.end_us,
+            duration_us=pause_us, media_ts=self._media_ts, key_offset=-1, key_us=0,
+            flags=PieceFlag.NONE, packets=0, frames=0, complexity=0.0, sampled=0, payload=b"",
+        )  # fmt: skip
         self._sink.append(piece)
 
     def _write_gap(self, now_us: int) -> None:

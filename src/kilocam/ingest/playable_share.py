@@ -1,10 +1,17 @@
-"""Compares received frames with playable ones, and reports when too few can be played."""
+"""Reports why the video of a running camera cannot be played or analysed."""
+
+from kilocam.core import Track
+from kilocam.core.streams import ANALYSED_CODECS
 
 CHECKS = 12
 """Comparisons in a period, one every 5 s: a minute, which is the longest GOP that can be played."""
 _MIN_SHARE = 0.5
 _MIN_FRAMES = 10
 """With fewer frames there is no report."""
+_MAX_GOP_US = 30_500_000
+_KEY_CHECKS = 7
+"""Without a key frame in so many comparisons, key frames are more than 30 s apart."""
+_REMEDY = "set the camera's key frame interval (GOP, I-frame interval) to 2 s"
 
 
 class PlayableShare:
@@ -13,36 +20,58 @@ class PlayableShare:
     A frame can be played if it follows a key frame and no packet is missing in between.
 
     Args:
+        track: the reference track.
         has_keys: key frames of the codec are recognised; otherwise nothing is compared.
     """
 
-    __slots__ = ("_has_keys", "_history", "notice")
+    __slots__ = ("_has_keys", "_history", "_is_gop_long", "_key_us", "_keyless_checks", "notice")
 
-    def __init__(self, *, has_keys: bool) -> None:
+    def __init__(self, track: Track, *, has_keys: bool) -> None:
         self._has_keys = has_keys
         self._history: list[tuple[int, int]] = [(0, 0)]
+        self._key_us = self._keyless_checks = 0
+        self._is_gop_long = False
         self.notice = ""
-        """The report while too few frames can be played; otherwise empty."""
+        """The report; empty without a problem."""
+        if track.media == "video" and track.codec not in ANALYSED_CODECS:
+            self.notice = (
+                f"the video codec {track.codec[:20] or 'of this camera'} is recorded, but can be "
+                "neither played nor analysed; choose H.264 in the camera"
+            )
 
-    def compare(self, received: int, playable: int) -> None:
-        """Compare the last minute; the arguments are the total numbers of frames."""
+    def compare(self, received: int, playable: int, key_us: int) -> None:
+        """Take the total numbers of frames, and the time of the last key frame or 0."""
         if not self._has_keys:
             return
         self._history.append((received, playable))
+        rare_keys = self._check_key_frames(key_us) if received else ""
+        self.notice = self._compare_last_minute(received, playable) or rare_keys
+
+    def _check_key_frames(self, key_us: int) -> str:
+        if key_us != self._key_us:
+            self._is_gop_long = bool(self._key_us) and key_us - self._key_us > _MAX_GOP_US
+            self._key_us, self._keyless_checks = key_us, 0
+        else:
+            self._keyless_checks += 1
+        if self._keyless_checks < _KEY_CHECKS and not self._is_gop_long:
+            return ""
+        if not key_us:
+            return f"the camera sends no key frames, so nothing is played or analysed; {_REMEDY}"
+        return f"key frames are more than 30 s apart, so much is not analysed; {_REMEDY}"
+
+    def _compare_last_minute(self, received: int, playable: int) -> str:
         if len(self._history) <= CHECKS:
-            return
+            return ""
         old_received, old_playable = self._history.pop(0)
-        received_frames, playable = received - old_received, playable - old_playable
-        if received_frames < _MIN_FRAMES or playable >= _MIN_SHARE * received_frames:
-            self.notice = ""
-        elif playable:
-            self.notice = (
-                f"only {playable} of {received_frames} pictures of the last minute can be played, "
+        received, playable = received - old_received, playable - old_playable
+        if received < _MIN_FRAMES or playable >= _MIN_SHARE * received:
+            return ""
+        if playable:
+            return (
+                f"only {playable} of {received} pictures of the last minute can be played, "
                 "as packets are missing; check the camera's network and load"
             )
-        else:
-            self.notice = (
-                f"none of {received_frames} pictures of the last minute can be played, "
-                "as no key frame came; set the camera's key frame interval (GOP, I-frame interval) "
-                "to 2 s"
-            )
+        return (
+            f"none of {received} pictures of the last minute can be played, "
+            f"as no key frame came; {_REMEDY}"
+        )

@@ -11,6 +11,7 @@ from contextlib import asynccontextmanager
 from random import Random
 
 from kilocam.core import Clock, GapCause
+from kilocam.ingest.errors import ConnectFailed, EndlessGarbage
 
 HANDSHAKES_PER_HOST = 50
 HANDSHAKES_PER_SECOND = 500
@@ -21,6 +22,9 @@ LONG_BACKOFF_S = {GapCause.UNAUTHORIZED: 120.0, GapCause.NOT_FOUND: 30.0}
 PROBE_US = 30_000_000
 """After this time the camera that tests a failed host may have been removed; another one may try.
 """
+STABLE_US = 2_000_000
+"""A shorter session counts as a failed attempt."""
+_FAILURES_AT_CAP = 4
 HOST_CAUSES = frozenset({GapCause.REFUSED, GapCause.TIMED_OUT})
 
 
@@ -32,6 +36,16 @@ def backoff_s(failures: int, cause: GapCause, random: Random) -> float:
     if cause is GapCause.SILENT:  # the camera was silent for 10 s or more already
         failures = 0
     return random.uniform(0, min(CAP_S, BASE_S * 2.0 ** min(failures, 10)))
+
+
+def failures_after_session(
+    failures: int, end: ConnectFailed, *, lasted_us: int, frames: int, url: str
+) -> int:
+    """The failures in a row once a session has ended; only a stable session resets them."""
+    if isinstance(end, EndlessGarbage):
+        return max(failures, _FAILURES_AT_CAP)
+    is_clip = frames > 0 and url.startswith("file:")  # each clip of a folder is a session
+    return 0 if is_clip or (frames > 1 and lasted_us >= STABLE_US) else failures
 
 
 class _Host:

@@ -58,6 +58,9 @@ ANSWERS_BYTES = 16_384
 """Limit for waiting answers to the camera's own requests; further requests get none."""
 MAX_MESSAGES = 1000
 """RTSP messages in one read. No camera sends more, and each costs as much as 30 packets."""
+GARBAGE_STEPS = 25_000
+"""Work for unusual data between two rounds of periodic tasks; a step takes some microseconds.
+It is enough for garbage before each packet of 16 Mbit/s."""
 _READS_PER_POLL = 8
 _LAST_READ_BYTES = 1 << 20
 _INTERNAL_ERROR = "camera %s/%s: internal error while processing its data"
@@ -139,6 +142,7 @@ class RtspSession(SessionState):
         self._scanner = _scanner(
             session, reference, activity_meter, connected.handshake.dead_sources
         )
+        self._scanner.steps_left = GARBAGE_STEPS
         self._stamper = PieceStamper(
             session=session,
             clock_rate=reference.clock_rate,
@@ -149,7 +153,7 @@ class RtspSession(SessionState):
         self._arrival_clock = arrival_clock
         self._on_end = on_end
         self._session_count = session_count
-        self._playable = PlayableShare(has_keys=activity_meter is not None)
+        self._playable = PlayableShare(reference, has_keys=activity_meter is not None)
         self._bye_us = 0
         """Time of RTCP BYE; 0 without one."""
         self._media = reference.media
@@ -350,8 +354,10 @@ class RtspSession(SessionState):
         self._next_tasks_us = now_us + REPORT_US
         if self._start_buffer:  # the next packet of a slow camera may be late
             self._release_start_buffer(now_us)
+        self._scanner.steps_left = GARBAGE_STEPS
         self._check_media_silence()
-        self._playable.compare(self._stamper.frames, self._stamper.playable_frames)
+        stamper = self._stamper
+        self._playable.compare(stamper.frames, stamper.playable_frames, stamper.key_us)
         self._choose_long_polls()
         data = self._unsent
         if not data:

@@ -16,16 +16,14 @@ from kilocam.bitstream.jpeg import END_OF_IMAGE
 from kilocam.core import GapCause
 from kilocam.ingest.certificate_pins import CertificatePins
 from kilocam.ingest.connect import Dialler
-from kilocam.ingest.errors import ConnectFailed
-from kilocam.ingest.links import Link, receive, send_all
+from kilocam.ingest.errors import ConnectFailed, HttpAnswerTooLarge
+from kilocam.ingest.http_answer import HttpAnswerReader
+from kilocam.ingest.links import Link, send_all
 from kilocam.ingest.snapshot_address import SnapshotAddress
 from kilocam.ingest.tls import open_tls
 from kilocam.rtsp.auth import Authenticator
 from kilocam.rtsp.depacketize_jpeg import MAX_JPEG_BYTES
 
-_READ_BYTES = 1 << 16
-_MAX_EVENTS = 20_000
-"""Parts of an answer; it limits the work for chunks of single bytes."""
 _LOGINS = 2
 _STREAM_TYPES = (b"multipart/", b"video/", b"application/vnd.apple", b"application/x-mpegurl")
 
@@ -94,6 +92,9 @@ class SnapshotClient:
             raise ConnectFailed(GapCause.NOT_CONNECTED, self._about(text)) from None
         except h11.ProtocolError:
             raise self._unsuitable("the answer is incomplete or not HTTP") from None
+        except HttpAnswerTooLarge:
+            text = f"the answer does not end within {MAX_JPEG_BYTES >> 20} MiB"
+            raise self._unsuitable(text) from None
         return self._picture(answer)
 
     def close(self) -> None:
@@ -124,58 +125,31 @@ class SnapshotClient:
     async def _exchange(self, link: Link) -> _Answer:
         """Send the request and read its answer; the link is kept or closed."""
         try:
-            protocol = h11.Connection(h11.CLIENT)
-            await send_all(link, self._request(protocol))
-            answer = await self._read_answer(protocol, link)
-            if protocol.their_state is h11.DONE and not protocol.trailing_data[0]:
+            await send_all(link, self._request())
+            reader = HttpAnswerReader(link, MAX_JPEG_BYTES)
+            head = await reader.read_head()
+            if any(each.lower().startswith(_STREAM_TYPES) for each in head.values(b"content-type")):
+                text = "this is a video stream, not one picture; remove #fps= from the address"
+                raise NoSnapshotAddress(GapCause.PROTOCOL, self._about(text), answered=True)
+            body = await reader.read_content(head, _is_whole_jpeg)
+            if reader.is_link_reusable:
                 self._link = link
-            return answer
+            asked = head.values(b"www-authenticate")
+            challenges = tuple(each.decode(errors="surrogateescape") for each in asked)
+            return _Answer(status=head.status, challenges=challenges, body=body)
         finally:
             if self._link is not link:
                 link.close()
 
-    def _request(self, protocol: h11.Connection) -> bytes:
+    def _request(self) -> bytes:
         target = self.address.target
         fields = {"Host": self.address.authority, "User-Agent": "Kilocam", "Accept": "*/*"}
         fields["Cache-Control"] = "no-cache"
         if self._login and (login := self._login.header("GET", target)):
             fields["Authorization"] = login
         headers = [(n.encode(), v.encode(errors="surrogateescape")) for n, v in fields.items()]
-        data = protocol.send(h11.Request(method="GET", target=target, headers=headers))
-        protocol.send(h11.EndOfMessage())
-        return data
-
-    async def _read_answer(self, protocol: h11.Connection, link: Link) -> _Answer:
-        status, challenges, body, received_bytes = 0, tuple[str, ...](), bytearray(), 0
-        for _ in range(_MAX_EVENTS):
-            event = protocol.next_event()
-            if isinstance(event, h11.EndOfMessage):
-                return _Answer(status=status, challenges=challenges, body=bytes(body))
-            if isinstance(event, h11.Response):
-                status, challenges = event.status_code, self._check_headers(event)
-            elif isinstance(event, h11.Data):
-                body += event.data
-            elif not isinstance(event, h11.InformationalResponse):
-                data = await receive(link, _READ_BYTES)
-                if not data and not received_bytes:
-                    raise ConnectionResetError("closed without an answer")
-                received_bytes += len(data)
-                if received_bytes >= MAX_JPEG_BYTES:
-                    break
-                protocol.receive_data(data)
-                await asyncio.sleep(0)  # a read returns at once while there is data
-        raise self._unsuitable(f"the answer does not end within {MAX_JPEG_BYTES >> 20} MiB")
-
-    def _check_headers(self, response: h11.Response) -> tuple[str, ...]:
-        """Refuse a stream; returns the challenges."""
-        challenges = []
-        for name, value in response.headers:
-            if name == b"content-type" and value.lower().startswith(_STREAM_TYPES):
-                text = "this is a video stream, not one picture; remove #fps= from the address"
-                raise NoSnapshotAddress(GapCause.PROTOCOL, self._about(text), answered=True)
-            if name == b"www-authenticate":
-                challenges.append(value.decode(errors="surrogateescape"))
-        return tuple(challenges)
+        request = h11.Request(method="GET", target=target, headers=headers)
+        return h11.Connection(h11.CLIENT).send(request)
 
     def _picture(self, answer: _Answer) -> bytes:
         status = answer.status

@@ -19,6 +19,8 @@ from kilocam.ingest.links import Layer, receive, send_all
 log = logging.getLogger(__name__)
 
 _RECORD_BYTES = 16_384
+_LEGACY_SERVER_CONNECT = 0x4
+"""OpenSSL's option for servers without RFC 5746; Python names it from 3.12 on."""
 
 
 class TlsLink(Layer):
@@ -83,6 +85,7 @@ def _context(authorities: ssl.DefaultVerifyPaths | None) -> ssl.SSLContext:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         # Older cameras have only RSA key exchange, and keys of 1024 bits.
         context.set_ciphers("HIGH:!aNULL:!PSK:!SRP:@SECLEVEL=1")
+        context.options |= _LEGACY_SERVER_CONNECT
     else:
         context.load_default_certs()
     return context

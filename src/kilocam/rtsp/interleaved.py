@@ -6,7 +6,7 @@ message follows it. It also counts if it is short and no better frame starts ins
 """
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from kilocam.rtsp.errors import LocalProtocolError
 
@@ -32,6 +32,9 @@ _BLANK = re.compile(rb"[\r\n]+")
 _FEW_BLANK = re.compile(rb"[\r\n]{0,8}")
 
 _MAX_KEPT_BYTES = 64
+_BYTES_PER_STEP, _INNER_SIGNS_PER_STEP = 256, 8
+"""The search through this many bytes, or `$` within a frame, costs about as much as a candidate."""
+UNLIMITED_STEPS = 1 << 62
 _NO, _YES, _UNKNOWN = range(3)
 
 Bytes = bytes | bytearray
@@ -48,6 +51,8 @@ class Resync:
     """Number of bytes in frames on unknown channels, in invalid packets and in extra CRLF."""
     message: bytes | None = None
     need_more: bool = False
+    steps: int = field(default=0, compare=False)
+    """The work of a search, in checked candidates."""
 
 
 def frame(channel: int, packet: bytes) -> bytes:
@@ -61,29 +66,37 @@ def frame(channel: int, packet: bytes) -> bytes:
 
 
 def resync(
-    data: Bytes, pos: int, channels: frozenset[int], *, max_frame: int = MAX_FRAME
+    data: Bytes,
+    pos: int,
+    channels: frozenset[int],
+    *,
+    max_frame: int = MAX_FRAME,
+    max_steps: int = UNLIMITED_STEPS,
 ) -> Resync:
     """Skip whatever is at `pos` and is not a frame of this session.
 
     Returns one whole message, or skips foreign frames, CRLF and garbage up to the next frame. The
-    running time is limited by the length of `data`.
+    running time is limited by the length of `data`. A search gives up in the middle of garbage
+    once its `steps` exceed `max_steps`.
     """
     if blank := _BLANK.match(data, pos):
         return Resync(blank.end(), ignored=blank.end() - pos)
     if pos == len(data):
         return Resync(pos, need_more=True)
     if data[pos] == 0x24:
-        return _foreign_frame(data, pos, channels, max_frame)
-    message = _message_end(data, pos)
-    if message > 0:
+        if found := _foreign_frame(data, pos, channels, max_frame):
+            return found
+    elif (message := _message_end(data, pos)) > 0:
         return Resync(message, message=bytes(data[pos:message]))
-    if message == 0:
+    elif message == 0:
         return Resync(pos, need_more=True)
-    return _search(data, pos, channels, max_frame)
+    return _search(data, pos, channels, max_frame, max_steps)
 
 
-def _foreign_frame(data: Bytes, pos: int, channels: frozenset[int], max_frame: int) -> Resync:
-    """Handle a `$` that starts no frame of this session: a foreign frame, or garbage."""
+def _foreign_frame(
+    data: Bytes, pos: int, channels: frozenset[int], max_frame: int
+) -> Resync | None:
+    """Handle a `$` that starts no frame of this session: a foreign frame, or garbage (None)."""
     if len(data) - pos < _CHECKED_BYTES:
         return Resync(pos, need_more=True)
     if _is_frame(data, pos, channels, max_frame) == _YES:
@@ -91,39 +104,44 @@ def _foreign_frame(data: Bytes, pos: int, channels: frozenset[int], max_frame: i
     length = _length(data, pos)
     likely = data[pos + 1] in _LIKELY_CHANNELS and data[pos + 4] & 0xC0 == 0x80
     if length > _LIKELY_FRAME and not likely:  # do not wait for its end
-        return _search(data, pos, channels, max_frame)
+        return None
     after = _what_follows(data, pos, channels, max_frame, foreign=True)
     if after == _YES:
         end = pos + _HEADER + length
         return Resync(end, ignored=end - pos)
-    if after == _UNKNOWN:
-        return Resync(pos, need_more=True)
-    return _search(data, pos, channels, max_frame)
+    return Resync(pos, need_more=True) if after == _UNKNOWN else None
 
 
-def _search(data: Bytes, pos: int, channels: frozenset[int], max_frame: int) -> Resync:
+def _search(
+    data: Bytes, pos: int, channels: frozenset[int], max_frame: int, max_steps: int
+) -> Resync:
     """Skip garbage at `pos` up to the next message or certain frame."""
-    size = len(data)
-    at = pos + 1
+    size, at, steps = len(data), pos + 1, 0
+
+    def skip_to(end: int, *, need_more: bool = False) -> Resync:
+        work = steps + (end - pos) // _BYTES_PER_STEP
+        return Resync(end, skipped=end - pos, need_more=need_more, steps=work)
+
     while found := _CANDIDATE.search(data, at):
-        at = found.start()
-        if data[at] != 0x24:
-            return Resync(at, skipped=at - pos)
+        at, steps = found.start(), steps + 1
+        if data[at] != 0x24 or steps > max_steps:
+            return skip_to(at)
         sure = _is_frame(data, at, channels, max_frame)
         if sure == _YES and data[at - 1] not in b"\r\n":
             sure = _is_sure(data, at, channels, max_frame)
+            if (length := _length(data, at)) <= _LIKELY_FRAME:
+                steps += data.count(b"$", at, at + length) // _INNER_SIGNS_PER_STEP
         if sure == _YES:
-            return Resync(at, skipped=at - pos)
+            return skip_to(at)
         if sure == _UNKNOWN:
             # Leave some garbage in front, so that the caller's fast loop calls `resync` again.
             back = at - 1
             while back > max(pos, at - _MAX_KEPT_BYTES) and data[back] == 0x24:
                 back -= 1
-            return Resync(back, skipped=back - pos, need_more=True)
+            return skip_to(back, need_more=True)
         at += 1
     # The last bytes may be the start of a method name, so the next call checks them again.
-    end = min(max(at, size - _LONGEST_METHOD), size - 1)
-    return Resync(end, skipped=end - pos, need_more=True)
+    return skip_to(min(max(at, size - _LONGEST_METHOD), size - 1), need_more=True)
 
 
 def _is_sure(data: Bytes, pos: int, channels: frozenset[int], max_frame: int) -> int:

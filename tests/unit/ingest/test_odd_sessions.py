@@ -1,0 +1,95 @@
+"""Cameras that are slow, send garbage, hang up, or send video that cannot be analysed."""
+
+from dataclasses import replace
+from itertools import pairwise
+from random import Random
+
+import pytest
+from tests.unit.ingest.rtp_frames import IDR, RATE, P, RtpSender
+from tests.unit.ingest.socket_session import SECOND, VIDEO, SessionOnFakeSocket
+
+from kilocam.core import GapCause
+from kilocam.ingest.errors import ConnectFailed, EndlessGarbage
+from kilocam.ingest.reconnect import failures_after_session
+from kilocam.rtsp import frame, resync
+
+
+def send_frames(distances_s: list[float], key_every: int = 2) -> SessionOnFakeSocket:
+    session, camera = SessionOnFakeSocket(), RtpSender()
+    for number, distance_s in enumerate(distances_s):
+        kind = IDR if key_every and number % key_every == 0 else P
+        session.poll(camera.frame(kind, step=round(distance_s * RATE)))
+        for _ in range(4):
+            session.poll(after_us=round(distance_s * SECOND / 4))
+    return session
+
+
+@pytest.mark.parametrize("distances_s", [[1], [0.97, 0.98, 1.04], [2], [4, 6, 5], [9]])
+def test_slow_camera_has_no_gaps(distances_s: list[float]) -> None:
+    session = send_frames(distances_s * 6)
+    assert not session.sink.gaps
+    for piece, following in pairwise(session.sink.pieces):
+        assert 0 <= following.wall_us - piece.wall_us - piece.duration_us < SECOND
+
+
+def test_slow_camera_that_stalls_has_a_gap() -> None:
+    session = send_frames([2, 2, 2, 8, 2, 2])
+    assert [(g.cause, g.end_us - g.start_us) for _, g in session.sink.gaps] == [
+        (GapCause.STALLED, 8 * SECOND)
+    ]
+
+
+GARBAGE = {
+    "signs": b"$",
+    "false-frames": b"$\0\x07\xf0\x80",
+    "methods": b"PLAY ",
+    "foreign": frame(9, b"\x80"),
+    "noise": Random(1).randbytes(1 << 16),
+    "zeros": b"\0",
+}
+
+
+@pytest.mark.parametrize("kind", GARBAGE)
+def test_flood_of_garbage_ends_the_session(kind: str) -> None:
+    session = SessionOnFakeSocket()
+    session.poll(RtpSender().gop(2))
+    assert not session.poll(GARBAGE[kind] * ((8 << 20) // len(GARBAGE[kind])))
+    assert [type(each) for each in session.ends] == [EndlessGarbage]
+    assert session.stream.frames == 2
+
+
+def test_search_gives_up_after_its_steps() -> None:
+    found = resync(b"x" + b"$" * 10_000, 0, frozenset({0}), max_steps=100)
+    assert found.pos <= found.steps == 101
+
+
+def test_garbage_before_each_packet_is_tolerated() -> None:
+    session, camera = SessionOnFakeSocket(), RtpSender()
+    for _ in range(12):
+        packets = (b"junk" + camera.frame(P + bytes(1400), step=RATE // 1400) for _ in range(1400))
+        assert session.poll(b"".join(packets), after_us=SECOND)
+
+
+@pytest.mark.parametrize(
+    ("lasted_s", "frames", "url", "failures"),
+    [(0, 1, "rtsp://a", 3), (0, 50, "rtsp://a", 3), (5, 50, "rtsp://a", 0), (1, 9, "file:///a", 0)],
+)
+def test_only_a_stable_session_resets_the_backoff(
+    lasted_s: int, frames: int, url: str, failures: int
+) -> None:
+    session = {"lasted_us": lasted_s * SECOND, "frames": frames, "url": url}
+    assert failures_after_session(3, ConnectFailed(GapCause.ENDED, ""), **session) == failures
+    assert failures_after_session(0, EndlessGarbage(), **session) > 0
+
+
+def test_unknown_codec_is_reported() -> None:
+    assert "vp9" in SessionOnFakeSocket(tracks=(replace(VIDEO, codec="vp9"),)).stream.notice
+
+
+@pytest.mark.parametrize(
+    ("frames", "key_every", "notice"), [(45, 0, "no key frames"), (55, 45, "apart"), (90, 28, "")]
+)
+def test_missing_key_frames_are_reported(frames: int, key_every: int, notice: str) -> None:
+    reported = send_frames([1] * frames, key_every).stream.notice
+    assert notice in reported
+    assert bool(reported) == bool(notice)
