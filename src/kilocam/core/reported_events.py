@@ -8,8 +8,8 @@ from blake3 import blake3
 from kilocam.core.ids import CameraKey, EventSource, make_timed_id
 
 __all__ = [
-    "FAULT_LABELS", "SIGNAL_LABELS", "VEHICLE", "EventSource", "FaultLabel", "FaultVerdict",
-    "ReportedEvent",
+    "ANIMAL", "FAULT_LABELS", "SIGNAL_LABELS", "VEHICLE", "EventSource", "FaultLabel",
+    "FaultVerdict", "ReportedEvent",
 ]  # fmt: skip
 
 FaultLabel = Literal[
@@ -18,10 +18,12 @@ FaultLabel = Literal[
 ]  # fmt: skip
 FAULT_LABELS: tuple[FaultLabel, ...] = get_args(FaultLabel)
 """Labels of the source `HEALTH`."""
-SIGNAL_LABELS = ("motion", "line", "input")
-"""Labels of the source `CAMERA` that are not objects."""
+SIGNAL_LABELS = ("motion", "line", "input", "doorbell", "package")
+"""Labels of the source `CAMERA` that Kilocam's own detectors do not have."""
 VEHICLE = "vehicle"
 """The label of a camera that does not tell cars from trucks."""
+ANIMAL = "animal"
+"""The label of a camera that does not tell dogs from cats."""
 _CONTEXT = "kilocam 2026 reported event id"
 
 

@@ -2,6 +2,10 @@
 
 All detectors of one label make one event, and one that begins again soon continues it. So a
 detector that flaps, or a camera that reports motion under two topics, notifies once.
+
+Some detectors report each visitor, but never an end (Uniview, Tapo). They show it by reporting a
+beginning again, and their events then end at their last report. A stored end never moves back, so
+an event grows for only some seconds until its detector has shown that it reports ends.
 """
 
 from collections import deque
@@ -9,22 +13,40 @@ from dataclasses import dataclass, field, replace
 
 from kilocam.core import CameraKey
 from kilocam.core.reported_events import EventSource, ReportedEvent
-from kilocam.onvif.detections import INPUT, CameraDetection
+from kilocam.onvif.detections import DOORBELL, INPUT, CameraDetection
 
 JOIN_US = 5_000_000
 EXTEND_EVERY_US = 10_000_000
 MAX_SILENCE_US = 600_000_000
 """Cameras sometimes never report an end. Only an input stays active for longer without a word."""
+REPEAT_US = 15_000_000
+"""A beginning that is reported again after this time is a new visit. Cameras that repeat their
+state during one visit do so more often."""
+RELIABLE_REPEAT_US = 60_000_000
+"""The same for a detector that has reported an end before."""
+UNPROVEN_US = 10_000_000
+"""An event grows for this long after the report of a detector that has not reported an end yet."""
 MAX_OPEN_COUNT = 32
 """Limit for the events of a camera at one time, and for the detectors of each."""
 _SPAN_COUNT = 8
+_MAX_DETECTOR_COUNT = 256
+_CONTACTS = (INPUT, DOORBELL)
+"""They do not watch the picture."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Report:
+    """The last report of an active detector."""
+
+    at_us: int
+    scene: str
 
 
 @dataclass(slots=True)
 class _OpenEvent:
     event: ReportedEvent
     heard_us: int
-    detectors: set[str] = field(default_factory=set)
+    detectors: dict[str, _Report] = field(default_factory=dict)
     """Those that are active."""
     reported_us: int = -1
     """The end that `take_changes` returned last."""
@@ -43,30 +65,36 @@ class DetectionJoiner:
         self._key = key
         self._open: dict[tuple[str, str], _OpenEvent] = {}
         self._ended: list[ReportedEvent] = []
-        self._idle_inputs: set[str] = set()
+        self._idle_contacts: set[tuple[str, str]] = set()
         self._spans: deque[tuple[int, int]] = deque()
         self._has_detector = False
+        self._now_us = 0
+        self._reports_ends: dict[tuple[str, str], bool] = {}
+        """By label and detector, once it is known."""
 
     @property
     def is_active(self) -> bool:
         """Whether the camera detects something in its picture now."""
-        return any(each.detectors and each.event.label != INPUT for each in self._open.values())
+        return any(e.detectors and e.event.label not in _CONTACTS for e in self._open.values())
 
     @property
     def spans(self) -> tuple[tuple[int, int], ...]:
-        """The last times with detections; an input counts only when it becomes active."""
+        """The last times with detections; an input or a bell counts only when it becomes active."""
         return tuple(self._spans)
 
     def add(self, detections: list[CameraDetection], now_us: int) -> None:
         """Take an answer of the camera; an empty one shows that active detectors still are."""
+        self._now_us = now_us
         for detection in detections:
-            self._has_detector |= detection.label != INPUT
+            self._has_detector |= detection.label not in _CONTACTS
             self._add(detection, now_us - detection.age_us)
         for name, each in list(self._open.items()):
-            if each.event.label != INPUT and now_us - each.heard_us > MAX_SILENCE_US:
-                each.detectors.clear()
-            if each.detectors:
+            self._forget_silent_detectors(each, now_us)
+            if any(self._is_trusted(each, detector, now_us) for detector in each.detectors):
                 self._extend(each, now_us)
+            elif each.detectors:
+                if each.event.label not in _CONTACTS:  # the visit may last, so analysis goes on
+                    self._note_span(each.event.end_us, now_us)
             elif now_us - each.event.end_us > JOIN_US:
                 self._close(name)
         if self._has_detector and self.known_since_us is None:
@@ -82,21 +110,43 @@ class DetectionJoiner:
         """The events that began or ended since the last call, or have lasted some seconds more."""
         changes, self._ended = self._ended, []
         for each in self._open.values():
-            if each.event.end_us - each.reported_us >= (EXTEND_EVERY_US if each.detectors else 1):
+            is_growing = any(self._is_trusted(each, name, self._now_us) for name in each.detectors)
+            if each.event.end_us - each.reported_us >= (EXTEND_EVERY_US if is_growing else 1):
                 changes.append(each.event)
                 each.reported_us = each.event.end_us
         return changes
+
+    def _forget_silent_detectors(self, opened: _OpenEvent, now_us: int) -> None:
+        if opened.event.label != INPUT and now_us - opened.heard_us > MAX_SILENCE_US:
+            opened.detectors.clear()
+        for detector, report in list(opened.detectors.items()):
+            if self._is_endless(opened, detector) and now_us - report.at_us > REPEAT_US:
+                del opened.detectors[detector]
+
+    def _is_trusted(self, opened: _OpenEvent, detector: str, now_us: int) -> bool:
+        """Whether the silence of an active detector shows that it still detects something."""
+        reports_ends = self._reports_ends.get((opened.event.label, detector))
+        if reports_ends is not None:
+            return reports_ends
+        is_recent = now_us - opened.detectors[detector].at_us <= UNPROVEN_US
+        return is_recent or opened.event.label == INPUT
+
+    def _is_endless(self, opened: _OpenEvent, detector: str) -> bool:
+        return self._reports_ends.get((opened.event.label, detector)) is False
+
+    def _learn(self, detection: CameraDetection, *, reports_ends: bool) -> None:
+        key = detection.label, detection.detector
+        if key in self._reports_ends or len(self._reports_ends) < _MAX_DETECTOR_COUNT:
+            self._reports_ends[key] = reports_ends
 
     def _add(self, detection: CameraDetection, at_us: int) -> None:
         name = detection.label, detection.name
         found = self._open.get(name)
         if detection.is_active is False:
-            if detection.label == INPUT and len(self._idle_inputs) < MAX_OPEN_COUNT:
-                self._idle_inputs.add(detection.name)
-            if found is not None and detection.detector in found.detectors:
-                found.detectors.remove(detection.detector)
-                self._extend(found, at_us)
+            self._add_end(detection, found, at_us)
             return
+        if found and self._is_new_visit(detection, found, at_us):
+            found = self._end_visit(found, detection, at_us)
         if found and not found.detectors and abs(at_us - found.event.end_us) > JOIN_US:
             self._close(name)
             found = None
@@ -104,18 +154,52 @@ class DetectionJoiner:
             return
         if found is None and (found := self._begin(detection, at_us)) is None:
             return
-        self._idle_inputs -= {detection.name} if detection.label == INPUT else set()
+        self._idle_contacts.discard(name)
         found.heard_us = at_us
         if detection.is_active and len(found.detectors) < MAX_OPEN_COUNT:
-            found.detectors.add(detection.detector)
+            found.detectors[detection.detector] = _Report(at_us, detection.scene)
         self._extend(found, at_us)
         self._note_span(at_us, at_us)
+
+    def _add_end(self, detection: CameraDetection, found: _OpenEvent | None, at_us: int) -> None:
+        if detection.label in _CONTACTS and len(self._idle_contacts) < MAX_OPEN_COUNT:
+            self._idle_contacts.add((detection.label, detection.name))
+        was_active = found is not None and found.detectors.pop(detection.detector, None) is not None
+        is_known = (detection.label, detection.detector) in self._reports_ends
+        if not detection.is_initial and (was_active or is_known):
+            self._learn(detection, reports_ends=True)
+        if found is not None and was_active:
+            self._extend(found, at_us)
+
+    def _is_new_visit(self, detection: CameraDetection, found: _OpenEvent, at_us: int) -> bool:
+        """Whether an active detector reports the same beginning again after a long silence."""
+        last = found.detectors.get(detection.detector)
+        if last is None or detection.is_initial or last.scene != detection.scene:
+            return False
+        is_reliable = self._reports_ends.get((detection.label, detection.detector))
+        return at_us - last.at_us > (RELIABLE_REPEAT_US if is_reliable else REPEAT_US)
+
+    def _end_visit(
+        self, found: _OpenEvent, again: CameraDetection, at_us: int
+    ) -> _OpenEvent | None:
+        """Close an event, unless a reliable detector still sees the same visit."""
+        del found.detectors[again.detector]
+        if (again.label, again.detector) not in self._reports_ends:
+            self._learn(again, reports_ends=False)
+        if at_us <= found.event.start_us or any(
+            self._reports_ends.get((again.label, detector)) and at_us - report.at_us > JOIN_US
+            for detector, report in found.detectors.items()
+        ):
+            return found
+        self._close((again.label, again.name))
+        return None
 
     def _is_news(self, initial: CameraDetection, *, is_open: bool) -> bool:
         """A contact that is normally closed must not notify at each start of Kilocam."""
         if initial.is_active is None:
             return False
-        return initial.label != INPUT or is_open or initial.name in self._idle_inputs
+        was_idle = (initial.label, initial.name) in self._idle_contacts
+        return initial.label not in _CONTACTS or is_open or was_idle
 
     def _begin(self, detection: CameraDetection, at_us: int) -> _OpenEvent | None:
         if len(self._open) >= MAX_OPEN_COUNT:
@@ -134,7 +218,7 @@ class DetectionJoiner:
 
     def _extend(self, opened: _OpenEvent, to_us: int) -> None:
         if to_us > opened.event.end_us:
-            if opened.event.label != INPUT:
+            if opened.event.label not in _CONTACTS:
                 self._note_span(opened.event.end_us, to_us)
             opened.event = replace(opened.event, end_us=to_us)
 

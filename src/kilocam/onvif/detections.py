@@ -1,4 +1,4 @@
-"""Reads a camera's notifications as detections of motion, people, vehicles, lines and inputs.
+"""Reads a camera's notifications as detections of motion, objects, lines, inputs and bells.
 
 The standard fixes only some topics, and each vendor adds its own. So a notification is judged by
 the words in its topic and in its items, not by a list of whole topics.
@@ -8,14 +8,17 @@ import re
 from dataclasses import dataclass
 from xml.etree.ElementTree import Element
 
+from kilocam.core.reported_events import ANIMAL, VEHICLE
 from kilocam.onvif.xml_values import clean_text, find_all, find_one, local_name, read_text
 
-INPUT, LINE, MOTION = "input", "line", "motion"
+DOORBELL, INPUT, LINE, MOTION = "doorbell", "input", "line", "motion"
 _MAX_ITEM_COUNT = 32
 _MAX_NAME_LENGTH = 64
 _OBJECT_WORDS = {
     "person": re.compile("people|person|human|pedestrian|(?<!ter)face"),
-    "vehicle": re.compile(r"(?<!non)(?<!nonmotor)vehic|\b(?:car|truck|bus)\b"),
+    VEHICLE: re.compile(r"(?<!non)(?<!nonmotor)vehic|\b(?:car|truck|bus)(?:\b|detect)"),
+    ANIMAL: re.compile(r"animal|dog_?cat|\b(?:pet|dog|cat|bird)s?(?:\b|_|detect|alarm)"),
+    "package": re.compile("package|parcel"),
 }
 _SIGNAL_WORDS = {
     INPUT: re.compile("digitalinput|alarmin|io/port"),
@@ -23,14 +26,19 @@ _SIGNAL_WORDS = {
     MOTION: re.compile(
         "motion|vmd|fielddetect|intrusion|crossregion|objectanalytics|loitering|sensor/pir"
     ),
+    DOORBELL: re.compile(r"visitor|door_?bell|call_?button|\b(?:bell|ring)(?:\b|button|press)"),
 }
-_OTHER_TOPICS = re.compile("count|tamper|audio|config|monitoring|recording|ptz|xinternal")
+_OTHER_TOPICS = re.compile(
+    "count|tamper|audio|config|monitoring|recording|ptz|xinternal|firmware|upgrade|battery"
+)
 """Such as `PeopleCounting`, or the change of a motion detector's settings."""
 _STATE_ITEMS = frozenset(
     {"state", "logicalstate", "active", "detected", "motion", "value", "level"}
 )
-_CLASS_ITEMS = frozenset({"classtypes", "classtype", "objecttype", "type"})
-_NAME_ITEMS = ("rule", "inputtoken", "port", "index")
+_CLASS_ITEMS = frozenset({"classtypes", "classtype", "objecttype", "objecttypes", "type"})
+_NAME_ITEMS = ("rule", "rulename", "inputtoken", "port", "index")
+_INPUT_NAME = re.compile("^(?!.*video).*(?:token|input|alarm|port|name|id$)")
+"""Such as Hikvision's `AlarmInToken`."""
 _STATES = {
     **dict.fromkeys(("true", "1", "active", "on", "high", "trigger", "triggered"), True),
     **dict.fromkeys(("false", "0", "inactive", "off", "low", "normal"), False),
@@ -42,13 +50,15 @@ class CameraDetection:
     """One message of a camera's detector."""
 
     label: str
-    """`motion`, `person`, `vehicle`, `line` or `input`."""
+    """`motion`, `person`, `vehicle`, `animal`, `package`, `line`, `input` or `doorbell`."""
     is_active: bool | None
     """None for a moment without a state, such as a line crossing."""
     detector: str = ""
     """Topic and source; a camera can have several detectors for one label."""
     name: str = ""
     """The name of a line or an input."""
+    scene: str = ""
+    """All that the message reports as present. With another scene, a report is no repetition."""
     video_sources: frozenset[str] = frozenset()
     """The names that the message gives the sensor or channel."""
     is_initial: bool = False
@@ -67,19 +77,24 @@ def parse_notification(notification: Element, age_us: int = 0) -> list[CameraDet
     source, data = _read_items(message, "Source"), _read_items(message, "Data")
     operation = message.get("PropertyOperation")
     is_initial = operation == "Initialized"
+    states = _read_states(topic, data, is_property=operation is not None)
     name = next((source[item] for item in _NAME_ITEMS if item in source), "")
+    if INPUT in states and not name:
+        name = _find_input_name(source, _read_items(message, "Key") | data)
+    scene = _read_classes(data) or " ".join(label for label, state in states.items() if state)
     videos = [v for item, v in source.items() if item == "source" or "videosource" in item]
     return [
         CameraDetection(
             label=label,
             is_active=False if operation == "Deleted" else state,
             detector=" ".join((topic, *source.values())),
+            scene=scene,
             name=name if label in (LINE, INPUT) else "",
             video_sources=frozenset(() if label == INPUT else videos),
             is_initial=is_initial,
             age_us=0 if is_initial else age_us,
         )
-        for label, state in _read_states(topic, data).items()
+        for label, state in states.items()
     ]
 
 
@@ -90,7 +105,17 @@ def _read_items(message: Element, part: str) -> dict[str, str]:
     }
 
 
-def _read_states(topic: str, data: dict[str, str]) -> dict[str, bool | None]:
+def _find_input_name(source: dict[str, str], others: dict[str, str]) -> str:
+    items = [*source.items(), *(each for each in others.items() if "token" in each[0])]
+    names = [value for item, value in items if _INPUT_NAME.match(item)]
+    return next(iter(names + [value for item, value in items if "video" not in item]), "")
+
+
+def _read_classes(data: dict[str, str]) -> str:
+    return " ".join(value for item, value in data.items() if item in _CLASS_ITEMS).lower()
+
+
+def _read_states(topic: str, data: dict[str, str], *, is_property: bool) -> dict[str, bool | None]:
     """The state of each label that a message is about."""
     flags = {
         item: _STATES[value.lower()] for item, value in data.items() if value.lower() in _STATES
@@ -100,16 +125,23 @@ def _read_states(topic: str, data: dict[str, str]) -> dict[str, bool | None]:
         label: state
         for item, state in flags.items()
         if item.startswith("is")
-        for label in _find_labels(item)
+        for label in _find_labels(item[2:])
     }
     if named and not _find_objects(topic):
         return named
     state = next((s for item, s in flags.items() if item in _STATE_ITEMS or item[:2] == "is"), None)
-    # Profile M lists the classes of the objects in view: ClassTypes="Human Vehicle".
-    classes = " ".join(value for item, value in data.items() if item in _CLASS_ITEMS).lower()
-    labels = _find_labels(topic)
-    if objects := _find_objects(classes):
+    labels, objects = _find_labels(topic), _find_objects(_read_classes(data))
+    # Profile M lists the classes in view, ClassTypes="Human Vehicle", and none when all have left.
+    is_list = "objectdetection" in topic or (is_property and "classtypes" in data)
+    if is_list and state is None and labels in ([], [MOTION]):
+        listed: dict[str, bool | None] = {label: label in objects for label in _OBJECT_WORDS}
+        if labels:  # an object of another class is still motion
+            listed[MOTION] = bool(_read_classes(data)) and not objects
+        return listed
+    if objects:
         labels = objects + [label for label in labels if label == LINE]
+    elif state is False and (labels or is_list) and _CLASS_ITEMS & data.keys():
+        labels = [*labels, *_OBJECT_WORDS]  # the end does not say which object has left
     return dict.fromkeys(labels, state)
 
 

@@ -8,7 +8,6 @@ import secrets
 import ssl
 from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 from urllib.parse import SplitResult
 from xml.etree.ElementTree import Element
@@ -23,6 +22,7 @@ from kilocam.onvif.addresses import (
     read_fingerprint,
     service_address,
 )
+from kilocam.onvif.device_clock import DeviceClock
 from kilocam.onvif.errors import (
     OnvifAnswerError,
     OnvifFaultError,
@@ -31,14 +31,7 @@ from kilocam.onvif.errors import (
     OnvifUnsupportedError,
 )
 from kilocam.onvif.http_post import HttpAnswer, HttpPoster, request_target
-from kilocam.onvif.xml_values import (
-    clean_text,
-    find_all,
-    find_one,
-    local_name,
-    read_number,
-    read_text,
-)
+from kilocam.onvif.xml_values import clean_text, find_all, local_name, read_text
 from kilocam.rtsp import Credentials
 from kilocam.rtsp.auth import Authenticator
 
@@ -61,8 +54,7 @@ _NAMESPACES = {
 }
 _LOGIN_FAULTS = frozenset({"NotAuthorized", "FailedAuthentication", "InvalidSecurity"})
 _UNSUPPORTED_FAULTS = frozenset({"ActionNotSupported", "NoSuchService", "NotSupported"})
-_CLOCK_STEP_S = 2.0
-"""A refused call is repeated if the camera's clock has moved by more than this."""
+_CLOCK_ADVICE = "Its clock may be the reason, too: set time and time zone in the camera."
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -96,9 +88,6 @@ class OnvifDevice:
         pins: for HTTPS. Without them, the system must trust the certificate, or `url` must end
             with its fingerprint.
         clock: this machine's clock.
-
-    Attributes:
-        clock_offset_s: the camera's clock minus ours; None if the camera does not tell its time.
     """
 
     def __init__(
@@ -122,7 +111,7 @@ class OnvifDevice:
             basic=self._url.scheme == "https",
         )
         self._named: dict[str, str] = {}
-        self.clock_offset_s: float | None = None
+        self._device_clock = DeviceClock()
 
     @classmethod
     def for_camera(cls, url: str, camera_url: str, **options: Any) -> "OnvifDevice":
@@ -132,6 +121,16 @@ class OnvifDevice:
 
     def __str__(self) -> str:
         return f"ONVIF device {self._url.netloc}"
+
+    @property
+    def clock_offset_s(self) -> float | None:
+        """The camera's clock minus ours; None if the camera does not tell its time in UTC."""
+        return self._device_clock.offset_s
+
+    @property
+    def tells_time(self) -> bool:
+        """Whether the device has told a time, which shows that it speaks ONVIF."""
+        return self._device_clock.is_known
 
     @property
     def features(self) -> frozenset[str]:
@@ -156,20 +155,21 @@ class OnvifDevice:
         """An address that the camera named, with the configured host and without a login."""
         return on_configured_host(named, self._url).geturl()
 
+    def named_address(self, service: str) -> str:
+        """The address of a service as the camera names it; empty if it has no such service."""
+        return self._named.get(service, "")
+
     async def measure_clock(self) -> float | None:
         """Measure `clock_offset_s` again and return it; it is exact to about half a second."""
         message = await self._build("devicemgmt", "GetSystemDateAndTime", {}, self._url)
         # The standard allows this call without a login, because a login needs the right time.
-        for is_signed in (False, True) if self._login else (False,):
+        for offset_s in (None, self._device_clock.login_offset_s) if self._login else (None,):
             before_us = self._clock.wall_us()
             try:
-                response = await self._exchange(self._url, message, self._timeout_s, is_signed)
+                response = await self._exchange(self._url, message, self._timeout_s, offset_s)
             except (OnvifLoginError, OnvifFaultError, OnvifAnswerError):
                 continue
-            ours_s = (before_us + self._clock.wall_us()) / 2e6
-            theirs_s = _read_time_s(find_one(response, "SystemDateAndTime/UTCDateTime"))
-            # The camera cuts off the fraction of the second.
-            self.clock_offset_s = None if theirs_s is None else theirs_s + 0.5 - ours_s
+            self._device_clock.read(response, (before_us + self._clock.wall_us()) / 2e6)
             break
         return self.clock_offset_s
 
@@ -215,14 +215,22 @@ class OnvifDevice:
         """
         url = self._address(service, endpoint)
         message = await self._build(service, operation, arguments or {}, url, endpoint)
-        timeout_s, offset_s = self._timeout_s + wait_s, self.clock_offset_s or 0
+        clock, timeout_s = self._device_clock, self._timeout_s + wait_s
+        first_s = clock.login_offset_s
         try:
-            return await self._exchange(url, message, timeout_s)
+            return await self._exchange(url, message, timeout_s, first_s)
         except OnvifLoginError:
-            # Cameras lock a user out after a few failures, so only a new reason gets a new try.
-            if abs((await self.measure_clock() or 0) - offset_s) <= _CLOCK_STEP_S:
+            if self._login is None:
                 raise
-        return await self._exchange(url, message, timeout_s)
+        await self.measure_clock()
+        others = clock.find_other_offsets(first_s)
+        for offset_s in others:
+            with contextlib.suppress(OnvifLoginError):
+                response = await self._exchange(url, message, timeout_s, offset_s)
+                clock.note_login(offset_s)
+                return response
+        clock.note_refusal(others)
+        raise self._login_error()
 
     def _address(self, service: str, endpoint: ServiceEndpoint | None) -> SplitResult:
         if service == "devicemgmt":
@@ -250,13 +258,14 @@ class OnvifDevice:
         return soap.build_request(service, operation, arguments, url.geturl(), references)
 
     async def _exchange(
-        self, url: SplitResult, message: "SoapMessage", timeout_s: float, is_signed: bool = True
+        self, url: SplitResult, message: "SoapMessage", timeout_s: float, offset_s: float | None
     ) -> Element:
+        """`offset_s` gives the time of the login; with None, no login is sent."""
         try:
             async with asyncio.timeout(timeout_s):
-                answer = await self._post(url, message, is_signed)
+                answer = await self._post(url, message, offset_s)
                 if self._is_new_challenge(answer):
-                    answer = await self._post(url, message, is_signed)
+                    answer = await self._post(url, message, offset_s)
             return self._read_response(answer, message.action.rpartition("/")[2])
         except ConnectFailed as error:
             reason = str(error).replace("rtsps://", "https://").replace("the address", "onvif_url")
@@ -274,13 +283,15 @@ class OnvifDevice:
             return False
         return self._http_login.challenged(answer.challenges)
 
-    async def _post(self, url: SplitResult, message: "SoapMessage", is_signed: bool) -> HttpAnswer:
+    async def _post(
+        self, url: SplitResult, message: "SoapMessage", offset_s: float | None
+    ) -> HttpAnswer:
         kind = f'application/soap+xml; charset=utf-8; action="{message.action}"'
         headers = [("Content-Type", kind)]
         if authorization := self._http_login.header("POST", request_target(url)):
             headers.append(("Authorization", authorization))
         try:
-            body = message.serialise(self._login if is_signed else None, self.clock_offset_s or 0)
+            body = message.serialise(None if offset_s is None else self._login, offset_s or 0)
         except ValueError:  # XML cannot carry the user's name
             raise self._login_error() from None
         return await self._http.post(url, headers, body)
@@ -311,7 +322,8 @@ class OnvifDevice:
             )
         return OnvifLoginError(
             f"{self} refuses the login; check user and password, and that the camera has an ONVIF "
-            "user of that name"
+            "user of that name",
+            _CLOCK_ADVICE if self._device_clock.is_doubtful else "",
         )
 
     async def _read_services(self) -> dict[str, str]:
@@ -353,18 +365,6 @@ async def connect_camera(url: str, camera_url: str, **options: Any) -> AsyncIter
 
 def _are_texts(arguments: Mapping[str, object]) -> bool:
     return all(isinstance(value, str) for value in arguments.values())
-
-
-def _read_time_s(element: Element | None) -> float | None:
-    paths = ("Date/Year", "Date/Month", "Date/Day", "Time/Hour", "Time/Minute", "Time/Second")
-    year, month, day, hour, minute, second = (int(read_number(element, path)) for path in paths)
-    if not 1900 < year < 9000 or hour > 24 or max(minute, second) > 61:
-        return None
-    try:
-        midnight = datetime(year, month, day, tzinfo=UTC)
-    except ValueError:
-        return None
-    return midnight.timestamp() + hour * 3600 + minute * 60 + second
 
 
 def _explain(error: OSError, timeout_s: float) -> str:

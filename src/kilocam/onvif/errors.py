@@ -20,7 +20,15 @@ class OnvifUnreachableError(OnvifError):
 
 
 class OnvifLoginError(OnvifError):
-    """The device refuses the login."""
+    """The device refuses the login.
+
+    Attributes:
+        clock_advice: a sentence if the device's clock may be the reason; otherwise empty.
+    """
+
+    def __init__(self, message: str, clock_advice: str = "") -> None:
+        super().__init__(f"{message}. {clock_advice}" if clock_advice else message)
+        self.clock_advice = clock_advice
 
 
 class OnvifAnswerError(OnvifError):

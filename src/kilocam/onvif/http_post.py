@@ -12,7 +12,9 @@ from urllib.parse import SplitResult
 import h11
 
 from kilocam.ingest import CertificatePins, TcpDialler
-from kilocam.ingest.links import Link, receive, send_all
+from kilocam.ingest.errors import HttpAnswerTooLarge
+from kilocam.ingest.http_answer import HttpAnswerReader
+from kilocam.ingest.links import Link, send_all
 from kilocam.ingest.tls import open_tls
 from kilocam.onvif.errors import OnvifAnswerError
 
@@ -59,9 +61,13 @@ class HttpPoster:
             encoded = [(k.encode(), value.encode(errors="surrogateescape")) for k, value in fields]
             request = h11.Request(method="POST", target=request_target(url), headers=encoded)
             await send_all(link, (protocol.send(request) or b"") + body)
-            return await _read_answer(protocol, link)
+            return await _read_answer(link)
+        except HttpAnswerTooLarge:
+            raise OnvifAnswerError(
+                f"the answer is larger than {MAX_ANSWER_BYTES >> 20} MiB"
+            ) from None
         except h11.ProtocolError as error:
-            raise OnvifAnswerError("the answer is not HTTP") from error
+            raise OnvifAnswerError("the answer is incomplete or not HTTP") from error
         finally:
             link.close()
 
@@ -77,24 +83,13 @@ class HttpPoster:
         return await open_tls(dial, address, fingerprint=self._fingerprint, pins=self._pins)
 
 
-async def _read_answer(protocol: h11.Connection, link: Link) -> HttpAnswer:
-    status, challenges, body, received_bytes = 0, tuple[str, ...](), bytearray(), 0
-    while not isinstance(event := protocol.next_event(), h11.EndOfMessage):
-        if isinstance(event, h11.Response):
-            status = event.status_code
-            challenges = tuple(
-                value.decode("latin-1")
-                for name, value in event.headers
-                if name == b"www-authenticate"
-            )
-        elif isinstance(event, h11.Data):
-            body += event.data
-        elif not isinstance(event, h11.InformationalResponse):
-            data = await receive(link, 1 << 16)
-            if not data and not status:
-                raise ConnectionResetError("the connection was closed without an answer")
-            received_bytes += len(data)
-            if received_bytes > MAX_ANSWER_BYTES:
-                raise OnvifAnswerError(f"the answer is larger than {MAX_ANSWER_BYTES >> 20} MiB")
-            protocol.receive_data(data)
-    return HttpAnswer(status=status, challenges=challenges, body=bytes(body))
+async def _read_answer(link: Link) -> HttpAnswer:
+    reader = HttpAnswerReader(link, MAX_ANSWER_BYTES)
+    head = await reader.read_head()
+    body = await reader.read_content(head, _is_whole_message)
+    challenges = tuple(each.decode("latin-1") for each in head.values(b"www-authenticate"))
+    return HttpAnswer(status=head.status, challenges=challenges, body=body)
+
+
+def _is_whole_message(content: bytes) -> bool:
+    return content.rstrip(b"\0\t\r\n ").endswith(b"Envelope>")

@@ -19,6 +19,7 @@ from xml.etree.ElementTree import Element
 from lxml import etree
 
 from kilocam.onvif.errors import OnvifAnswerError, OnvifError
+from kilocam.onvif.xml_repair import repair_xml
 
 # The library calls `logging.basicConfig` at its import, which does nothing if there is a handler.
 logging.root.addHandler(_placeholder := logging.NullHandler())
@@ -107,24 +108,34 @@ def build_plain_request(
 def parse_body(content: bytes) -> Element:
     """The element in the body of an envelope: a response or a fault.
 
-    Cameras forget to declare prefixes and to escape `&`, so the parser goes on after errors.
+    Cameras forget to declare prefixes and to escape `&`, so a faulty answer is repaired.
 
     Raises:
         OnvifAnswerError: it is no SOAP message, or it declares a document type.
     """
-    parser = etree.XMLParser(
-        recover=True, resolve_entities=False, no_network=True, remove_comments=True, remove_pis=True
-    )
-    try:
-        envelope = etree.fromstring(content.lstrip(), parser)
-    except (etree.XMLSyntaxError, ValueError):
-        envelope = None
+    envelope = _parse(content.lstrip(), recover=False)
+    if envelope is None:
+        envelope = _parse(repair_xml(content), recover=True)
     found: Element | None = None
     if envelope is not None and not envelope.getroottree().docinfo.doctype:
         found = envelope.find("{*}Body/*")
     if found is None:
         raise OnvifAnswerError("the answer is no SOAP message")
     return found
+
+
+def _parse(content: bytes, *, recover: bool) -> Any:
+    """The root as an element of lxml; None after an error."""
+    parser = etree.XMLParser(
+        recover=recover, resolve_entities=False, no_network=True, remove_comments=True,
+        remove_pis=True,
+    )  # fmt: skip
+    try:
+        root = etree.fromstring(content, parser)
+    except (etree.XMLSyntaxError, ValueError):
+        return None
+    # lxml overlooks an undeclared prefix if a warning follows it.
+    return root if recover or not parser.error_log else None
 
 
 def decode_response(service: str, operation: str, response: Any) -> Any:

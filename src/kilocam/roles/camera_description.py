@@ -43,7 +43,7 @@ async def find_onvif_url(host: str, ports: Sequence[int]) -> str:
             device = OnvifDevice(url, timeout_s=_GUESS_S)
             with suppress(OnvifError):  # the list of services may need the login
                 await device.open()
-            return device.clock_offset_s is not None
+            return device.tells_time
         return False
 
     urls = [f"http://{host}{'' if port == 80 else f':{port}'}{_ONVIF_PATH}" for port in ports]

@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -21,7 +22,7 @@ from kilocam.onvif import (
 )
 from kilocam.onvif.detection_joiner import DetectionJoiner
 from kilocam.onvif.profiles import find_other_sources, read_profiles
-from kilocam.onvif.subscription import PullPoint
+from kilocam.onvif.subscription import PullPoint, SubscriptionBackoff
 from kilocam.roles.camera_event_writer import CameraEventWriter
 from kilocam.roles.device_report_exchange import DeviceReportSender
 from kilocam.roles.installation import Installation
@@ -61,6 +62,7 @@ class OnvifCamera:
         self._connected = asyncio.Event()
         self._was_refused = False
         self._joiner = DetectionJoiner(assigned.key)
+        self._backoff = SubscriptionBackoff()
         self._retry = RetryDelay(_log, f"camera {assigned.key}: ONVIF", first_s=0.5, longest_s=10)
         self._report = DeviceReport(
             tenant=assigned.tenant,
@@ -117,7 +119,7 @@ class OnvifCamera:
         self._connected.set()
         self._update(
             is_connected=True,
-            problem="",
+            problem=self._report.problem if self._backoff.failures else "",
             manufacturer=information.manufacturer,
             model=information.model,
             firmware=information.firmware,
@@ -149,11 +151,7 @@ class OnvifCamera:
             other_sources = find_other_sources(await read_profiles(device), self.assigned.url)
         while True:
             try:
-                async with PullPoint(device) as subscription:
-                    try:
-                        await self._pull(subscription, other_sources)
-                    finally:  # before the wait for the end of the subscription
-                        self._lose_subscription()
+                await self._subscribe(device, other_sources)
             except OnvifUnsupportedError:
                 advice = 'set camera_events = "off", or switch its events on'
                 self._update(problem=f"{device} does not offer its detections; {advice}")
@@ -162,15 +160,29 @@ class OnvifCamera:
                 self._update(problem=str(error))
                 await self._retry.wait(error)
 
+    async def _subscribe(self, device: OnvifDevice, other_sources: frozenset[str]) -> None:
+        await asyncio.sleep(max(0, self._backoff.next_s - time.monotonic()))
+        subscription, began_s = PullPoint(device), time.monotonic()
+        try:
+            async with subscription:
+                try:
+                    await self._pull(subscription, other_sources)
+                finally:  # before the wait for the end of the subscription
+                    self._lose_subscription()
+        finally:
+            self._backoff.note_end(began_s, subscription.held_until_s)
+
     async def _pull(self, subscription: PullPoint, other_sources: frozenset[str]) -> None:
         joiner, answer_count = self._joiner, 0
-        self._update(is_subscribed=True, problem="")
+        if not self._backoff.failures:  # after a failure, only an answer shows that it works
+            self._update(is_subscribed=True, problem="")
         while True:
             own = [e for e in await subscription.pull() if not e.video_sources & other_sources]
             joiner.add(own, self.services.clock.wall_us())
-            self._publish_detections()
+            self._publish_detections(is_subscribed=True, problem="")
             answer_count += 1
             if answer_count > 1:  # a camera that fails after its initial states is not well
+                self._backoff.succeeded()
                 self._retry.succeeded()
 
     def _lose_subscription(self) -> None:

@@ -201,9 +201,9 @@ class StreamFinder:
     async def _describe(self, onvif_url: str) -> None:
         try:
             found = await describe_camera(onvif_url, self._user, self._password)
-        except OnvifLoginError:
+        except OnvifLoginError as error:
             remedy = "Some brands need a separate ONVIF user: add one in the camera."
-            raise LoginRefused(self._host, remedy) from None
+            raise LoginRefused(self._host, f"{remedy} {error.clock_advice}") from None
         except OnvifError as error:
             raise ConnectFailed(GapCause.PROTOCOL, str(error)) from None
         self._description = found
@@ -216,7 +216,16 @@ class StreamFinder:
         try:
             return await self._play_first([pair, *self._fallbacks()])
         except _NothingPlays as nothing:
-            raise nothing.failures[0] from None
+            failure = nothing.failures[0]
+        if failure.answered or failure.cause not in _NO_ANSWER | {GapCause.PROTOCOL}:
+            raise failure
+        scheme, _, _, *path = redact_camera_url(pair.main).split("/", 3)
+        example = f"{scheme}//{self._host}:PORT/{''.join(path)}"
+        raise ConnectFailed(
+            failure.cause,
+            f"{str(failure).rstrip('.')} (the camera itself named this port by ONVIF). If a router "
+            f"forwards another port to it, give the address with that port: {example}",
+        )
 
     async def _play_first(self, candidates: Sequence[StreamPair]) -> FoundCamera:
         """The first pair whose main stream plays."""

@@ -141,6 +141,13 @@ def test_sub_stream_is_the_smallest_useful_one_of_the_same_sensor():
         ("http://cam", "http://u:p@other:1024/pull?id=1", "http://cam:1024/pull?id=1"),
         ("https://cam", "http://cam:81/ptz", "https://cam/ptz"),
         ("http://[::1]:81", "http://other:82/a b", "http://[::1]:82/a%20b"),
+        ("http://cam:81", "http://inner:8106:8106/a?b", "http://cam:8106/a?b"),
+        ("http://cam:81", "http:///a", "http://cam:81/a"),
+        ("http://cam:81", "http://:82/a", "http://cam:82/a"),
+        ("http://cam:81", "/a?b=1&amp;c", "http://cam:81/a?b=1&c"),
+        ("http://cam:81", "inner:82/a", "http://cam:82/a"),
+        ("http://cam:81", "http://fe80::1/a", "http://cam:81/a"),
+        ("http://cam:81", "http://[inner:99999/a", "http://cam:81/a"),
     ],
 )
 def test_service_addresses_stay_on_the_configured_host(configured, named, expected):

@@ -12,6 +12,7 @@ from kilocam.onvif.detections import CameraDetection, parse_notification
 
 S = 1_000_000
 START_US = 1_800_000_000 * S
+NOTHING = dict.fromkeys(("person", "vehicle", "animal", "package"), False)
 
 
 def notification(topic, data, source=None, operation="Changed") -> Element:
@@ -40,12 +41,28 @@ def notification(topic, data, source=None, operation="Changed") -> Element:
             {"IsVehicle": "true"},
             {"vehicle": True},
         ),
-        ("tns1:RuleEngine/TPSmartEventDetector/TPSmartEvent", {"IsPet": "true"}, {}),
+        ("tns1:RuleEngine/TPSmartEventDetector/TPSmartEvent", {"IsPet": "true"}, {"animal": True}),
+        ("tns1:RuleEngine/MyRuleDetector/DogCatDetect", {"State": "true"}, {"animal": True}),
+        ("tns1:RuleEngine/MyRuleDetector/Package", {"State": "true"}, {"package": True}),
+        ("tns1:RuleEngine/MyRuleDetector/Visitor", {"State": "true"}, {"doorbell": True}),
+        ("tns1:Device/DoorBell/Pressed", {}, {"doorbell": None}),
+        ("tns1:Device/Doorbell/MotionAlarm", {"State": "1"}, {"motion": True}),
+        ("tns1:RuleEngine/ObjectDetection/Object", {"ClassTypes": ""}, NOTHING),
+        (
+            "tns1:RuleEngine/FieldDetector/ObjectsInside",
+            {"IsInside": "false", "ClassTypes": ""},
+            NOTHING | {"motion": False},
+        ),
+        (
+            "tns1:RuleEngine/LineDetector/Crossed",
+            {"ClassTypes": "Human"},
+            {"person": None, "line": None},
+        ),
         ("tns1:UserAlarm/IVA/HumanShapeDetect", {"State": "true"}, {"person": True}),
         (
             "tns1:RuleEngine/ObjectDetection/Object",
             {"ClassTypes": "Human Vehical"},
-            {"person": None, "vehicle": None},
+            NOTHING | {"person": True, "vehicle": True},
         ),
         ("tns1:RuleEngine/LineDetector/Crossed", {"ObjectId": "1"}, {"line": None}),
         (
@@ -71,6 +88,13 @@ def test_line_has_the_name_of_its_rule():
     assert [each.name for each in parse_notification(message)] == ["Gate"]
 
 
+@pytest.mark.parametrize("item", ["AlarmInToken", "InputToken", "AlarmID", "Source"])
+def test_input_has_its_name(item):
+    source = {"VideoSourceToken": "video", item: "In2"}
+    message = notification("tns1:Device/Trigger/tnshik:AlarmIn", {"State": "true"}, source)
+    assert [each.name for each in parse_notification(message)] == ["In2"]
+
+
 def detection(label="motion", is_active=True, **more) -> CameraDetection:
     return CameraDetection(label=label, is_active=is_active, **more)
 
@@ -82,7 +106,9 @@ def run(*steps):
         if step == "lost":
             joiner.interrupt()
         else:
-            joiner.add([step] if step else [], START_US + second * S)
+            joiner.add(
+                step if isinstance(step, list) else [step] if step else [], START_US + second * S
+            )
         stored |= {event.id: event for event in joiner.take_changes()}
     return [
         (e.label, (e.start_us - START_US) // S, (e.end_us - START_US) // S) for e in stored.values()
@@ -112,7 +138,39 @@ def test_lost_subscription_ends_events_at_the_last_answer():
 
 
 def test_detector_that_never_ends_is_ended():
-    assert run((0, ON), (590, None), (610, None), (900, None)) == [("motion", 0, 590)]
+    steps = (0, ON), (590, None), (610, None), (900, None)
+    assert run((-20, ON), (-19, OFF), *steps)[1:] == [("motion", 0, 590)]
+
+
+def with_answers(*steps):
+    """With an empty answer every 8 s."""
+    empty = [(second, None) for second in range(0, steps[-1][0] + 30, 8)]
+    return run(*sorted([*steps, *empty], key=lambda step: step[0]))
+
+
+@pytest.mark.parametrize("label", ["person", "doorbell"])
+def test_each_visit_is_an_event_if_no_end_is_reported(label):
+    visits = with_answers(*((second, detection(label)) for second in (0, 30, 100, 103)))
+    assert visits == [(label, 0, 8), (label, 30, 30), (label, 100, 103)]
+
+
+def test_repeated_state_and_a_long_silent_visit_are_one_event():
+    assert with_answers(*((at, ON) for at in range(0, 60, 10)), (61, OFF)) == [("motion", 0, 61)]
+    assert with_answers((0, ON), (200, OFF)) == [("motion", 0, 200)]
+
+
+def test_visit_after_a_lost_end_is_a_new_event():
+    visits = with_answers((0, ON), (2, OFF), (20, ON), (100, ON), (102, OFF))
+    assert [start for _, start, _ in visits] == [0, 20, 100]
+
+
+def test_class_lasts_while_it_is_listed():
+    def sees(classes):
+        topic = "tns1:RuleEngine/ObjectDetection/Object"
+        return parse_notification(notification(topic, {"ClassTypes": classes}))
+
+    steps = (0, sees("Human")), (20, sees("Human Vehicle")), (40, sees("Vehicle")), (50, sees(""))
+    assert with_answers(*steps) == [("person", 0, 40), ("vehicle", 20, 50)]
 
 
 def test_input_that_is_active_from_the_start_is_no_event():
