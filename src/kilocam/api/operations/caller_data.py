@@ -384,6 +384,7 @@ async def read_analysis(
             windows=each,
             disabled=tuple(other for other in disabled if other.camera == each.camera),
             unanalysed_audio=tuple(unanalysed_audio.get(each.camera, ())),
+            missing_windows=tuple(missing.get(each.camera, ())),
         )
         for each in counts
     ]
