@@ -132,8 +132,10 @@ class QuestionGateway:
         body: dict[str, Any] = answer.json()
         return body
 
-    async def fill(self, speech: str = "there is a fire", read: str = "ABC 123") -> None:
-        """What the two cameras saw, read and heard."""
+    async def fill(
+        self, speech: str = "there is a fire", read: str = "ABC 123", waiting: Sequence[int] = ()
+    ) -> None:
+        """What the two cameras saw, read and heard; `waiting` windows of the yard have no row."""
         seen_at = {
             (GATE, 0): [make_contribution(0, 0, score=0.9, colours=("red",))],
             (GATE, 1): [make_contribution(0, 1, colours=("red",))],
@@ -152,7 +154,8 @@ class QuestionGateway:
         await self.windows.skip(
             [make_skipped_window(2), make_skipped_window(3, SkipReason.OVERLOAD)]
         )
-        await self.windows.skip([make_skipped_window(1, key=YARD)])
+        quiet = [number for number in range(58) if number not in (3, *waiting)]
+        await self.windows.skip([make_skipped_window(number, key=YARD) for number in quiet])
         await self.windows.write(make_result(4, make_contribution(4, 4, key=VAULT), key=VAULT))
 
 
