@@ -34,6 +34,11 @@ class ApiClient:
             raise ConfigError("the token contains characters that no token has: copy it again")
         self._server = server.rstrip("/")
         self.token = token
+        # A proxy of the environment would get the token, and cannot reach this machine's loopback.
+        proxies: dict[str, str] | None = (
+            {} if is_loopback(urlsplit(server).hostname or "") else None
+        )
+        self._opener = urllib.request.build_opener(urllib.request.ProxyHandler(proxies))
 
     @classmethod
     def from_options(cls, server: str | None, token: str | None, data: Path) -> "ApiClient":
@@ -92,7 +97,7 @@ class ApiClient:
             headers={"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"},
         )
         try:
-            with urllib.request.urlopen(request, timeout=wait_s) as answer:  # noqa: S310
+            with self._opener.open(request, timeout=wait_s) as answer:
                 text = answer.read()
         except urllib.error.HTTPError as error:
             raise ServerError(_detail(error)) from None
