@@ -33,7 +33,7 @@ from kilocam.ingest.gstreamer_source import PipelineRunner, explain_failure
 from kilocam.ingest.media_clock import ArrivalClock
 from kilocam.ingest.piece_sink import PieceSink
 from kilocam.ingest.poll_wheel import PollWheel
-from kilocam.ingest.reconnect import ReconnectLimiter, backoff_s
+from kilocam.ingest.reconnect import ReconnectLimiter, backoff_s, failures_after_session
 from kilocam.ingest.transport_choice import TransportChoice
 
 log = logging.getLogger(__name__)
@@ -56,6 +56,8 @@ class _Camera:
     cause: GapCause | None = None
     reason: str = ""
     failures: int = 0
+    logged: str = ""
+    """The last failure in the log; a camera that keeps hanging up does not repeat it."""
     stream: AnySession | None = None
     running: PipelineHandle | None = None
     pipeline: str = ""
@@ -278,7 +280,8 @@ class ConnectionManager:
     def _handle_failure(self, camera: _Camera, failure: ConnectFailed) -> None:
         if self._cameras.get(camera.spec.key) is not camera:
             return  # the camera was removed meanwhile
-        if camera.cause is not failure.cause or camera.reason != str(failure):
+        if not camera.failures or camera.logged != str(failure):
+            camera.logged = str(failure)
             log.warning("camera %s: %s", camera.spec.key, failure)
         camera.cause, camera.reason = failure.cause, str(failure)
         self._set_state(camera, CameraState.WAITING)
@@ -339,8 +342,13 @@ class ConnectionManager:
         self._lost_in_ended_sessions += stream.lost_packets
         camera.last_packet_us = stream.last_packet_us
         camera.missing_since_us = stream.end_us or stream.session.started_us
-        if stream.frames:
-            camera.failures = 0
+        camera.failures = failures_after_session(
+            camera.failures,
+            failure,
+            lasted_us=self._clock.wall_us() - stream.session.started_us,
+            frames=stream.frames,
+            url=camera.spec.url,
+        )
         running, camera.running = camera.running, None
         if running is None or self._group is None:
             self._handle_failure(camera, failure)

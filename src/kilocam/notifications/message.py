@@ -24,6 +24,7 @@ _WORDS = {
         "moved": "Kamera verstellt", "out_of_focus": "Unscharf", "wrong_clock": "Uhr falsch",
         "low_frame_rate": "Niedrige Bildrate", "low_bit_rate": "Niedrige Bitrate",
         "motion": "Bewegung", "vehicle": "Fahrzeug", "line": "Linie überquert", "input": "Eingang",
+        "animal": "Tier", "doorbell": "Türklingel", "package": "Paket",
         "machine_away": "Rechner nicht erreichbar",
     },
 }  # fmt: skip

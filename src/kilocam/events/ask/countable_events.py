@@ -6,12 +6,12 @@ from collections import defaultdict
 from collections.abc import Sequence
 from itertools import accumulate
 
-from kilocam.core.reported_events import VEHICLE, EventSource
+from kilocam.core.reported_events import ANIMAL, VEHICLE, EventSource
 from kilocam.events.search.query_parser import labels_of_class
 from kilocam.events.types import Event
 
 _MARGIN_US = 5_000_000
-_VEHICLES = frozenset(labels_of_class(VEHICLE))
+_CAMERA_LABELS = {label: group for group in (VEHICLE, ANIMAL) for label in labels_of_class(group)}
 _FAULT_WORDS = {
     "frozen": "frozen", "covered": "covered", "focus": "out_of_focus", "blurred": "out_of_focus",
 }  # fmt: skip
@@ -24,7 +24,7 @@ def countable_events(events: Sequence[Event], words: str, labels: Sequence[str])
     seen: dict[tuple[str, str], list[Event]] = defaultdict(list)
     for event in sorted(events, key=lambda each: each.start_us):
         if event.source is EventSource.ANALYSIS and not event.text:
-            seen[event.camera, VEHICLE if event.label in _VEHICLES else event.label].append(event)
+            seen[event.camera, _CAMERA_LABELS.get(event.label, event.label)].append(event)
             if not event.still:
                 seen[event.camera, "motion"].append(event)
     ends = {place: list(accumulate((e.end_us for e in of), max)) for place, of in seen.items()}

@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, tzinfo
 
-from kilocam.core.reported_events import VEHICLE
+from kilocam.core.reported_events import ANIMAL, VEHICLE
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
 from kilocam.events.search.time_parser import parse_time_expression, reject_unparsed_time
@@ -238,10 +238,10 @@ def labels_of_class(word: str) -> tuple[str, ...]:
 def stored_labels(words: Iterable[str]) -> list[str]:
     """Return the labels of events in some classes or groups.
 
-    A camera's own detection of a vehicle is among them if all kinds of vehicles are.
+    A camera's own detection of a vehicle or an animal is among them if all of its kinds are.
     """
     labels = [label for word in words for label in labels_of_class(word)]
-    return [*labels, VEHICLE] if set(CLASS_GROUPS[VEHICLE]) <= set(labels) else labels
+    return labels + [each for each in (VEHICLE, ANIMAL) if set(CLASS_GROUPS[each]) <= set(labels)]
 
 
 def explain_unknown_class(name: str) -> str:

@@ -34,6 +34,8 @@ const CLASSES: Option[] = [
   ["motion", t("The camera’s motion alarm")],
   ["line", t("The camera’s line alarm")],
   ["input", t("The camera’s alarm input")],
+  ["doorbell", t("The camera’s doorbell")],
+  ["package", t("The camera’s package alarm")],
 ];
 const DAYS = [0, 1, 2, 3, 4, 5, 6].map((day): Option => [
   String(day),
