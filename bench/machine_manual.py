@@ -52,13 +52,15 @@ def follow_manual(cluster: Cluster, cameras: Cameras) -> list[Check]:
     cluster.wait_settled(cameras.count, machines=3)
     second.stop()
     wait_until(lambda: cluster.states()["second"]["state"] == "away", 60, "the stop")
-    _type(first, "machine remove")
+    is_refused = _type(first, "machine remove", check=False) != 0
+    _type(first, "machine remove", "--force")
     names = sorted(cluster.states())
     second.start()
     cluster.wait_settled(cameras.count, machines=3)
     shutil.copy2(first.data / "keys.json", cluster.key_file)
     return [
         Check("tokens of the single machine", tokens, "kept", token["name"] in tokens),
+        Check("removal with footage and no store", is_refused, "refused", is_refused),
         Check("machines after the removal", names, "two", names == ["first", "third"]),
     ]
 
@@ -85,7 +87,8 @@ def _words(start: str) -> list[str]:
     return shlex.split(line[1])
 
 
-def _type(machine: Machine, start: str) -> None:
-    argv = [*machine.enter, sys.executable, "-m", "kilocam", *_words(start)]
-    print("$ kilocam", *_words(start), file=sys.stderr)
-    subprocess.run(argv, cwd=machine.folder, check=True, stdout=sys.stderr)
+def _type(machine: Machine, start: str, *options: str, check: bool = True) -> int:
+    argv = [*machine.enter, sys.executable, "-m", "kilocam", *_words(start), *options]
+    print("$ kilocam", *_words(start), *options, file=sys.stderr)
+    streams = {"stdin": subprocess.DEVNULL, "stdout": sys.stderr}
+    return subprocess.run(argv, cwd=machine.folder, check=check, **streams).returncode

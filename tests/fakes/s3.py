@@ -87,7 +87,7 @@ class S3Server:
     def _command(self) -> list[str]:
         program = shutil.which("weed", path=Path(sys.executable).parent) or "weed"
         return [
-            *(sys.executable, "-c", _DIE_WITH_PARENT, program, "-logtostderr", "server", "-s3"),
+            *(sys.executable, "-c", DIE_WITH_PARENT, program, "-logtostderr", "server", "-s3"),
             *("-dir=data", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", f"-s3.ip.bind={self._host}"),
             *("-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=1024"),
             *("-s3.config=s3.json", "-s3.iam=false", "-s3.port.iceberg=0"),
@@ -119,7 +119,7 @@ class S3Server:
             filer.recv(1024)
 
 
-_DIE_WITH_PARENT = (
+DIE_WITH_PARENT = (
     "import ctypes, os, sys; ctypes.CDLL(None).prctl(1, 9); os.execvp(sys.argv[1], sys.argv[1:])"
 )
 """PR_SET_PDEATHSIG with SIGKILL: a test run that is killed leaves no server."""

@@ -6,12 +6,17 @@ from kilocam.machines.errors import MachineConflict
 from kilocam.machines.records import Declaration, MachineOrder, MachineReport, RecordedCameras
 from kilocam.machines.registry import MachineRegistry
 from kilocam.machines.states import MachineState
+from kilocam.machines.uncopied import describe_loss
 
 OrderName = Literal["drain", "resume", "remove"]
 
 
-async def give_order(registry: MachineRegistry, machine: MachineState, order: OrderName) -> None:
+async def give_order(
+    registry: MachineRegistry, machine: MachineState, order: OrderName, *, force: bool = False
+) -> None:
     """Store an order. A drain lasts over restarts; a removed machine joins again if it starts.
+
+    A machine that may have footage without a copy is removed only with `force`.
 
     Raises:
         MachineConflict: the state of the machine does not allow it.
@@ -25,6 +30,11 @@ async def give_order(registry: MachineRegistry, machine: MachineState, order: Or
         raise MachineConflict(f"machine {name} has no recorder, so there is nothing to drain")
     if order == "remove" and machine.state != "away":
         raise MachineConflict(f"machine {name} still runs: drain it and stop it first")
+    if order == "remove" and not force and (loss := describe_loss(name, machine.uncopied)):
+        raise MachineConflict(
+            f"{loss}: start it, and drain it until that is copied or has expired; or give that "
+            "footage up with --force, in the API force=true"
+        )
     await registry.put(name, MachineOrder(order=order))
     if order == "remove":
         await forget_machine(registry, name)

@@ -40,8 +40,8 @@ class MachineAdmin:
                 "the machines are not known yet: try again in some seconds, then see the log"
             ) from None
 
-    async def order(self, name: str, order: OrderName) -> None:
-        """Drain, resume or remove a machine."""
+    async def order(self, name: str, order: OrderName, *, force: bool = False) -> None:
+        """Drain, resume or remove a machine; see `give_order`."""
         machine = await self._find(name)
         if machine is None:
             raise MachineNotFound(f"machine {name!r} does not exist: see `kilocam machine list`")
@@ -55,7 +55,7 @@ class MachineAdmin:
         try:
             async with bus:
                 await bus.wait_connected(_CONNECT_S)
-                await give_order(registry, machine, order)
+                await give_order(registry, machine, order, force=force)
         except BusError as error:
             raise MachinesUnavailable(f"machine {name} is unchanged: {error}") from None
         with suppress(TimeoutError):

@@ -16,6 +16,7 @@ from kilocam.machines import (
     MachineStates,
     OrderName,
     StateName,
+    describe_loss,
 )
 
 
@@ -26,8 +27,8 @@ class MachineSource(Protocol):
         """The last known states."""
         ...
 
-    async def order(self, name: str, order: OrderName) -> None:
-        """Drain, resume or remove a machine."""
+    async def order(self, name: str, order: OrderName, *, force: bool = False) -> None:
+        """Drain, resume or remove a machine; `force` gives up footage that only it has."""
         ...
 
 
@@ -37,7 +38,10 @@ class MachineOut(ApiModel):
     name: str
     state: Annotated[
         StateName,
-        Field(description="`drained`: it can be stopped. `refused`: see its problems."),
+        Field(
+            description="`draining`: it hands its cameras over, or copies its last files to the "
+            "object store. `drained`: it can be stopped. `refused`: see its problems."
+        ),
     ]
     drain: Annotated[bool, Field(description="It gets no cameras until it is resumed.")]
     roles: list[str]
@@ -49,6 +53,12 @@ class MachineOut(ApiModel):
     recording: Annotated[int, Field(description="Cameras whose packets arrive there.")]
     clock_offset_s: Annotated[float, Field(description="How far its clock is ahead.")]
     away_since: Annotated[str | None, Field(description="Its last report, if it is away.")]
+    uncopied_bytes: Annotated[
+        int | None, Field(description="Footage that no object store has; null if unknown.")
+    ]
+    uncopied: Annotated[
+        str, Field(description="The footage that would be lost with it, in words; empty if none.")
+    ]
     problems: list[str]
 
 
@@ -64,6 +74,12 @@ class MachineName(ApiModel):
     """A machine."""
 
     name: Annotated[str, Field(max_length=80)]
+
+
+class RemoveMachine(MachineName):
+    """A stopped machine."""
+
+    force: Annotated[bool, Field(description="Give up the footage that only it has.")] = False
 
 
 class MachineOperations:
@@ -92,7 +108,7 @@ class MachineOperations:
         catalogue.add(Operation(
             name="remove_machine", summary="Forget a stopped machine, and the footage on it.",
             method="DELETE", path="/v1/machines/{name}", needs=Role.ADMIN, in_system=True,
-            takes=MachineName, gives=Nothing, call=self.remove, status=204,
+            takes=RemoveMachine, gives=Nothing, call=self.remove, status=204,
         ))  # fmt: skip
 
     async def list(self, caller: Caller, given: Nothing) -> MachineList:
@@ -114,14 +130,16 @@ class MachineOperations:
         """End the drain of a machine."""
         return await self._order(caller, given.name, "resume")
 
-    async def remove(self, caller: Caller, given: MachineName) -> Nothing:
+    async def remove(self, caller: Caller, given: RemoveMachine) -> Nothing:
         """Remove a machine."""
-        return await self._order(caller, given.name, "remove")
+        return await self._order(caller, given.name, "remove", force=given.force)
 
-    async def _order(self, caller: Caller, name: str, order: OrderName) -> Nothing:
+    async def _order(
+        self, caller: Caller, name: str, order: OrderName, *, force: bool = False
+    ) -> Nothing:
         _check_caller(caller)
         try:
-            await self._source.order(name, order)
+            await self._source.order(name, order, force=force)
         except MachineError as error:
             raise _problem(error) from None
         return Nothing()
@@ -159,5 +177,7 @@ def _machine(state: MachineState) -> MachineOut:
         recording=state.recording,
         clock_offset_s=round(state.clock_offset_us / 1e6, 1),
         away_since=format_time(state.away_since_us) if state.away_since_us else None,
+        uncopied_bytes=state.uncopied.size if state.uncopied else None,
+        uncopied=describe_loss(state.name, state.uncopied),
         problems=list(state.problems.values()),
     )

@@ -1,6 +1,7 @@
 """`kilocam machine …`: the machines of an installation."""
 
 import json
+import sys
 import time
 from typing import Any
 from urllib.parse import quote
@@ -46,19 +47,31 @@ def list_(*, as_json: bool, client: ApiClient) -> None:
 def drain(name: str, *, wait: str, as_json: bool, client: ApiClient) -> None:
     """Move the cameras of machine NAME to the others, without a gap.
 
-    It gets no cameras until `kilocam machine resume`, also after a restart.
+    With an object store, it then waits until all footage of the machine is copied. The machine
+    gets no cameras until `kilocam machine resume`, also after a restart.
     """
     wait_s = parse_duration(wait) / 1e6
     client.call("POST", f"{_path(name)}/drain")
     deadline_s = time.monotonic() + wait_s
     while (found := _find(client, name))["state"] in ("running", "draining") and wait_s:
         if time.monotonic() > deadline_s:
-            raise ServerError(
-                f"machine {name} still has {found['cameras']} cameras that no other machine "
-                "records: see `kilocam machine list`; they move as soon as one can"
-            )
+            raise ServerError(_unfinished(found))
         time.sleep(0.5)
     click.echo(json.dumps(found) if as_json else f"machine {name} is {found['state']}")
+    if found.get("uncopied") and not as_json:
+        click.echo(one_line(found["uncopied"]), err=True)
+
+
+def _unfinished(item: Any) -> str:
+    if item["cameras"] or not item.get("uncopied"):
+        return (
+            f"machine {item['name']} still has {item['cameras']} cameras that no other machine "
+            "records: see `kilocam machine list`; they move as soon as one can"
+        )
+    return (
+        f"the cameras have moved, but {item['uncopied']}. Copying continues: run this command "
+        "again, or with a longer --wait; `kilocam retention show` names problems of the store"
+    )
 
 
 @machine.command(epilog="\b\nExample:\n  kilocam machine resume second")
@@ -73,15 +86,26 @@ def resume(name: str, *, as_json: bool, client: ApiClient) -> None:
 
 @machine.command(epilog="\b\nExample:\n  kilocam machine remove second")
 @click.argument("name")
+@click.option("--force", is_flag=True, help="Give up footage that only it has, without a question.")
 @_json_option
 @client_options
-def remove(name: str, *, as_json: bool, client: ApiClient) -> None:
+def remove(name: str, *, force: bool, as_json: bool, client: ApiClient) -> None:
     """Forget the stopped machine NAME.
 
-    Footage that only this machine has becomes a gap. It is back if the machine starts again.
+    If only this machine has some footage, the command names it and asks. That footage becomes a
+    gap. It is back if the machine starts again.
     """
-    client.call("DELETE", _path(name))
+    if not force and _has_terminal():
+        for item in client.pages("/v1/machines"):
+            if (item["name"], item["state"]) == (name, "away") and item.get("uncopied"):
+                question = f"{one_line(item['uncopied'])}. Give that footage up?"
+                force = click.confirm(question, abort=True, err=True)
+    client.call("DELETE", _path(name), query={"force": "true" if force else None})
     click.echo(json.dumps({"removed": name}) if as_json else f"machine {name} is removed")
+
+
+def _has_terminal() -> bool:
+    return sys.stdin.isatty()
 
 
 def _path(name: str) -> str:
