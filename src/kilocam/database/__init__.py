@@ -6,8 +6,9 @@ Never does: interpret rows; each package has its own `.sql` files and queries.
 Start reading at: `tenant_database.py`, then `migrations/0001_base.sql`.
 """
 
+from kilocam.database.batches import BATCH_BLOBS, BATCH_ROWS, delete_in_batches
 from kilocam.database.bootstrap import bootstrap, has_other_keys
-from kilocam.database.control_database import ControlDatabase
+from kilocam.database.control_database import ControlDatabase, last_migrations
 from kilocam.database.credentials import (
     ADMIN,
     DatabaseSecrets,
@@ -50,6 +51,8 @@ from kilocam.database.transaction import Row, Transaction, integer_array, text_a
 
 __all__ = [
     "ADMIN",
+    "BATCH_BLOBS",
+    "BATCH_ROWS",
     "HOME",
     "SYSTEM",
     "ControlDatabase",
@@ -81,8 +84,10 @@ __all__ = [
     "UnknownTenant",
     "bootstrap",
     "check_url",
+    "delete_in_batches",
     "has_other_keys",
     "integer_array",
+    "last_migrations",
     "load_queries",
     "map_database_errors",
     "ping",

@@ -6,6 +6,7 @@ which cannot.
 
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
+from functools import cache
 
 from kilocam.database.credentials import MIGRATE, DatabaseSecrets, redact_url
 from kilocam.database.errors import IsolationError
@@ -29,6 +30,13 @@ from kilocam.database.transaction import Transaction
 _SQL = load_queries("kilocam.database")
 
 DATABASE_MIGRATIONS = MigrationPackage("database")
+
+
+@cache
+def last_migrations(packages: tuple[MigrationPackage, ...]) -> tuple[tuple[str, int], ...]:
+    """The recorded name and the last number of each package, for `Shard.migrations`."""
+    last = [package.migrations()[-1] for package in (DATABASE_MIGRATIONS, *packages)]
+    return tuple((each.room, each.number) for each in last)
 
 
 class ControlDatabase(DatabaseLogin):

@@ -88,6 +88,11 @@ def map_driver_errors(where: str) -> Iterator[None]:
     except (pg.IntegrityConstraintViolationError, pg.DataError) as error:
         kind = NoPartition if _is_partition_missing(error) else RowRejected
         raise kind(f"the database does not take this: {_first_line(error)}") from error
+    except (pg.InvalidCachedStatementError, pg.OutdatedSchemaCacheError) as error:
+        # The pool then closes its idle connections, whose prepared statements are as old.
+        raise DatabaseUnavailable(
+            f"a table of database {where} was changed by an upgrade: try again"
+        ) from error
     except pg.InsufficientPrivilegeError as error:
         raise DatabaseAccessDenied(
             f"the database does not allow this: {_first_line(error)}"

@@ -119,3 +119,7 @@ from pg_namespace n where nspname = $1;
 -- The login, and whether it has what `bootstrap` needs.
 select rolname::text, rolcreaterole, pg_has_role(datdba, 'usage') as owns_database
 from pg_roles, pg_database where rolname = current_user and datname = current_database();
+
+-- name: applied_migrations
+-- The number of the last applied migration of each package.
+select room, number from kilocam.applied_migrations();

@@ -28,6 +28,7 @@ from kilocam.database.tenant_placement import (
     search_path,
 )
 from kilocam.database.transaction import Transaction
+from kilocam.database.upgrade_wait import UpgradeWait
 
 _SQL = load_queries("kilocam.database")
 
@@ -152,6 +153,7 @@ class TenantDatabase(DatabaseLogin):
         super().__init__(shards, secrets, APP, limits)
         self._clock = clock or SystemClock()
         self._known: OrderedDict[str, tuple[int, Placement]] = OrderedDict()
+        self._upgrades = {each.name: UpgradeWait(each.migrations, self._clock) for each in shards}
 
     @asynccontextmanager
     async def for_tenant(self, tenant: str) -> AsyncIterator[Transaction]:
@@ -205,7 +207,11 @@ class TenantDatabase(DatabaseLogin):
             # Real time, not `self._clock`: the database compares it with its `now()`.
             "kilocam.proof": self._signer.proof(tenant, int(time.time())),
         }
-        async with self._shards.pool(location.shard).transaction(context) as transaction:
+        pool = self._shards.pool(location.shard)
+        async with (
+            self._upgrades[location.shard].guard(pool),
+            pool.transaction(context) as transaction,
+        ):
             yield transaction
 
     def _remember(self, tenant: str, placement: Placement) -> Placement:

@@ -69,6 +69,8 @@ class Shard:
     url: str
     name: str = HOME
     region: str = "home"
+    migrations: tuple[tuple[str, int], ...] = ()
+    """The last migration of each package; tenants' transactions wait for them after an upgrade."""
 
 
 def schema_location(tenant: str, placement: Placement) -> SchemaLocation:

@@ -6,16 +6,24 @@ Other processes remember the place of a tenant for 10 s and may write rows until
 from collections.abc import Mapping, Sequence
 
 from kilocam.core import check_id
-from kilocam.database import SYSTEM, ControlDatabase, SchemaLocation, load_queries
+from kilocam.database import (
+    BATCH_BLOBS,
+    BATCH_ROWS,
+    SYSTEM,
+    ControlDatabase,
+    Row,
+    SchemaLocation,
+    Transaction,
+    load_queries,
+)
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, map_fleet_errors
 from kilocam.fleet.types import DEFAULT_TENANT
 
 _SQL = load_queries("kilocam.fleet", "erasure.sql")
 _FLEET_SQL = load_queries("kilocam.fleet")
 _SETTLE_S = 20.0
-_DELETE_S = 3600.0
+_SEARCH_S = 3600.0
 _REWRITE_S = 5.0
-"""Machines cannot exchange keys while the rewrite waits for a lock, such as that of `pg_dump`."""
 
 
 class TenantErasure:
@@ -78,17 +86,33 @@ class TenantErasure:
     async def finish(self, tenant: str) -> None:
         """Note that all data of an erased tenant is deleted; raises `DatabaseError`."""
         async with self._control.session(SchemaLocation(), statement_s=_REWRITE_S) as session:
+            await session.execute(_SQL["wait_briefly"])
             await session.execute(_SQL["rewrite_keys"])
             await session.execute(_SQL["mark_deleted"], tenant)
 
     async def _delete_in(self, shard: SchemaLocation, tenant: str) -> None:
-        async with self._control.session(shard, statement_s=_DELETE_S) as session:
-            for row in await session.fetch(_SQL["tenant_tables"]):
-                table, is_audit_log = row["name"], row["is_audit_log"]
-                await session.execute("begin")
-                if is_audit_log:  # its trigger spares recent entries
-                    await session.execute(f"alter table {table} disable trigger only_old")
-                await session.execute(f"delete from {table} where tenant = $1", tenant)  # noqa: S608
-                if is_audit_log:
-                    await session.execute(f"alter table {table} enable trigger only_old")
-                await session.execute("commit")
+        async with self._control.session(shard, statement_s=_SEARCH_S) as session:
+            for table in await session.fetch(_SQL["tenant_tables"]):
+                while await _delete_found_rows(session, table, tenant):
+                    pass  # a row that was changed meanwhile has another address
+
+
+async def _delete_found_rows(session: Transaction, table: Row, tenant: str) -> int:
+    """Find the rows once, and delete them in short transactions; returns their number.
+
+    A long transaction would hold up the live events of all tenants. A new search for each batch
+    would read the deleted rows again.
+    """
+    name, count = table["name"], 0
+    fetch = f"fetch {BATCH_BLOBS if table['has_blobs'] else BATCH_ROWS} from erased"
+    await session.execute(_SQL["find_rows"].format(table=name), tenant)
+    while addresses := [row["address"] for row in await session.fetch(fetch)]:
+        await session.execute("begin")
+        if table["is_audit_log"]:  # its trigger spares recent entries
+            await session.execute(f"alter table {name} disable trigger only_old")
+        count += await session.execute(_SQL["delete_rows"].format(table=name), tenant, addresses)
+        if table["is_audit_log"]:
+            await session.execute(f"alter table {name} enable trigger only_old")
+        await session.execute("commit")
+    await session.execute("close erased")
+    return count

@@ -42,12 +42,28 @@ select tenant from kilocam.erased_tenant
 where not deleted and erased <= now() - make_interval(secs => $1) order by erased;
 
 -- name: tenant_tables
--- All tables with rows of tenants, also those of later releases and of own schemas.
-select format('%I.%I', n.nspname, c.relname) as name, c.relname = 'audit_log' as is_audit_log
+-- All tables and partitions with rows of tenants, also those of later releases and of own schemas.
+select format('%I.%I', n.nspname, c.relname) as name, c.relname = 'audit_log' as is_audit_log,
+  exists (select from pg_attribute where attrelid = c.oid and attstorage = 'e'
+            and atttypid = 'bytea'::regtype) as has_blobs
 from pg_class c join pg_namespace n on n.oid = c.relnamespace
   join pg_policy p on p.polrelid = c.oid and p.polname = 'tenant_only'
-where n.nspname ~ '^kilocam(_|$)' and not c.relispartition and c.relname <> 'erased_tenant'
+where n.nspname ~ '^kilocam(_|$)' and c.relkind = 'r' and c.relname <> 'erased_tenant'
 order by 1;
+
+-- name: find_rows
+-- The addresses of a tenant's rows in one table. The server keeps them beyond the transaction.
+declare erased no scroll cursor with hold for
+select ctid::text as address from {table} where tenant = $1;
+
+-- name: delete_rows
+-- Another tenant's row may have taken an address. `is true` keeps the planner from using the index
+-- of tenants, with which each batch would read all rows of the tenant.
+delete from {table} where ctid = any($2::text[]::tid[]) and (tenant = $1) is true;
+
+-- name: wait_briefly
+-- While the rewrite waits for a lock, such as that of a backup, live events and keys wait too.
+set lock_timeout = '200ms';
 
 -- name: rewrite_keys
 -- A deleted row stays in the file of its table until the table is written again.

@@ -12,7 +12,7 @@ from pathlib import Path
 from kilocam.core.data_dir import DataDir
 from kilocam.core.local_machine import machine_name
 from kilocam.core.settings import Settings
-from kilocam.database import ADMIN, DatabaseSecrets, MigrationPackage, Shard
+from kilocam.database import ADMIN, DatabaseSecrets, MigrationPackage, Shard, last_migrations
 from kilocam.engines.postgres import EmbeddedPostgres
 from kilocam.fleet import FootageKeys, Keyring, KeyUse
 from kilocam.record import RecordCipher
@@ -132,4 +132,4 @@ class Installation:
     @property
     def shards(self) -> tuple[Shard, ...]:
         """The databases of the installation."""
-        return (Shard(url=self.database_url),)
+        return (Shard(url=self.database_url, migrations=last_migrations(ROOMS)),)

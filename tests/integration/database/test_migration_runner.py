@@ -72,6 +72,7 @@ async def test_concurrent_control_processes_migrate_once(postgres: PostgresServe
         "database/0001_base.sql",
         "database/0002_attached_partitions.sql",
         "database/0003_erased_tenants.sql",
+        "database/0004_migration_state.sql",
         "fleet/0001_fleet.sql",
         "fleet/0002_rules.sql",
         "fleet/0003_weight.sql",
