@@ -548,7 +548,7 @@ class ClientOperations:
         """Give a drained machine cameras again."""
 
     @operation("DELETE", "/v1/machines/{name}")
-    def remove_machine(self, *, name: str) -> None:
+    def remove_machine(self, *, name: str, force: bool = ...) -> None:
         """Forget a stopped machine, and the footage on it."""
 
     @operation("GET", "/v1/models")

@@ -718,6 +718,8 @@ class MachineOut(TypedDict):
     recording: int
     clock_offset_s: float
     away_since: str | None
+    uncopied_bytes: int | None
+    uncopied: str
     problems: list[str]
 
 

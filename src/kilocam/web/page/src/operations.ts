@@ -80,7 +80,7 @@ export type PushKeyOut = { key: string; };
 export type ReviewedOut = { events: Array<string>; };
 export type LayoutOut = { id: string; name: string; cameras: Array<string>; shared?: boolean; positions?: Record<string, Array<number>>; has_plan: boolean; };
 export type LayoutList = { items: Array<LayoutOut>; next_cursor?: null; };
-export type MachineOut = { name: string; state: "running" | "draining" | "drained" | "refused" | "away"; drain: boolean; roles: Array<string>; labels: Array<string>; address: string; version: string; recorders: number; cameras: number; recording: number; clock_offset_s: number; away_since: string | null; problems: Array<string>; };
+export type MachineOut = { name: string; state: "running" | "draining" | "drained" | "refused" | "away"; drain: boolean; roles: Array<string>; labels: Array<string>; address: string; version: string; recorders: number; cameras: number; recording: number; clock_offset_s: number; away_since: string | null; uncopied_bytes: number | null; uncopied: string; problems: Array<string>; };
 export type MachineList = { items: Array<MachineOut>; next_cursor?: null; problems: Array<string>; };
 export type AgreementOut = { known: number; missed: number; found: number; extra: number; };
 export type TrialOut = { beside: string; verdict: "undecided" | "promoted" | "rolled back"; why: string; begun: string; decided: string | null; looks: number; failed: number; kinds: Record<string, AgreementOut>; cost_us: number; candidate_cost_us: number; };
@@ -213,7 +213,7 @@ export type Operations = {
   list_machines: [{ }, MachineList];
   drain_machine: [{ name: string; }, null];
   resume_machine: [{ name: string; }, null];
-  remove_machine: [{ name: string; }, null];
+  remove_machine: [{ name: string; force?: boolean; }, null];
   list_models: [{ }, ModelList];
   list_notification_rules: [{ }, NotificationRuleList];
   put_notification_rule: [{ id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; user?: string; paused_until?: string | null; services?: Array<string> | null; }, NotificationRuleOut];
