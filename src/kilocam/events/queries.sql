@@ -537,8 +537,9 @@ select memory, (select max(last) from offered_camera) as newest_us
 from (select) one left join retention_clock on true;
 
 -- name: drop_old_alerts
--- Deletes alerts of all tenants from before a time in microseconds.
-delete from alert where at < to_timestamp($1::bigint / 1e6);
+-- Deletes up to $2 alerts of all tenants from before a time in microseconds.
+delete from alert where ctid = any(array(
+  select ctid from alert where at < to_timestamp($1::bigint / 1e6) limit $2));
 
 -- name: remember_clock
 -- Saves the time that `clock_memory` returns.

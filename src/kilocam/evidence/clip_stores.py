@@ -1,10 +1,11 @@
 """Places for the files of kept clips that every API server can reach."""
 
 import asyncio
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
-from kilocam.database import Row, TenantDatabase, load_queries
+from kilocam.database import BATCH_BLOBS, Row, TenantDatabase, delete_in_batches, load_queries
 from kilocam.fleet import tenant_transaction
 
 if TYPE_CHECKING:
@@ -128,7 +129,8 @@ class DatabaseClips:
 
     async def remove(self, tenant: str, clip_id: str) -> None:
         """See `ClipStore`."""
-        await self._run("drop_clip", tenant, clip_id)
+        begin = partial(tenant_transaction, self._database, tenant)
+        await delete_in_batches(begin, _SQL["drop_parts"], tenant, clip_id, rows=BATCH_BLOBS)
 
     async def _run(self, query: str, tenant: str, *values: object) -> list[Row]:
         async with tenant_transaction(self._database, tenant) as transaction:

@@ -17,7 +17,3 @@ order by number;
 -- Delete up to $3 parts of a clip. Part 0 goes first, so the rest no longer counts as a clip.
 delete from clip_part where tenant = $1 and clip = $2 and number = any(array(
   select number from clip_part where tenant = $1 and clip = $2 order by number limit $3));
-
--- name: drop_clip
--- Delete all parts of a clip.
-delete from clip_part where tenant = $1 and clip = $2;

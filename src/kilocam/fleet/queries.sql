@@ -233,8 +233,11 @@ insert into audit_log (tenant, id, at, actor, actor_name, address, action, camer
 values ($1, $2::text::uuid, $3, $4, $5, $6, $7, $8, $9) on conflict do nothing;
 
 -- name: drop_old_audit_entries
--- The trigger of the table has the same age.
-delete from audit_log where tenant = $1 and at < now() - interval '400 days';
+-- The trigger of the table has the same age. Each write takes a part: a long delete would hold up
+-- live events.
+delete from audit_log where tenant = $1 and (at, id) in (
+  select at, id from audit_log where tenant = $1 and at < now() - interval '400 days'
+  order by at limit 2000) and at < now() - interval '400 days';
 
 -- name: audit_entries
 -- The newest entries before a position that contain a text, or are about one of some cameras ($6). Changes of

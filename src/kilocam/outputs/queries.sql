@@ -20,8 +20,10 @@ values ($1, $2, $3, $4, $5, $6, $7)
 on conflict (tenant, stream, place) do nothing;
 
 -- name: forget_letters
--- Deletes old dead letters.
-delete from stream_letter where tenant = $1 and stream = $2 and at < now() - interval '30 days';
+-- Deletes old dead letters. Each write takes a part: a long delete would hold up live events.
+delete from stream_letter where tenant = $1 and stream = $2 and place = any(array(
+  select place from stream_letter
+  where tenant = $1 and stream = $2 and at < now() - interval '30 days' limit 2000));
 
 -- name: standings
 -- Status of all outputs of a tenant that have begun.

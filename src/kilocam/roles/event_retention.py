@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 
 from kilocam.core import Clock
-from kilocam.database import ControlDatabase, load_queries
+from kilocam.database import ControlDatabase, delete_in_batches, load_queries
 from kilocam.events import create_partitions, drop_partitions
 from kilocam.record import BootTimeClock, OldestFootage, RetentionClock
 
@@ -67,8 +67,8 @@ class EventRetention:
             stored.append(await self._elsewhere(age_clock_us))
         oldest_us = min([expired_us, *(each - _FILE_US for each in stored if each is not None)])
         dropped = await drop_partitions(self._control, max(0, oldest_us))
-        async with self._control.all_tenants() as transaction:
-            await transaction.execute(_SQL["drop_old_alerts"], age_clock_us - _ALERTS_US)
+        before_us = age_clock_us - _ALERTS_US
+        await delete_in_batches(self._control.all_tenants, _SQL["drop_old_alerts"], before_us)
         self._done_us = now_us
         return dropped
 

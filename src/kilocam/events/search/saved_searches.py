@@ -11,7 +11,7 @@ from uuid import UUID
 
 from kilocam.core import Clock, SystemClock
 from kilocam.core.reported_events import FAULT_LABELS
-from kilocam.database import TenantDatabase, Transaction, load_queries
+from kilocam.database import TenantDatabase, Transaction, delete_in_batches, load_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.search.cyclists import find_ridden
 from kilocam.events.search.event_queries import EventQueries, check_limit
@@ -124,10 +124,11 @@ class SavedSearchStore:
         Raises:
             EventsNotFound: there is no search with this name.
         """
+        await delete_in_batches(lambda: self._for(tenant), _SQL["forget_alerts"], tenant, name)
         async with self._for(tenant) as transaction:
             if not await transaction.fetchval(_SQL["forget"], tenant, name):
                 raise EventsNotFound(f"no search is saved as {name!r}: GET /v1/searches lists them")
-            await transaction.execute(_SQL["forget_alerts"], tenant, name)
+            await transaction.execute(_SQL["forget_alerts"], tenant, name, None)  # newer ones
 
     async def alerts(
         self, tenant: str, after: int | None = None, *, limit: int = 100

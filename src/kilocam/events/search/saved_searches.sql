@@ -31,8 +31,9 @@ select tenant, name, query, cameras, labels, $3, phrases, zones, created, since 
 delete from saved_search where tenant = $1 and name = $2 returning true;
 
 -- name: forget_alerts
--- Deletes the alerts of a search.
-delete from alert where tenant = $1 and search = $2;
+-- Deletes up to $3 alerts of a search; all if that is null.
+delete from alert where tenant = $1 and number = any(array(
+  select number from alert where tenant = $1 and search = $2 limit $3));
 
 -- name: place
 -- The last change that was searched, and the last one that can be searched now; locked until the
