@@ -9,3 +9,15 @@ test_programs() {
     seaweedfs kubernetes-helm >&2
   ln -sf ../programs/bin/weed ../programs/bin/helm .venv/bin/
 }
+
+# Only the heavy proofs need these.
+full_test_programs() {
+  [ -x .venv/bin/garage ] && [ -x .venv/bin/minio ] && return 0
+  command -v micromamba >/dev/null || {
+    echo "the full tests need Garage and MinIO: install micromamba, or link garage and minio into .venv/bin" >&2
+    exit 1
+  }
+  micromamba create --quiet --yes --prefix "$PWD/.venv/stores" --override-channels --channel conda-forge \
+    garage minio-server >&2
+  ln -sf ../stores/bin/garage ../stores/bin/minio .venv/bin/
+}

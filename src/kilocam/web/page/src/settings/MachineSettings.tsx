@@ -12,7 +12,7 @@ const RENEW_MS = 2000;
 
 const STATES: Record<MachineOut["state"], string> = {
   running: t("Running"),
-  draining: t("Handing its cameras over"),
+  draining: t("Handing its cameras and footage over"),
   drained: t("Drained, can be stopped"),
   refused: t("Refused"),
   away: t("Not reachable"),
@@ -67,8 +67,9 @@ function Action({ machine, isAlone, reload }: { machine: MachineOut; isAlone: bo
     announce(t("The cameras of {0} move to other machines", name), resume);
   };
   const remove = async () => {
-    if (!confirm(t("Remove {0}? Footage that only this machine has becomes a gap.", name))) return;
-    await api("remove_machine", { name }).then(reload);
+    const question = t("Remove {0}? Footage that only this machine has becomes a gap.", name);
+    if (!confirm(`${question}\n\n${machine.uncopied}`.trim())) return;
+    await api("remove_machine", { name, force: Boolean(machine.uncopied) }).then(reload);
     announce(t("{0} was removed", name));
   };
   const button = (label: string, action: () => Promise<unknown>) => (
