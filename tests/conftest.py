@@ -1,6 +1,8 @@
-"""Hypothesis without deadlines, and the order in which several workers run the files."""
+"""The same environment on each machine, and the order in which several workers run the files."""
 
 import gc
+import os
+import time
 from collections.abc import Iterator
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
@@ -28,6 +30,25 @@ SHARED_STORE = (
     "tests/integration/playback/test_encrypted_footage.py",
 )
 """These share a worker too, because each worker waits for an object store of its own to start."""
+
+
+def pytest_configure() -> None:
+    """Tests and their processes take no clock, language, umask or settings from the machine.
+
+    A proxy stays for downloads, but gets no requests for the tests' own servers.
+    """
+    for name in list(os.environ):
+        is_setting = name.startswith("KILOCAM_") and "__" in name
+        if is_setting or name.startswith("LC_") or name == "LANGUAGE":
+            del os.environ[name]
+    os.environ.update(TZ="UTC", LANG="C.UTF-8")
+    time.tzset()
+    os.umask(0o022)
+    direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY", "")
+    if direct != "*":
+        own = ["localhost", "::1", ".test", *(f"127.0.0.{last}" for last in range(1, 10))]
+        direct = ",".join(dict.fromkeys(filter(None, [*direct.split(","), *own])))
+    os.environ.update(no_proxy=direct, NO_PROXY=direct)
 
 
 def pytest_collection_finish() -> None:

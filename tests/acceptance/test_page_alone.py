@@ -208,3 +208,76 @@ def test_line_is_drawn_by_keyboard_and_replaces_another_only_after_a_question(op
         page.keyboard.press("Enter")
     assert "Replace" in asked[0]
     assert sent.value.post_data_json["line"] == [[0.5, 0.5], [0.48, 0.48]]
+
+
+ADMIN = {"role": "admin", "user": "ann", "timezone": "UTC", "all_cameras": True, "operated": []}
+NAMED = {
+    "items": [{"id": "gate", "name": "Loading bay", "status": {"state": "recording", "reason": ""}}]
+}
+
+
+def answer_questions(page: Page) -> list[str]:
+    """Says no to each question of the page, and collects them."""
+    asked: list[str] = []
+    page.on("dialog", lambda dialog: (asked.append(dialog.message), dialog.dismiss()))
+    return asked
+
+
+def test_administrator_is_asked_to_confirm_the_zone_of_the_server(opened: Open) -> None:
+    zone = {"timezone": "UTC", "source": "machine", "default": "UTC", "is_default_set": False}
+    page = opened("Asia/Calcutta", "UTC", "#/events", session=ADMIN, timezone=zone)
+    page.get_by_role("link", name="Confirm the time zone").click()
+    with page.expect_request(lambda request: request.method == "PUT") as sent:
+        page.get_by_role("button", name="Save").click()
+    assert sent.value.post_data_json == {"timezone": "Asia/Kolkata"}
+
+
+def test_removal_of_a_zone_names_its_notification_rules(opened: Open) -> None:
+    rules = {"cameras/gate/rules": {"items": [{"name": "door", "kind": "zone"}]}}
+    zones = {"items": [{"camera": "gate", "name": "door", "rules": ["Night"], "other_rules": 2}]}
+    page = opened("UTC", "UTC", "#/camera/gate", zones=zones, **rules)
+    asked = answer_questions(page)
+    with page.expect_event("dialog"):
+        page.get_by_label("Remove door").click()
+    assert "Night, 2 of other people" in asked[0]
+
+
+def test_audit_log_shows_names_of_cameras(opened: Open) -> None:
+    entry = {"at": "2026-10-20T12:00:00Z", "actor": "ann", "camera": "gate", "detail": ""}
+    entries = [
+        entry | {"action": "watch_live"},
+        entry | {"action": "search", "camera": "", "detail": 'query="gate" cameras=["gate"]'},
+    ]
+    page = opened(
+        "UTC", "UTC", "#/settings/audit", session=ADMIN, cameras=NAMED, audit={"items": entries}
+    )
+    expect(page.get_by_role("listitem")).to_contain_text(
+        ["watch live Loading bay", 'query="gate" cameras=["Loading bay"]']
+    )
+
+
+def test_shorter_rule_and_import_ask_before_they_delete_footage(opened: Open) -> None:
+    loss = {"cameras": 1, "deleted_s": 7200, "thinned_s": 0, "about_bytes": 3e9}
+    row = {"line": 2, "name": "Loading bay", "result": "changed", "problem": "", "loss": "2 hours"}
+    answers = {
+        "retention/preview": loss,
+        "retention/rules": {"items": [], "default": {"keep": "7d"}},
+        "cameras.csv": {"rows": [row], "loss": loss},
+    }
+    page = opened("UTC", "UTC", "#/settings/storage", cameras=NAMED, **answers)
+    asked, changes = answer_questions(page), []
+    page.on("request", lambda sent: sent.method == "GET" or changes.append(sent.url))
+    page.get_by_role("button", name="Add a rule").click()
+    page.get_by_label("Days to store everything").fill("1")
+    page.get_by_role("button", name="Save").click()
+    expect(page.get_by_role("dialog")).to_contain_text("Nothing was changed")
+    page.goto(f"{SITE}/#/settings/cameras")
+    page.get_by_role("button", name="Import a list").click()
+    file: Any = {"name": "a.csv", "mimeType": "text/csv", "buffer": b"name,keep"}
+    page.get_by_label("CSV file").set_input_files(file)
+    page.get_by_role("button", name="Check the file").click()
+    expect(page.get_by_role("dialog")).to_contain_text("Line 2: Loading bay: 2 hours")
+    with page.expect_event("dialog"):
+        page.get_by_role("button", name="Import", exact=True).click()
+    assert ["deletes 2 h 0 min" in each and "3 GB" in each for each in asked] == [True, True]
+    assert all("preview" in url or "dry_run=true" in url for url in changes)

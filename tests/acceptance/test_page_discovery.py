@@ -58,6 +58,7 @@ def change_options(owner, it):
     owner.front.get_by_text("Streams and functions").click()
     owner.field("Stream to record").select_option("both")
     owner.field("Report trouble, such as a covered lens").select_option("false")
+    owner.field("Write down what is said").select_option("false")
     owner.submit("Save", {"ONVIF address": "http://127.0.0.2/"})
     owner.is_refused_at("ONVIF address", "hosts")
     owner.check("options")
@@ -68,6 +69,7 @@ def change_options(owner, it):
         owner.sees("Change saved")
         after = client.get_camera(id="gate")
         assert (after["record"], after["health"]) == ("both", False)
+        assert (after["ocr"], after["speech"]) == (True, False)
 
 
 def add_by_commands(it, onvif_url):

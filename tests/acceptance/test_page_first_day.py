@@ -113,8 +113,9 @@ def test_first_day(chromium, empty_kilocam, size, tmp_path):
     link, cameras = empty_kilocam
     faults = []
     with ExitStack() as stack:
+        browser = {"viewport": SIZES[size], "timezone_id": "America/New_York"}
         owner, colleague, outsider = (
-            Person(stack.enter_context(chromium.new_context(viewport=SIZES[size])), size, faults)
+            Person(stack.enter_context(chromium.new_context(**browser)), size, faults)
             for _ in range(3)
         )
         create_administrator(owner, link)
@@ -133,6 +134,7 @@ def test_first_day(chromium, empty_kilocam, size, tmp_path):
 def create_administrator(owner, link):
     owner.page.goto(link)
     owner.sees("Welcome to Kilocam")
+    expect(owner.field("Time zone of the cameras")).to_have_value("America/New_York")
     owner.check("administrator")
     owner.submit("Create the administrator", {"Your name": "Owner", "New password": "short"})
     owner.is_refused_at("New password", "too short")
@@ -186,7 +188,8 @@ def ask_for_notifications(owner):
     owner.check("zone")
     owner.submit("Save", {"Name": "Main Entrance"})
     owner.click("Notify me")
-    expect(owner.field("Only in these zones")).to_have_value("main-entrance")
+    expect(owner.field("main-entrance (Front door)")).to_be_checked()
+    owner.sees("New York time, now")
     owner.check("rule")
     owner.click("Save", "Settings")
 
@@ -217,10 +220,15 @@ def invite(owner, colleague):
 def watch_two_cameras(owner):
     owner.page.get_by_test_id("notifications").click()
     owner.sees("person · Front door")
+    rules = owner.page.get_by_test_id("notification-rule")
+    expect(rules).to_contain_text(
+        ["Any fault at any camera", re.compile("People at Front door in the zone .*Last fired")]
+    )
     owner.click("Turn push on for this device")
     expect(owner.page.get_by_role("alert")).to_contain_text("refuses notifications")
     owner.check("notification")
-    owner.page.get_by_test_id("notification").first.get_by_role("link").click()
+    seen = owner.page.get_by_test_id("notification").filter(has_text="person · Front door")
+    seen.first.get_by_role("link").click()
     owner.sees("More cameras")
     owner.click("Pause", "More cameras")
     owner.field("Café").check()
@@ -255,7 +263,7 @@ def keep_and_share(owner, outsider):
     outsider.check("shared")
     outsider.page.close()
     owner.click("Close", "Settings", "Audit log")
-    owner.sees("get shared clip cafe")
+    owner.sees("get shared clip Café")
     owner.check("audit")
 
 
@@ -263,6 +271,11 @@ def change_and_undo(owner):
     owner.click("Settings")
     owner.field("Choose all").check()
     owner.click("Change the chosen ones")
+    with owner.page.expect_event("dialog") as asked:
+        owner.page.once("dialog", lambda dialog: dialog.dismiss())
+        owner.submit("Save", {"Days to store footage": "1s"})
+    assert "This deletes" in asked.value.message
+    owner.sees("Nothing was changed")
     owner.submit("Save", {"Days to store footage": "30"})
     changed = owner.page.get_by_role("listitem").filter(has_text="30d")
     expect(changed).to_have_count(3)
@@ -272,12 +285,15 @@ def change_and_undo(owner):
     owner.page.get_by_role("searchbox", name="Search or ask").fill("person")
     owner.click("Reviewed")
     expect(owner.page.locator(".reviewed")).to_have_count(1)
+    owner.click("Alert me")
+    owner.sees("come to your Inbox")
     owner.check("search")
     owner.page.reload()
     expect(owner.page.get_by_role("searchbox")).to_have_value("person")
     for names, text in (
         (["Day"], "Yesterday|events"),
         (["Saved"], "Visitor"),
+        (["Settings", "Time zone"], "Now it is New York time"),
         (["Settings", "System"], "Stage"),
     ):
         owner.click(*names)
@@ -286,6 +302,8 @@ def change_and_undo(owner):
 
 
 def place_cameras_on_a_plan(owner):
+    owner.page.get_by_test_id("notifications").click()
+    owner.sees("Matches of “person” at any camera")
     owner.click("Cameras", "Movement first", "Save a layout")
     owner.field("Site plan, if you have one").set_input_files(PLAN)
     owner.submit("Save", {"Name": "Ground floor"})

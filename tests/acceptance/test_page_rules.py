@@ -222,15 +222,15 @@ def test_refused_drawing_scrolls_to_its_reason(small: Page) -> None:
 def test_rule_names_are_readable_inside_the_picture_and_do_not_overlap(
     small: Page, system: RunningSystem
 ) -> None:
-    names = ["north-entrance", "north-entrance-2", "left", "below", "line"]
-    corners = [(0.1, 0.0), (0.1, 0.02), (0.98, 0.5), (0.5, 1.0)]
+    names = ["north-entrance", "north-entrance-2", "left", "below", "wmwmwmwm", "w" * 60, "line"]
+    corners = [(0.1, 0.0), (0.1, 0.02), (0.98, 0.5), (0.5, 1.0), (0.98, 0.8), (0.9, 0.65)]
     for name, (x, y) in zip(names, corners, strict=False):
         polygon = [[x, y], [0.5, 0.3], [0.4, 0.6]]
         asked(system, "PUT", f"rules/{name}", {"kind": "zone", "polygon": polygon})
     asked(system, "PUT", "rules/line", {"kind": "line", "line": [[0.1, 0.01], [0.3, 0.4]]})
     small.reload()
     texts = small.get_by_test_id("rules-over").locator("text")
-    expect(texts).to_have_count(5)
+    expect(texts).to_have_count(len(names))
     stage = small.get_by_test_id("stage").locator("video")
     small.wait_for_function(SHOWS, arg=stage.element_handle())
     small.wait_for_timeout(300)  # the names take their places by the picture's size

@@ -238,8 +238,10 @@ export type Alert = { id: number; search: string; event: CameraEvent };
 export const savedSearches = (): Promise<Page<Saved>> => call("/v1/searches");
 export const alerts = (): Promise<{ items: Alert[] }> => call("/v1/alerts?limit=5");
 
+export const searchName = (query: string): string => [...query].slice(0, 100).join("").trim();
+
 export const saveSearch = (query: string): Promise<Saved> =>
-  api("save_search", { name: query.slice(0, 100), query });
+  api("save_search", { name: searchName(query), query });
 
 export const removeSearch = (name: string): Promise<void> =>
   call(`/v1/searches/${encodeURIComponent(name)}`, { method: "DELETE" });
@@ -308,7 +310,7 @@ export type Missing = { camera: string; dark: Span[]; looked: number; missed: nu
 export type Digest = {
   day: string;
   whole: boolean; // the day is over
-  unusual: { what: string; event: CameraEvent | null }[];
+  unusual: { what: string; camera: string; event: CameraEvent | null }[];
   unusual_more: number;
   compared: number; // days before
   events: number;

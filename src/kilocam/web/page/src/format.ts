@@ -8,18 +8,51 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 86_400_000;
 const LOCALES = ["en-GB", "en-US", "en-AU"]; // each has short names for some time zones
 
-const BROWSER = Intl.DateTimeFormat().resolvedOptions().timeZone;
-/** Every time on the page is one of the site's clock, by which the server reads questions too. */
-let site = BROWSER; // until the server has named it
+/** Browsers keep the old names of Unicode CLDR, which servers have only with `tzdata-legacy`. */
+const RENAMED: Record<string, string> = {
+  "Africa/Asmera": "Africa/Asmara",
+  "America/Buenos_Aires": "America/Argentina/Buenos_Aires",
+  "America/Catamarca": "America/Argentina/Catamarca",
+  "America/Cordoba": "America/Argentina/Cordoba",
+  "America/Godthab": "America/Nuuk",
+  "America/Indianapolis": "America/Indiana/Indianapolis",
+  "America/Jujuy": "America/Argentina/Jujuy",
+  "America/Louisville": "America/Kentucky/Louisville",
+  "America/Mendoza": "America/Argentina/Mendoza",
+  "Asia/Calcutta": "Asia/Kolkata",
+  "Asia/Katmandu": "Asia/Kathmandu",
+  "Asia/Rangoon": "Asia/Yangon",
+  "Asia/Saigon": "Asia/Ho_Chi_Minh",
+  "Atlantic/Faeroe": "Atlantic/Faroe",
+  "Etc/Unknown": "UTC",
+  "Europe/Kiev": "Europe/Kyiv",
+  "Pacific/Enderbury": "Pacific/Kanton",
+  "Pacific/Ponape": "Pacific/Pohnpei",
+  "Pacific/Truk": "Pacific/Chuuk",
+};
+export const ianaName = (zone: string): string => RENAMED[zone] ?? zone;
 
-export function setTimeZone(zone: string): void {
-  if (localStorage.getItem("clock") === "browser") return;
+export const BROWSER_ZONE = ianaName(Intl.DateTimeFormat().resolvedOptions().timeZone ?? "UTC");
+/** The clock at the cameras, until the server has named it that of the browser. */
+let atCameras = BROWSER_ZONE;
+/** The clock of every time on the page, shown or typed: that at the cameras, or the user's own. */
+let site = BROWSER_ZONE;
+
+export const cameraZone = (): string => atCameras;
+export const shownZone = (): string => site;
+
+function isKnown(zone: string): boolean {
   try {
-    Intl.DateTimeFormat("en", { timeZone: zone });
-    site = zone;
+    return !!Intl.DateTimeFormat("en", { timeZone: zone });
   } catch {
-    // This browser does not know the zone, so its own clock has to do.
+    return false;
   }
+}
+
+/** If this browser does not know the zone, its own clock has to do. */
+export function setTimeZone(zone: string): void {
+  atCameras = zone;
+  if (localStorage.getItem("clock") !== "browser" && isKnown(zone)) site = zone;
 }
 
 const formats = new Map<string, Intl.DateTimeFormat>();
@@ -79,7 +112,7 @@ function isShownTwice(time: number): boolean {
 
 /** `CET`, `JST` or `GMT+5:30`, where a time could be taken for another one; else empty. */
 export function zoneName(time: number): string {
-  if (ahead(time) === ahead(time, BROWSER) && !isShownTwice(time)) return "";
+  if (ahead(time) === ahead(time, BROWSER_ZONE) && !isShownTwice(time)) return "";
   const names = LOCALES.map(
     (locale) =>
       new Intl.DateTimeFormat(locale, { timeZone: site, timeZoneName: "short" })
@@ -89,14 +122,26 @@ export function zoneName(time: number): string {
   return names.find((name) => !/^GMT[+-]/.test(name)) ?? names[0]!;
 }
 
-/** Whose clock the page has, where the browser has another one: `Tokyo time`; else empty. */
-export function siteTimeLabel(): string {
+export function differsFromBrowser(zone: string): boolean {
   const year = new Date().getFullYear();
   const times = [Date.now(), Date.UTC(year, 0), Date.UTC(year, 6)];
-  if (times.every((time) => ahead(time) === ahead(time, BROWSER))) return "";
-  const place = site.split("/").at(-1)!.replaceAll("_", " ");
-  return site.includes("/") && !site.startsWith("Etc/") ? t("{0} time", place) : site;
+  return !isKnown(zone) || times.some((time) => ahead(time, zone) !== ahead(time, BROWSER_ZONE));
 }
+
+/** `Tokyo time`, or `UTC`. */
+export function zoneLabel(zone = site): string {
+  const place = zone.split("/").at(-1)!.replaceAll("_", " ");
+  return zone.includes("/") && !zone.startsWith("Etc/") ? t("{0} time", place) : zone.replace("Etc/UTC", "UTC");
+}
+
+/** Whose clock the page has, where the browser has another one: `Tokyo time`; else empty. */
+export const siteTimeLabel = (): string => (differsFromBrowser(site) ? zoneLabel() : "");
+
+/** `Tokyo time, now 21:05`: for a field, so that a wrong zone shows. */
+export const describeClock = (zone = site): string =>
+  isKnown(zone)
+    ? t("{0}, now {1}", zoneLabel(zone), new Date(shown(Date.now(), zone)).toISOString().slice(11, 16))
+    : zoneLabel(zone);
 
 const short = (time: number): string =>
   formatDay(time) === formatDay(Date.now()) ? formatClock(time) : `${formatDay(time)} ${formatClock(time)}`;

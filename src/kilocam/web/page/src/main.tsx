@@ -22,6 +22,7 @@ import { SharedContext, isOperator, restart, useShared } from "./session";
 import { SettingsPage } from "./settings/SettingsPage";
 import { SharedCase } from "./evidence/SharedCase";
 import { StorageWarning } from "./settings/StorageSettings";
+import { TimeZoneWarning } from "./settings/TimeZoneSettings";
 import { SignInForm } from "./account/SignInForm";
 import { CameraListState, useCameras } from "./useCameras";
 import { useLoad } from "./ui/useLoad";
@@ -136,7 +137,7 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
         <header>
           <Logo />
           <Navigation place={place} unseen={inbox.data?.filter((each) => !each.acknowledged).length} />
-          <SearchField {...{ wanted, want }} camera={cameras[0]?.id} />
+          <SearchField {...{ wanted, want }} camera={cameras[0]?.name} />
           {siteTimeLabel() && (
             <span
               class="dim"
@@ -162,6 +163,7 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
         </p>
       )}
       <StorageWarning />
+      {isFirst === false && <TimeZoneWarning />}
       <main data-role={place === "camera" && session.operated.includes(id) ? "operator" : session.role}>
         {content() ||
           (fleet.cameras ? (

@@ -2,6 +2,7 @@
 import { api } from "../api";
 import { Field, Form, Trouble, Values } from "../ui/Form";
 import { restart } from "../session";
+import { TimeZoneField, saveTimeZone } from "../settings/TimeZoneSettings";
 import { Welcome } from "./SignInForm";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
@@ -45,7 +46,9 @@ export function Invitation({ invitation }: { invitation: string }) {
 
 /** The administrator of the printed link invites herself. */
 export function FirstAdministrator() {
+  const { data: zone } = useLoad(() => api("get_timezone", {}));
   const create = async ({ text }: Values) => {
+    if (zone) await saveTimeZone(text("timezone"), zone);
     const { id, link } = await api("invite_user", { name: text("name"), role: "admin" });
     await accept(link.split("/").at(-1)!, text("password")).catch(async (error) => {
       await api("remove_user", { id });
@@ -57,6 +60,7 @@ export function FirstAdministrator() {
       <p>{t("Choose the name and the password with which you sign in from now on.")}</p>
       <Field name="name" label={t("Your name")} autocomplete="username" required />
       <NewPassword />
+      {zone && <TimeZoneField present={zone} />}
     </Form>
   );
 }

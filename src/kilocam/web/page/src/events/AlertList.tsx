@@ -1,11 +1,21 @@
 // Saved searches, and what they found last, as it comes.
 import { useCallback, useEffect, useState } from "preact/hooks";
-import { Alert, Saved, alerts, followAlerts, removeSearch, savedSearches, saveSearch } from "../api";
+import { Alert, Saved, alerts, api, followAlerts, removeSearch, savedSearches, saveSearch, searchName } from "../api";
+import { announce } from "../ui/Dialog";
+import { newId } from "../ui/Form";
+import { withoutPlace } from "./EventCard";
 import { formatMoment } from "../format";
-import { t } from "../i18n";
+import { isOperator, useCameraName, useShared } from "../session";
+import { useLoad } from "../ui/useLoad";
+import { language, t } from "../i18n";
 
 /** `query`: what is looked for now, and may be saved; empty: nothing. */
 export function AlertList({ query }: { query: string }) {
+  const { session } = useShared();
+  const nameOf = useCameraName();
+  const rules = useLoad(async () => (session.user ? (await api("list_notification_rules", {})).items : []));
+  const rulesOf = (search: string) =>
+    rules.data?.filter((rule) => rule.trigger === "search" && rule.search === search) ?? [];
   const [saved, setSaved] = useState<Saved[]>([]);
   const [found, setFound] = useState<Alert[]>([]);
   const [opened, setOpened] = useState(false);
@@ -27,14 +37,33 @@ export function AlertList({ query }: { query: string }) {
     void asked
       .then(() => setTrouble(""))
       .catch((error: Error) => setTrouble(error.message))
-      .then(look);
+      .then(look)
+      .then(rules.reload);
 
-  const isSaved = saved.some(({ name }) => name === query);
+  const name = searchName(query);
+  const isSaved = saved.some((each) => each.name === name);
+  const lacksRule = !!session.user && !!rules.data && !rulesOf(name).some(({ user }) => user === session.user);
+  const alertMe = async () => {
+    if (!isSaved) await saveSearch(query);
+    if (!session.user) return announce(t("Matches appear here. For notifications, sign in as a person."));
+    if (lacksRule)
+      await api("put_notification_rule", { id: newId(), name, trigger: "search", search: name, language });
+    announce(t("New matches come to your Inbox."));
+  };
+  /** The user's own rules go with the search; those of others then say that it is gone. */
+  const remove = async (search: string) => {
+    const own = rulesOf(search).filter(({ user }) => user === session.user);
+    const names = rulesOf(search).map((rule) => rule.name);
+    const isPlain = own.length === names.length && own.every((rule) => !rule.service_names.length);
+    if (!isPlain && !confirm(t("This ends the notification rules {0}. Remove it?", names.join(", ")))) return;
+    await removeSearch(search);
+    for (const { id } of own) await api("remove_notification_rule", { id });
+  };
   if (!saved.length && !query) return null;
   return (
     <div class="bar alerts" data-testid="alerts">
-      {query && !isSaved && (
-        <button class="similar operators" onClick={() => change(saveSearch(query))}>
+      {query && (isSaved ? lacksRule : isOperator(session) && (!!rules.data || !session.user)) && (
+        <button class="similar" onClick={() => change(alertMe())}>
           {t("Alert me")}
         </button>
       )}
@@ -45,7 +74,7 @@ export function AlertList({ query }: { query: string }) {
           <button
             class="similar operators"
             aria-label={t("No more alerts of {0}", name)}
-            onClick={() => change(removeSearch(name))}
+            onClick={() => change(remove(name))}
           >
             ×
           </button>
@@ -58,7 +87,8 @@ export function AlertList({ query }: { query: string }) {
       )}
       {found.slice(0, opened ? undefined : 1).map(({ id, search, event }) => (
         <a key={id} class="unmatched" href={`#/camera/${event.camera}?at=${event.start}`}>
-          {search}: {event.title}, {formatMoment(Date.parse(event.start))}
+          {search}: {t("{0} at {1}", withoutPlace(event, nameOf), nameOf(event.camera))},{" "}
+          {formatMoment(Date.parse(event.start))}
         </a>
       ))}
       {found.length > 1 && (

@@ -1,6 +1,7 @@
 // How much was analysed, what was not and why: stage by stage, and what the gate misses by its audit.
 import { useEffect, useState } from "preact/hooks";
 import { Analysis, ApiError, Stage, analysis } from "../api";
+import { useCameraName } from "../session";
 import { language, t } from "../i18n";
 
 const AGAIN_MS = 60_000;
@@ -70,6 +71,7 @@ export function AnalysisWarning() {
 
 export function AnalysisStatus() {
   const [camera, setCamera] = useState("");
+  const nameOf = useCameraName();
   const [cameras, setCameras] = useState<string[]>([]);
   const [shown, trouble] = useAnalysis(camera);
   useEffect(() => {
@@ -90,7 +92,9 @@ export function AnalysisStatus() {
           <select value={camera} onChange={(event) => setCamera(event.currentTarget.value)}>
             <option value="">{t("all cameras")}</option>
             {cameras.map((id) => (
-              <option key={id}>{id}</option>
+              <option key={id} value={id}>
+                {nameOf(id)}
+              </option>
             ))}
           </select>
         </label>

@@ -4,6 +4,7 @@ import { ApiError, Digest, Missing, digest } from "../api";
 import { language, t } from "../i18n";
 import { EventCard, card } from "./EventCard";
 import { formatClock, formatDay as dayOf } from "../format";
+import { useCameraName } from "../session";
 
 const DAY_MS = 86_400_000;
 
@@ -86,7 +87,12 @@ export function DigestPage({ day }: { day: string }) {
 type Listed = { shown: Digest; playing: string; play: (id: string) => void };
 
 function Unusual({ shown, playing, play }: Listed) {
-  const { unusual, unusual_more: more, compared } = shown;
+  const { unusual_more: more, compared } = shown;
+  const nameOf = useCameraName();
+  const unusual = shown.unusual.map(({ what, camera, event }) => ({
+    what: what.replace(` at ${camera} `, () => ` at ${nameOf(camera)} `),
+    event,
+  }));
   const none =
     compared < 3 ? t("Not known yet: this needs three earlier days to compare with.") : t("Nothing.");
   return (
@@ -117,6 +123,7 @@ function Unusual({ shown, playing, play }: Listed) {
 }
 
 function MissingFootage({ missing, missing_cameras: many }: Digest["coverage"]) {
+  const nameOf = useCameraName();
   return (
     <>
       <h2>{t("Missing")}</h2>
@@ -125,7 +132,7 @@ function MissingFootage({ missing, missing_cameras: many }: Digest["coverage"]) 
         {missing.map((each) => (
           <li key={each.camera}>
             <a href={`#/camera/${each.camera}${each.dark[0] ? `?at=${each.dark[0].start}` : ""}`}>
-              {each.camera}
+              {nameOf(each.camera)}
             </a>
             : {gone(each)}
           </li>

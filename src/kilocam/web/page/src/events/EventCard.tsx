@@ -26,7 +26,7 @@ export type Card = {
 export const card = (id: string, shown: EventFields, likeness: number | null = null): Card => ({
   id,
   camera: shown.camera,
-  title: withoutPlace(shown.title, shown.camera),
+  title: shown.title,
   start: shown.start,
   box: shown.box[2] < 1 || shown.box[3] < 1 ? shown.box : null,
   quote: shown.text[0] ?? "",
@@ -39,9 +39,14 @@ export const card = (id: string, shown: EventFields, likeness: number | null = n
   beside: [],
 });
 
-/** The camera is named beside it. */
-const withoutPlace = (title: string, camera: string): string =>
-  title.endsWith(` at ${camera}`) ? title.slice(0, -` at ${camera}`.length) : title;
+/** A title without its camera, which is named beside it. The server's titles end with its name or id. */
+export function withoutPlace(
+  { title, camera }: { title: string; camera: string },
+  nameOf: (id: string) => string,
+): string {
+  const place = [nameOf(camera), camera].map((each) => ` at ${each}`).find((each) => title.endsWith(each));
+  return place ? title.slice(0, -place.length) : title;
+}
 
 type Playable = {
   card: Card;
@@ -56,6 +61,7 @@ type Playable = {
 
 export function EventCard({ card, playing, play, findLike, opened, open, reviewed, review }: Playable) {
   const { session } = useShared();
+  const title = withoutPlace(card, useCameraName());
   const keep = () => {
     const span = new URL(card.clip, location.href).searchParams;
     keepFootage({
@@ -91,12 +97,12 @@ export function EventCard({ card, playing, play, findLike, opened, open, reviewe
         ) : (
           <button
             class={come ? "frame" : "frame awaited"}
-            aria-label={t("Play {0}", card.title)}
+            aria-label={t("Play {0}", title)}
             onClick={() => play(card.id)}
           >
             <img
               src={`${card.picture}&width=480`}
-              alt={card.title}
+              alt={title}
               loading="lazy"
               onLoad={() => setCome(true)}
             />
@@ -107,7 +113,7 @@ export function EventCard({ card, playing, play, findLike, opened, open, reviewe
           </button>
         )}
       </div>
-      <b class="title">{card.quote ? card.title.split(/ ["(]/)[0] : card.title}</b>
+      <b class="title">{card.quote ? title.split(/ ["(]/)[0] : title}</b>
       {card.byCamera && <small class="title dim">{t("Detected by the camera")}</small>}
       {card.quote && <Text text={card.quote} author="" />}
       {card.description && <Text text={card.description} author={card.author} />}

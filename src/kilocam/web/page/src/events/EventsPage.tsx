@@ -19,12 +19,13 @@ import {
   similar,
 } from "../api";
 import { language, t } from "../i18n";
-import { Card, EventCard, card } from "./EventCard";
+import { Card, EventCard, card, withoutPlace } from "./EventCard";
 import { EMPTY_INPUT, SearchInput } from "./SearchField";
 import { Thumbnail, prepareUpload } from "./ImageSearch";
 import { NO_FILTER, SearchFilters } from "./SearchFilters";
 import { formatMoment } from "../format";
 import { restoreScroll } from "../route";
+import { useCameraName } from "../session";
 import { useReviewed } from "./useReviewed";
 
 const SETTLE_MS = 800; // several changes at once are one look
@@ -106,6 +107,7 @@ export function EventsPage({ wanted, want }: Asked) {
   const [deeper, setDeeper] = useState(false); // older ones are shown: new ones must not push them
   const [playing, setPlaying] = useState(""); // an event: new ones must not push it or change its clip
 
+  const nameOf = useCameraName();
   const words = wanted.words.trim();
   const asked = wanted.asked && !like;
   const picture = like ? undefined : wanted.picture;
@@ -216,7 +218,7 @@ export function EventsPage({ wanted, want }: Asked) {
       {like && (
         <p class="bar" data-testid="like">
           <span>
-            {t("Like {0} · {1} · {2}", like.title, like.camera, formatMoment(Date.parse(like.start)))}
+            {t("Like {0} · {1} · {2}", withoutPlace(like, nameOf), nameOf(like.camera), formatMoment(Date.parse(like.start)))}
           </span>
           <button onClick={() => setLike(null)}>{t("Back")}</button>
         </p>

@@ -1,6 +1,7 @@
 // How a search was understood, and what it can be narrowed by.
 import { Answer, FilterChoice } from "../api";
 import { formatTimeSpan } from "../format";
+import { useCameraName } from "../session";
 import { t } from "../i18n";
 
 export const NO_FILTER: FilterChoice = { classes: [], cameras: [] };
@@ -10,6 +11,7 @@ type Narrowing = { answer: Answer; only: FilterChoice; choose: (only: FilterChoi
 
 export function SearchFilters({ answer, only, choose }: Narrowing) {
   const { from, to, note, facets } = answer;
+  const nameOf = useCameraName();
   return (
     <>
       {from && to && (
@@ -26,7 +28,7 @@ export function SearchFilters({ answer, only, choose }: Narrowing) {
             aria-pressed={chosen.includes(value)}
             onClick={() => choose({ ...only, [kind]: chosen.includes(value) ? [] : [value] })}
           >
-            {value} {events}
+            {kind === "cameras" ? nameOf(value) : value} {events}
             {!facets.whole && "+"}
           </button>
         ));

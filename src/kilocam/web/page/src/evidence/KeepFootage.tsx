@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { api, iso } from "../api";
 import { openDialog } from "../ui/Dialog";
 import { Check, Field, Form, Values } from "../ui/Form";
-import { fromInput, toInput } from "../format";
+import { fromInput, toInput, zoneLabel } from "../format";
 import { useCameraName } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
@@ -41,8 +41,8 @@ function KeepFootage({ cameras, from, to, event }: Wanted) {
         />
       )}
       {!id && <Field name="name" label={t("Name")} required />}
-      <Field name="from" label={t("From")} type="datetime-local" step={1} initial={toInput(from)} required />
-      <Field name="to" label={t("Until")} type="datetime-local" step={1} initial={toInput(to)} required />
+      <Field name="from" label={t("From")} type="datetime-local" step={1} initial={toInput(from)} hint={zoneLabel()} required />
+      <Field name="to" label={t("Until")} type="datetime-local" step={1} initial={toInput(to)} hint={zoneLabel()} required />
       <Field name="note" label={t("Note")} type="lines" />
       <Check name="masked" label={t("Apply masks and blur, as for viewers")} />
     </Form>

@@ -5,7 +5,8 @@ import { Form, Trouble } from "../ui/Form";
 import { formatMoment } from "../format";
 import { NotificationOut, NotificationRuleOut } from "../operations";
 import { findSubscription, turnPushOff, turnPushOn } from "./push";
-import { FAULTS, MODES, RuleForm, putRuleAgain } from "./RuleForm";
+import { FAULTS, MODES, OBSTACLES, RuleForm, putRuleAgain } from "./RuleForm";
+import { describeLastFired, describeRule } from "./ruleText";
 import { isOperator, useCameraName, useShared } from "../session";
 import { Loaded, useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
@@ -16,6 +17,15 @@ const PAUSES: [number, string][] = [
   [24, t("A day")],
   [168, t("A week")],
 ];
+
+/** Where the kinds without a camera lead. */
+const PAGES: Record<string, string> = { retention: "#/settings/storage", machine_away: "#/settings/machines" };
+
+function describeKind(kind: string, label: string): string {
+  if (kind === "retention") return t("Too little space for footage");
+  if (kind === "machine_away") return t("Machine {0} is away", label);
+  return Object.fromEntries(FAULTS)[kind] ?? label;
+}
 
 export function NotificationsPage({ inbox }: { inbox: Loaded<NotificationOut[]> }) {
   const nameOf = useCameraName();
@@ -46,9 +56,8 @@ export function NotificationsPage({ inbox }: { inbox: Loaded<NotificationOut[]> 
                 <a
                   class="spread"
                   href={
-                    kind === "retention"
-                      ? "#/settings/storage"
-                      : `#/camera/${camera}${event_id && `?at=${iso(Date.parse(at) - LEAD_MS)}`}`
+                    PAGES[kind] ??
+                    `#/camera/${camera}${event_id && `?at=${iso(Date.parse(at) - LEAD_MS)}`}`
                   }
                   onClick={acknowledge([id])}
                 >
@@ -56,9 +65,7 @@ export function NotificationsPage({ inbox }: { inbox: Loaded<NotificationOut[]> 
                   <br />
                   <small>
                     {[
-                      kind === "retention"
-                        ? t("Too little space for footage")
-                        : (Object.fromEntries(FAULTS)[kind] ?? label),
+                      describeKind(kind, label),
                       nameOf(camera),
                       formatMoment(Date.parse(at)),
                       count > 1 && t("and {0} more", count - 1),
@@ -74,14 +81,14 @@ export function NotificationsPage({ inbox }: { inbox: Loaded<NotificationOut[]> 
           )}
         </ul>
       </div>
-      <Rules />
+      <Rules newest={inbox.data?.[0]} />
     </section>
   );
 }
 
-function Rules() {
+function Rules({ newest }: { newest?: NotificationOut }) {
   const { session } = useShared();
-  const { data, trouble, reload } = useLoad(() => api("list_notification_rules", {}));
+  const { data, trouble, reload } = useLoad(() => api("list_notification_rules", {}), [newest?.id, newest?.count]);
   const push = useLoad(findSubscription);
   return (
     <div class="form">
@@ -120,6 +127,7 @@ function Rules() {
 }
 
 function RuleRow({ rule, reload }: { rule: NotificationRuleOut; reload: () => void }) {
+  const nameOf = useCameraName();
   const pause = (hours: number) =>
     attempt(async () => {
       await putRuleAgain({ ...rule, paused_until: hours ? iso(Date.now() + hours * 3_600_000) : null }).then(
@@ -146,12 +154,22 @@ function RuleRow({ rule, reload }: { rule: NotificationRuleOut; reload: () => vo
     );
   };
   return (
-    <li>
-      <b>{rule.name}</b>
+    <li data-testid="notification-rule">
+      <div class="whole-row">
+        <b>{rule.name}</b>
+        <br />
+        {describeRule(rule, nameOf)}
+        {rule.obstacle && <p class="trouble">{OBSTACLES[rule.obstacle]}</p>}
+      </div>
       <small class="spread">
-        {rule.paused_until
-          ? t("Paused until {0}", formatMoment(Date.parse(rule.paused_until)))
-          : rule.service_names.join(", ")}
+        {[
+          describeLastFired(rule),
+          rule.paused_until
+            ? t("Paused until {0}", formatMoment(Date.parse(rule.paused_until)))
+            : rule.service_names.join(", "),
+        ]
+          .filter(Boolean)
+          .join(" · ")}
       </small>
       {rule.paused_until ? (
         <button onClick={pause(0)}>{t("Resume")}</button>

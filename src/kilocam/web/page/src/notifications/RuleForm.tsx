@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { api } from "../api";
 import { announce, attempt } from "../ui/Dialog";
 import { Check, Choices, Field, Form, Option, Values, cameraOptions, newId, plain } from "../ui/Form";
-import { slug } from "../format";
+import { cameraZone, describeClock } from "../format";
 import { language, t } from "../i18n";
 import { NotificationRuleOut, Operations } from "../operations";
 import { FAULT_NAMES } from "../player/CameraFaults";
@@ -27,7 +27,7 @@ const TRIGGERS: Option[] = [
   ["search", t("A saved search finds something")],
   ["health", t("A camera has a fault")],
 ];
-const CLASSES: Option[] = [
+export const CLASSES: Option[] = [
   ["person", t("People")],
   ["vehicle", t("Vehicles")],
   ["animal", t("Animals")],
@@ -37,22 +37,29 @@ const CLASSES: Option[] = [
   ["doorbell", t("The camera’s doorbell")],
   ["package", t("The camera’s package alarm")],
 ];
-const DAYS = [0, 1, 2, 3, 4, 5, 6].map((day): Option => [
+export const DAYS = [0, 1, 2, 3, 4, 5, 6].map((day): Option => [
   String(day),
   new Date(2024, 0, 1 + day).toLocaleDateString(language, { weekday: "short" }), // from a Monday on
 ]);
 
+export const OBSTACLES: Record<NonNullable<NotificationRuleOut["obstacle"]>, string> = {
+  no_camera: t("This rule cannot fire: it has no camera."),
+  no_zone: t("This rule cannot fire: its zone is gone."),
+  other_objects: t("This rule cannot fire: its zone is for other objects."),
+  no_search: t("This rule cannot fire: its saved search is gone."),
+};
+
 /** Store a rule as the server has listed it; its services stay. */
-export const putRuleAgain = ({ service_names: _, ...rule }: NotificationRuleOut) =>
+export const putRuleAgain = ({ service_names, last_fired, obstacle, ...rule }: NotificationRuleOut) =>
   api("put_notification_rule", rule);
 
-function ruleOf({ text, all, list }: Values): Omit<Given, "id"> {
+function ruleOf({ text, all }: Values): Omit<Given, "id"> {
   const services = text("services").split(/\s+/).filter(Boolean);
   return {
     name: text("name"),
     trigger: text("trigger") as Given["trigger"],
     classes: [...all("classes"), ...all("faults").filter(isClass)],
-    zones: list("zones").map(slug),
+    zones: all("zones"),
     search: text("search"),
     faults: all("faults").filter((fault) => !isClass(fault)) as Given["faults"],
     cameras: all("cameras"),
@@ -66,6 +73,25 @@ function ruleOf({ text, all, list }: Values): Omit<Given, "id"> {
   };
 }
 
+/** The zones of the chosen cameras and groups, or of all cameras; each with its cameras. */
+function useZoneOptions(chosen: string[], groups: string[]): Option[] {
+  const { cameras } = useShared();
+  const zones = useLoad(() => api("list_zones", {})).data?.items ?? [];
+  const isAll = !chosen.length && !groups.length;
+  const watched = new Map(
+    cameras
+      .filter((each) => isAll || chosen.includes(each.id) || each.groups.some((name) => groups.includes(name)))
+      .map(({ id, name }) => [id, name]),
+  );
+  const found = new Map<string, string[]>();
+  for (const { name, camera } of zones)
+    if (watched.has(camera)) found.set(name, [...(found.get(name) ?? []), watched.get(camera)!]);
+  return [...found].map(([name, at]) => [
+    name,
+    `${name} (${at.length > 2 ? t("{0} cameras", at.length) : at.join(", ")})`,
+  ]);
+}
+
 export function RuleForm({
   rule = {},
   reload,
@@ -76,6 +102,9 @@ export function RuleForm({
   const { session, cameras } = useShared();
   const [trigger, setTrigger] = useState<string>(rule.trigger ?? "event");
   const searches = useLoad(() => api("list_searches", {})).data?.items.map(({ name }) => name);
+  const [places, setPlaces] = useState({ cameras: rule.cameras ?? [], groups: rule.groups ?? [] });
+  const zones = useZoneOptions(places.cameras, places.groups);
+  const clock = describeClock(cameraZone());
   const { id = newId(), service_names: services = [], hours } = rule;
   const undo = () =>
     (rule.id ? putRuleAgain(rule as NotificationRuleOut) : api("remove_notification_rule", { id })).then(
@@ -84,9 +113,10 @@ export function RuleForm({
   // The page never gets the addresses of services, so it cannot bring them back.
   const save = async (values: Values) => {
     const given = ruleOf(values);
-    await api("put_notification_rule", { ...given, id, paused_until: rule.paused_until }).then(reload);
+    const { obstacle } = await api("put_notification_rule", { ...given, id, paused_until: rule.paused_until });
+    reload?.();
     const changesServices = rule.id && given.services && given.services.length + services.length;
-    announce(t("Change saved"), changesServices ? undefined : undo);
+    announce(obstacle ? OBSTACLES[obstacle] : t("Change saved"), changesServices ? undefined : undo);
   };
   const remove = async () => {
     if (services.length && !confirm(t("Remove {0}?", rule.name))) return;
@@ -143,21 +173,22 @@ export function RuleForm({
         label={t("Cameras (none chosen: all)")}
         options={cameraOptions(cameras)}
         initial={rule.cameras}
+        onValue={(cameras) => setPlaces({ ...places, cameras })}
       />
-      <Choices name="groups" label={t("Groups")} options={plain(groupsOf(cameras))} initial={rule.groups} />
+      <Choices
+        name="groups"
+        label={t("Groups")}
+        options={plain(groupsOf(cameras))}
+        initial={rule.groups}
+        onValue={(groups) => setPlaces({ ...places, groups })}
+      />
       {trigger !== "health" && (
-        <Field name="zones" label={t("Only in these zones")} initial={rule.zones?.join(", ")} />
+        <Choices name="zones" label={t("Only in these zones")} options={zones} initial={rule.zones} />
       )}
       <details>
         <summary>{t("Times and grouping")}</summary>
-        <Field
-          name="start"
-          label={t("From")}
-          type="time"
-          initial={hours?.start}
-          hint={t("The clock at the cameras")}
-        />
-        <Field name="end" label={t("Until")} type="time" initial={hours?.end} />
+        <Field name="start" label={t("From")} type="time" initial={hours?.start} hint={clock} />
+        <Field name="end" label={t("Until")} type="time" initial={hours?.end} hint={clock} />
         <Choices
           name="days"
           label={t("Days")}

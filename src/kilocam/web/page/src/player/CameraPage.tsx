@@ -27,7 +27,7 @@ import { RulesOverlay, RulesEditor, useRules } from "./RulesEditor";
 import { DataSaverButton, isDataSaverOn } from "../ui/DataSaver";
 import { SubStreamButton, isSubStreamChosen } from "../ui/SubStream";
 import { GapList, FootageTimeline, useFootage } from "./FootageTimeline";
-import { formatClock, formatDay, fromInput, toInput, zoneName } from "../format";
+import { formatClock, formatDay, fromInput, toInput, zoneName, zoneLabel } from "../format";
 import { t } from "../i18n";
 
 const DAY_MS = 86_400_000;
@@ -370,6 +370,7 @@ const chooseMoment = (now: number, seek: (at: number) => void) =>
         type="datetime-local"
         step={1}
         initial={toInput(now)}
+        hint={zoneLabel()}
         required
       />
     </Form>,

@@ -1,16 +1,16 @@
 // Zones and lines of a camera: seen over its picture, drawn there, counted below it.
 import { RefObject } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { ApiError, Count, Point, Rule, countHits, putRule, removeRule, rules as ask } from "../api";
+import { ApiError, Count, Point, Rule, api, countHits, putRule, removeRule, rules as ask } from "../api";
 import { midnight, slug } from "../format";
-import { openDialog } from "../ui/Dialog";
+import { attempt, openDialog } from "../ui/Dialog";
 import { ARROWS, fraction } from "../live/Layouts";
+import { labelFont, placeLabels } from "./ruleLabels";
 import { RuleForm } from "../notifications/RuleForm";
 import { useShared } from "../session";
 import { t } from "../i18n";
 
 const COUNT_MS = 10_000;
-const NAME_PX = 13; // on the screen, however large the picture is
 const CORNER_PX = 4;
 const CLASSES: [string, string[]][] = [
   [t("everything"), []],
@@ -164,9 +164,9 @@ export function RulesOverlay({ rules, draft, draw }: Rules) {
           {rule.line && <polyline points={arrow(rule.line, width, height)} />}
         </g>
       ))}
-      {labels(rules, width, height, NAME_PX * unit).map(({ name, x, y }) => (
-        <text key={name} x={x} y={y} font-size={NAME_PX * unit} stroke-width={4 * unit}>
-          {name}
+      {placeLabels(rules, width / unit, height / unit).map(({ name, text, x, y }) => (
+        <text key={name} transform={`scale(${unit})`} x={x} y={y} style={{ font: labelFont() }}>
+          {text}
         </text>
       ))}
       {draft && (
@@ -197,32 +197,6 @@ function arrow([a, b]: Point[], width: number, height: number): string {
   const back = (along: number) =>
     `${tip[0] + (dy + dx * along) * size * 0.35},${tip[1] - (dx - dy * along) * size * 0.35}`;
   return `${x},${y} ${tip.join()} ${back(1)} ${tip.join()} ${back(-1)}`;
-}
-
-type Label = { name: string; x: number; y: number; long: number };
-
-/** Names at their rules' first points, each `size` high, inside the picture, none upon another. */
-function labels(rules: Rule[], width: number, height: number, size: number): Label[] {
-  const within = (value: number, low: number, high: number) => Math.max(low, Math.min(high, value));
-  const [first, last, line] = [1.3 * size, height - 0.5 * size, 1.5 * size];
-  const placed: Label[] = [];
-  for (const { name, polygon, image, line: ends } of rules) {
-    const corner = (polygon ?? image ?? ends)?.[0];
-    if (!corner) continue;
-    const long = name.length * size * 0.65; // about what it takes
-    const x = within(corner[0] * width, 0.3 * size, Math.max(0.3 * size, width - long));
-    const wanted = within(corner[1] * height, first, last);
-    const taken = (y: number): boolean =>
-      placed.some(
-        (other) => Math.abs(other.y - y) < 0.99 * line && x < other.x + other.long && other.x < x + long,
-      );
-    // The nearest free place below or above; each name takes two of them at most.
-    const steps = Array.from({ length: 2 * placed.length + 1 }, (_, n) => n * line);
-    const places = steps.flatMap((step) => [wanted + step, wanted - step]);
-    const y = places.find((place) => first <= place && place <= last && !taken(place)) ?? wanted;
-    placed.push({ name, x, y, long });
-  }
-  return placed;
 }
 
 type Picture = { width: number; height: number; unit: number }; // unit: what a pixel on the screen is
@@ -373,7 +347,7 @@ export function RulesEditor({
             <button
               class="quiet operators"
               aria-label={t("Remove {0}", rule.name)}
-              onClick={() => confirm(t("Remove {0}?", rule.name)) && void remove(rule.name)}
+              onClick={attempt(async () => (await confirmRemoval(camera, rule)) && remove(rule.name))}
             >
               {t("Remove")}
             </button>
@@ -382,6 +356,16 @@ export function RulesEditor({
       </ul>
     </section>
   );
+}
+
+/** The question names the notification rules that wait for a zone. */
+async function confirmRemoval(camera: string, { name, kind }: Rule): Promise<boolean> {
+  const zones = kind === "zone" ? (await api("list_zones", {})).items : [];
+  const { rules = [], other_rules = 0 } = zones.find((zone) => zone.camera === camera && zone.name === name) ?? {};
+  const names = [...rules, ...(other_rules ? [t("{0} of other people", other_rules)] : [])];
+  const question = t("Remove {0}?", name);
+  if (!names.length) return confirm(question);
+  return confirm(`${question}\n\n${t("These notification rules no longer fire for it: {0}.", names.join(", "))}`);
 }
 
 /** `Today 4 in, 6 out`. */

@@ -3,11 +3,22 @@ import { useState } from "preact/hooks";
 import { api } from "../api";
 import { Trouble } from "../ui/Form";
 import { formatMoment, humanise, localTimes } from "../format";
+import { useCameraName } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 
+/** The fields of an entry that hold ids of cameras, with their names. */
+function withNames(action: string, detail: string, nameOf: (id: string) => string): string {
+  const named = (field: string) => field.replace(/"([\w.-]+)"/g, (_, id) => `"${nameOf(id)}"`);
+  // Other texts in quotes are matched too, so that nothing inside them is taken for a field.
+  return detail.replace(/(\bcameras?=|"cameras":|\bid=)(\[[^\]]*\]|"[^"]*")|"(?:[^"\\]|\\.)*"/g, (all, field, value) =>
+    field && (field !== "id=" || action.endsWith("_camera")) ? field + named(value) : all,
+  );
+}
+
 export function AuditLog() {
   const [wanted, setWanted] = useState<{ text: string; cursor?: string | null }>({ text: "" });
+  const nameOf = useCameraName();
   const { data, trouble } = useLoad(() => api("list_audit_entries", wanted), [wanted]);
   return (
     <>
@@ -24,10 +35,10 @@ export function AuditLog() {
           <li>
             <small>{formatMoment(Date.parse(at))}</small>
             <b title={actor}>{actor_name || actor}</b>
-            <span>
-              {humanise(action)} {camera}
+            <span title={camera}>
+              {humanise(action)} {nameOf(camera)}
             </span>
-            <small class="spread">{localTimes(detail)}</small>
+            <small class="spread">{localTimes(withNames(action, detail, nameOf))}</small>
             <small>{address}</small>
           </li>
         ))}

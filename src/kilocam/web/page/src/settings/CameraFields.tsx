@@ -63,10 +63,16 @@ const CAMERA_EVENTS: Option[] = [
   ["replace", t("Use them instead of Kilocam's detections")],
   ["off", t("Ignore them")],
 ];
-const NAMES = ["detect_url", "record", "transport", "onvif_url", "camera_events", "fill_gaps", "health"] as const;
+const SWITCHES = ["fill_gaps", "health", "ocr", "speech"] as const;
+const NAMES = ["detect_url", "record", "transport", "onvif_url", "camera_events", ...SWITCHES] as const;
 type Options = Pick<Operations["add_camera"][0], (typeof NAMES)[number]>;
 
-export const NEW_OPTIONS = { record: "main", transport: "auto", camera_events: "add", fill_gaps: "true", health: "true" };
+export const NEW_OPTIONS = {
+  record: "main",
+  transport: "auto",
+  camera_events: "add",
+  ...Object.fromEntries(SWITCHES.map((name) => [name, "true"])),
+};
 
 export const optionTexts = (camera: CameraOut): Record<string, string> =>
   Object.fromEntries(NAMES.map((name) => [name, String(camera[name])]));
@@ -74,7 +80,7 @@ export const optionTexts = (camera: CameraOut): Record<string, string> =>
 /** The options that the form has. */
 export function optionsOf(values: Values): Options {
   const valueOf = (name: string) =>
-    name === "fill_gaps" || name === "health" ? values.text(name) === "true" : values.text(name).trim();
+    SWITCHES.some((each) => each === name) ? values.text(name) === "true" : values.text(name).trim();
   return Object.fromEntries(NAMES.filter((name) => values.has(name)).map((name) => [name, valueOf(name)]));
 }
 
@@ -114,6 +120,8 @@ export function OptionFields({ initial, single }: OptionProps) {
       <Field label={t("The camera's own detections")} {...choice("camera_events", CAMERA_EVENTS)} />
       <Field label={t("Fetch missing footage from its SD card")} {...choice("fill_gaps", ON_OFF)} />
       <Field label={t("Report trouble, such as a covered lens")} {...choice("health", ON_OFF)} />
+      <Field label={t("Read text in the picture")} {...choice("ocr", ON_OFF)} />
+      <Field label={t("Write down what is said")} {...choice("speech", ON_OFF)} />
     </details>
   );
 }

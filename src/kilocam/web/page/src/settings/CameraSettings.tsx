@@ -4,7 +4,8 @@ import { addCamera } from "./AddCamera";
 import { api, urlOf } from "../api";
 import { announce, openDialog } from "../ui/Dialog";
 import { EditCameras } from "./EditCameras";
-import { Field, Form, Values, toggled } from "../ui/Form";
+import { Field, Form, Trouble, Values, toggled } from "../ui/Form";
+import { describeLoss } from "./footageLoss";
 import { formatBytes } from "../format";
 import { CameraStateLabel, matches } from "../live/LiveView";
 import { CameraOut, ImportOut } from "../operations";
@@ -106,9 +107,11 @@ export function CameraSettings() {
 function ImportCameras() {
   const { reloadCameras } = useShared();
   const [checked, setChecked] = useState<ImportOut>();
-  const { rows, ignored_columns: ignored = [] } = checked ?? {};
+  const { rows, ignored_columns: ignored = [], notes = [] } = checked ?? {};
+  const loss = checked?.loss ? describeLoss(checked.loss) : "";
   const count = (result: string) => rows?.filter((row) => row.result === result).length;
   const send = async (values: Values) => {
+    if (loss && !confirm(`${loss}\n\n${t("Delete this footage?")}`)) return;
     const answer = await api("import_cameras", { body: values.get("file") as File, dry_run: !rows });
     setChecked(answer);
     if (!rows) return;
@@ -139,11 +142,15 @@ function ImportCameras() {
           )}
         </p>
       )}
+      {notes.map((note) => (
+        <p key={note}>{note}</p>
+      ))}
+      <Trouble text={loss} />
       {rows
-        ?.filter((row) => row.problem)
-        .map(({ line, problem }) => (
+        ?.filter((row) => row.problem || row.loss)
+        .map(({ line, name, problem, loss }) => (
           <p key={line} class="trouble">
-            {t("Line {0}: {1}", line, problem)}
+            {t("Line {0}: {1}", line, problem || `${name}: ${loss}`)}
           </p>
         ))}
     </Form>

@@ -15,6 +15,7 @@ import { Field, Form, Option, Values } from "../ui/Form";
 import { CameraOut, Operations } from "../operations";
 import { useShared } from "../session";
 import { CardFills } from "./CardFills";
+import { confirmLoss } from "./footageLoss";
 import { StreamCosts } from "./StreamCosts";
 import { t } from "../i18n";
 import { DeviceStatus } from "./DeviceStatus";
@@ -70,6 +71,16 @@ function changeOf(values: Values, initial: Record<string, string>): Change {
   return { ...Object.fromEntries(changed), ...(all.user || all.password ? { url: all.url } : {}) };
 }
 
+/** Its own days and its groups decide how long the footage of a camera stays. */
+const retentionChanges = (cameras: CameraOut[], change: Change, valuesOf: (camera: CameraOut) => Change) =>
+  "keep" in change || "groups" in change
+    ? cameras.map((camera) => ({
+        camera: camera.id,
+        keep: "keep" in change ? valuesOf(camera).keep : undefined,
+        groups: "groups" in change ? valuesOf(camera).groups : undefined,
+      }))
+    : [];
+
 const restore = ({ id, version }: CameraOut) => api("restore_camera", { id, version });
 
 /** Undo only these fields. The server restores an address, because the page lacks its password. */
@@ -94,8 +105,12 @@ export function EditCameras({ cameras }: { cameras: CameraOut[] }) {
   };
   const save = async (values: Values) => {
     const change = changeOf(values, initial);
+    await confirmLoss(retentionChanges(cameras, change, () => change));
     await forAll(({ id, version }) => api("change_camera", { ...change, id, version }));
-    announce(t("Change saved"), () => forAll((camera) => undo(camera, change)));
+    announce(t("Change saved"), async () => {
+      await confirmLoss(retentionChanges(cameras, change, ({ keep, groups }) => ({ keep, groups })));
+      await forAll((camera) => undo(camera, change));
+    });
   };
   const remove = async () => {
     await forAll(({ id }) => api("remove_camera", { id }));

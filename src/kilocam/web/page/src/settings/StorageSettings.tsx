@@ -4,6 +4,7 @@ import { keepOf } from "./CameraFields";
 import { api } from "../api";
 import { announce, attempt, openDialog } from "../ui/Dialog";
 import { Field, Form, Option, Trouble, Values } from "../ui/Form";
+import { confirmLoss } from "./footageLoss";
 import { formatBytes } from "../format";
 import { MachineForecastOut, RetentionDurations, RetentionRuleOut } from "../operations";
 import { isOperator, useShared } from "../session";
@@ -189,11 +190,12 @@ function RuleForm({ item, items, changed }: RuleFormProps) {
   if (!chosen) return <p>{t("Add a camera, or put the cameras of the settings file in a group.")}</p>;
   const [, kind, name] = chosen.match(/^(\w+)\/(.*)$/)!;
   const own = items.find((each) => idOf(each) === chosen)?.own;
-  const send = (value: (name: (typeof DURATIONS)[number]) => string | null) =>
-    api("change_retention_rule", {
-      [kind!]: name,
-      ...Object.fromEntries(DURATIONS.map((each) => [each, value(each)])),
-    }).then(changed);
+  const send = (value: (name: (typeof DURATIONS)[number]) => string | null) => {
+    const change = { [kind!]: name, ...Object.fromEntries(DURATIONS.map((each) => [each, value(each)])) };
+    return confirmLoss([change])
+      .then(() => api("change_retention_rule", change))
+      .then(changed);
+  };
   const undo = () => send((each) => own?.[each] ?? null);
   const save = async ({ text }: Values) => {
     await send((each) => (each.startsWith("keep") ? keepOf : marginOf)(text(each)));

@@ -151,17 +151,30 @@ export function Check({ name, label, initial }: { name: string; label: string; i
 }
 
 const MAX_SHOWN = 60;
-type ChoicesProps = { name: string; label: string; options: readonly Option[]; initial?: string[] };
+type ChoicesProps = {
+  name: string;
+  label: string;
+  options: readonly Option[];
+  initial?: string[];
+  onValue?: (chosen: string[]) => void;
+};
 
 /** Any number of options; the values have the order in which they were chosen. */
-export function Choices({ name, label, options, initial = [] }: ChoicesProps) {
+export function Choices({ name, label, options, initial = [], onValue }: ChoicesProps) {
+  const { field, message } = useContext(RefusalContext);
   const [chosen, setChosen] = useState(initial);
   const [wanted, setWanted] = useState("");
-  const all = [...options, ...plain(initial.filter((value) => !options.some(([each]) => each === value)))];
+  // What is ticked stays in sight when it is no option any more.
+  const others = [...new Set([...initial, ...chosen])].filter((value) => !options.some(([each]) => each === value));
+  const all = [...options, ...plain(others)];
+  const choose = (next: string[]) => {
+    setChosen(next);
+    onValue?.(next);
+  };
   if (!all.length) return null;
   const found = all.filter(([, text]) => text.toLowerCase().includes(wanted.toLowerCase()));
   return (
-    <fieldset>
+    <fieldset data-field={name} tabindex={-1}>
       <legend>{label}</legend>
       {all.length > 12 && (
         <input
@@ -179,7 +192,7 @@ export function Choices({ name, label, options, initial = [] }: ChoicesProps) {
               <input
                 type="checkbox"
                 checked={chosen.includes(value)}
-                onChange={() => setChosen(toggled(chosen, value))}
+                onChange={() => choose(toggled(chosen, value))}
               />
               {text}
             </label>
@@ -189,6 +202,7 @@ export function Choices({ name, label, options, initial = [] }: ChoicesProps) {
       {chosen.map((value) => (
         <input key={value} type="hidden" name={name} value={value} />
       ))}
+      {field === name && <Trouble text={message} />}
     </fieldset>
   );
 }

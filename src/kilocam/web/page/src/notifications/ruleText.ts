@@ -1,0 +1,44 @@
+// A notification rule in words: what it waits for, where and when, and whether it can fire.
+import { cameraZone, formatMoment, zoneLabel } from "../format";
+import { NotificationRuleOut } from "../operations";
+import { CLASSES, DAYS, FAULTS, MODES } from "./RuleForm";
+import { Option } from "../ui/Form";
+import { t } from "../i18n";
+
+const MAX_NAMED = 5;
+
+const labelsOf = (values: string[], options: Option[]): string[] =>
+  values.map((value) => options.find(([each]) => each === value)?.[1] ?? value);
+
+const listed = (names: string[]): string =>
+  names.length > MAX_NAMED
+    ? `${names.slice(0, MAX_NAMED).join(", ")} ${t("and {0} more", names.length - MAX_NAMED)}`
+    : names.join(", ");
+
+function what({ trigger, search, classes = [], faults = [] }: NotificationRuleOut): string {
+  if (trigger === "search") return t("Matches of “{0}”", search);
+  if (trigger === "health") return listed(labelsOf([...faults, ...classes], FAULTS)) || t("Any fault");
+  return listed(labelsOf(classes, CLASSES)) || t("Any object");
+}
+
+function when({ hours: { start = "00:00", end = "00:00", days = [] } = {}, mode = "always" }: NotificationRuleOut): string {
+  const isDaily = !days.length || new Set(days).size === DAYS.length;
+  const times = [
+    !isDaily && labelsOf([...days].sort().map(String), DAYS).join(", "),
+    (start !== end || (!isDaily && start !== "00:00")) && t("{0} to {1}", start, end),
+  ].filter(Boolean);
+  const hours = times.length ? `${times.join(" ")} (${zoneLabel(cameraZone())})` : t("at any time");
+  return mode === "always" ? hours : t("{0}, in the mode {1}", hours, labelsOf([mode], MODES)[0]);
+}
+
+/** `People at Front door in the zone porch, 20:00 to 08:00 (Berlin time).` */
+export function describeRule(rule: NotificationRuleOut, nameOf: (camera: string) => string): string {
+  const { cameras = [], groups = [], zones = [] } = rule;
+  const places = [...cameras.map(nameOf), ...groups.map((name) => t("Group {0}", name))];
+  const seen = places.length ? t("{0} at {1}", what(rule), listed(places)) : t("{0} at any camera", what(rule));
+  const hasZones = zones.length && rule.trigger !== "health";
+  return `${hasZones ? t("{0} in the zone {1}", seen, listed(zones)) : seen}, ${when(rule)}.`;
+}
+
+export const describeLastFired = ({ last_fired }: NotificationRuleOut): string =>
+  last_fired ? t("Last fired: {0}", formatMoment(Date.parse(last_fired))) : t("Has not fired in the last 30 days");

@@ -1,0 +1,33 @@
+// Before a change shortens retention: how much stored footage it deletes, and the question.
+import { api } from "../api";
+import { formatBytes, formatDuration } from "../format";
+import { Operations } from "../operations";
+import { t } from "../i18n";
+
+type Changes = Operations["preview_retention"][0]["changes"];
+type Loss = Operations["preview_retention"][1];
+const MAX_CHANGES = 2000; // of one request
+
+/** Empty if nothing is lost. */
+export function describeLoss({ cameras, deleted_s, thinned_s, about_bytes, is_upper_bound }: Loss): string {
+  if (!cameras) return "";
+  const amount = (seconds: number) =>
+    is_upper_bound ? t("up to {0}", formatDuration(1000 * seconds)) : formatDuration(1000 * seconds);
+  return [
+    !!deleted_s && t("This deletes {0} of stored footage.", amount(deleted_s)),
+    !!thinned_s && t("This leaves only key frames of {0} of stored footage.", amount(thinned_s)),
+    !!about_bytes && t("That is about {0}.", formatBytes(about_bytes)),
+    t("Cameras that lose footage: {0}. Undo does not bring it back.", cameras),
+  ]
+    .filter(Boolean)
+    .join(" ");
+}
+
+/** Asks if the changes delete footage, and throws if the user says no. */
+export async function confirmLoss(changes: Changes): Promise<void> {
+  for (let first = 0; first < changes.length; first += MAX_CHANGES) {
+    const loss = await api("preview_retention", { changes: changes.slice(first, first + MAX_CHANGES) });
+    if (loss.cameras && !confirm(`${describeLoss(loss)}\n\n${t("Delete this footage?")}`))
+      throw new Error(t("Nothing was changed."));
+  }
+}
