@@ -441,6 +441,7 @@ class PieceScanner(ScannerState):
 
     def _read_report(self, data: bytes, pos: int, end: int) -> bool:
         """Keep an RTCP packet of the reference track; returns whether the track has ended."""
+        self._spend(1)
         self.rtcp = data[pos:end]
         if _BYE in self.rtcp and has_rtcp_bye(self.rtcp):  # most reports need no parsing
             self.bye_received = True

@@ -32,8 +32,10 @@ _BLANK = re.compile(rb"[\r\n]+")
 _FEW_BLANK = re.compile(rb"[\r\n]{0,8}")
 
 _MAX_KEPT_BYTES = 64
-_BYTES_PER_STEP, _INNER_SIGNS_PER_STEP = 256, 8
-"""The search through this many bytes, or `$` within a frame, costs about as much as a candidate."""
+_BYTES_PER_STEP = 256
+"""The search through this many bytes costs about as much as one candidate."""
+_USUAL_SIGNS = 16
+"""A packet of video has up to this many `$` by chance; each further one counts as a candidate."""
 UNLIMITED_STEPS = 1 << 62
 _NO, _YES, _UNKNOWN = range(3)
 
@@ -117,6 +119,8 @@ def _search(
 ) -> Resync:
     """Skip garbage at `pos` up to the next message or certain frame."""
     size, at, steps = len(data), pos + 1, 0
+    if data.startswith(_METHODS, pos):  # the end of its head was searched for in vain
+        steps = MAX_MESSAGE_HEAD // _BYTES_PER_STEP
 
     def skip_to(end: int, *, need_more: bool = False) -> Resync:
         work = steps + (end - pos) // _BYTES_PER_STEP
@@ -130,7 +134,7 @@ def _search(
         if sure == _YES and data[at - 1] not in b"\r\n":
             sure = _is_sure(data, at, channels, max_frame)
             if (length := _length(data, at)) <= _LIKELY_FRAME:
-                steps += data.count(b"$", at, at + length) // _INNER_SIGNS_PER_STEP
+                steps += max(0, data.count(b"$", at, at + length) - _USUAL_SIGNS)
         if sure == _YES:
             return skip_to(at)
         if sure == _UNKNOWN:

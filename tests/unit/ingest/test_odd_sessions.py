@@ -45,6 +45,7 @@ GARBAGE = {
     "methods": b"PLAY ",
     "foreign": frame(9, b"\x80"),
     "noise": Random(1).randbytes(1 << 16),
+    "reports": frame(1, b"\x80\xcb" + bytes(10)),
     "zeros": b"\0",
 }
 
@@ -64,9 +65,9 @@ def test_search_gives_up_after_its_steps() -> None:
 
 
 def test_garbage_before_each_packet_is_tolerated() -> None:
-    session, camera = SessionOnFakeSocket(), RtpSender()
+    session, camera, noise = SessionOnFakeSocket(), RtpSender(), Random(1).randbytes
     for _ in range(12):
-        packets = (b"junk" + camera.frame(P + bytes(1400), step=RATE // 1400) for _ in range(1400))
+        packets = (b"junk" + camera.frame(P + noise(1400), step=RATE // 1400) for _ in range(1400))
         assert session.poll(b"".join(packets), after_us=SECOND)
 
 
