@@ -16,6 +16,7 @@ from starlette.responses import Response
 from kilocam.accounts import verify_password
 from kilocam.api.authentication import CallerAuthenticator, client_address, set_private_cookie
 from kilocam.api.catalogue import ApiModel, BinaryAnswer
+from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.operations.account import Secret
 from kilocam.api.operations.case_schemas import KeptClipOut, clip_out
 from kilocam.api.operations.cases import clip_answer, zip_answer
@@ -70,6 +71,7 @@ class ShareLinkRoutes:
     """The routes; the audit log gets each of their requests."""
 
     documents: DocumentStore
+    authors: LinkAuthors
     files: ClipFiles
     sessions: SessionManager
     identity: CallerAuthenticator
@@ -157,6 +159,8 @@ class ShareLinkRoutes:
             raise Unauthenticated(_ENDED) from None
         link = case.find_link(secret)
         if link is None or link.expires_us <= self.clock.wall_us():
+            raise Unauthenticated(_ENDED)
+        if not await self.authors.may_share(case, link):
             raise Unauthenticated(_ENDED)
         return _Shared(
             tenant, case.replace(clips=[e for e in case.clips if e.id in link.clips]), link

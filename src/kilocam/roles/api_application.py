@@ -16,6 +16,7 @@ from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.catalogue import Caller
 from kilocam.api.event_stream import EventStreamRoutes
+from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.operations.account import AccountOperations
 from kilocam.api.operations.analysis_stats import AnalysisOperations
 from kilocam.api.operations.api_servers import ApiServerOperations
@@ -144,10 +145,13 @@ async def build_application(
     )  # fmt: skip
     clips = open_clip_files(installation, stores.database)
     controls = open_camera_controls(installation, stores, peers, stack)
+    authors = LinkAuthors(documents, stores.users, stores.fleet.tokens)
     subjects: Sequence[_Operations] = (
         *_camera_operations(installation, stores, health),
         *await _operations(installation, stores, services, server, stack),
-        UserOperations(stores.users, sign_in.credentials, stores.audit_log, notifications.inbox),
+        UserOperations(
+            stores.users, sign_in.credentials, stores.audit_log, notifications.inbox, authors
+        ),
         AccountOperations(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
         CameraControlOperations(controls),
         LayoutOperations(documents),
@@ -156,7 +160,7 @@ async def build_application(
         MachineOperations(MachineAdmin(installation)),
         CaseOperations(
             documents=documents, files=clips, playback=stores.playback, cameras=stores.cameras,
-            events=stores.events, users=stores.users,
+            events=stores.events, users=stores.users, authors=authors,
         ),
         NotificationRuleOperations(notifications, stores.fleet.rules),
         InboxOperations(notifications.sender),
@@ -173,7 +177,7 @@ async def build_application(
     sign_in.mount(app)
     ShareLinkRoutes(
         documents=documents, files=clips, sessions=stores.sessions, identity=identity,
-        guesses=sign_in.guesses, zone_of=stores.users.zone,
+        authors=authors, guesses=sign_in.guesses, zone_of=stores.users.zone,
     ).mount(app)  # fmt: skip
     return ApiApplication(app, catalogue, notifications, services.limit, servers, clips, health)
 

@@ -1,5 +1,6 @@
 """Inputs and outputs of the operations on cases."""
 
+from collections.abc import Collection
 from typing import Annotated
 from uuid import UUID
 
@@ -98,6 +99,10 @@ class ShareLinkOut(ApiModel):
     name: str
     expires: str
     has_password: bool
+    author: Annotated[str, Field(description="Who made it; empty if that is not known.")]
+    suspended: Annotated[
+        bool, Field(description="It does not open: its author may no longer share its clips.")
+    ]
 
 
 class CaseOut(ApiModel):
@@ -138,8 +143,8 @@ def clip_out(clip: KeptClip) -> KeptClipOut:
     )
 
 
-def case_out(case: Case) -> CaseOut:
-    """A case in the form of the API."""
+def case_out(case: Case, suspended: Collection[str] = ()) -> CaseOut:
+    """A case in the form of the API; `suspended` has ids of links."""
     return CaseOut(
         id=case.id,
         name=case.name,
@@ -159,6 +164,8 @@ def case_out(case: Case) -> CaseOut:
                 name=e.name,
                 expires=format_time(e.expires_us),
                 has_password=bool(e.password_hash),
+                author=e.author,
+                suspended=e.id in suspended,
             )
             for e in case.links
         ],

@@ -12,6 +12,7 @@ from kilocam.api.byte_ranges import SizedBody
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.input_checks import parse_duration_field
+from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.operations.case_schemas import (
     AddNote,
     CaseList,
@@ -57,6 +58,7 @@ class CaseOperations:
         cameras: CameraLookup,
         events: EventQueries,
         users: UserDirectory,
+        authors: LinkAuthors,
     ) -> None:
         self._documents = documents
         self._files = files
@@ -64,6 +66,7 @@ class CaseOperations:
         self._cameras = cameras
         self._events = events
         self._users = users
+        self._authors = authors
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -130,7 +133,7 @@ class CaseOperations:
 
         try:
             if given.id:
-                return case_out(await self._change(caller, given.id, extend))
+                return await self._out(await self._change(caller, given.id, extend))
             case = extend(Case(name=given.name, author=_author(caller)))
             await self._documents.put(caller.tenant, case)
         except (FleetNotFound, InvalidFleetRequest):  # after other errors the case may be stored
@@ -183,7 +186,7 @@ class CaseOperations:
         """The cases that the caller may see."""
         cases = await self._documents.list(caller.tenant, Case)
         cases.sort(key=lambda case: -case.created_us)
-        return CaseList(items=[case_out(case) for case in cases if _may_open(caller, case)])
+        return CaseList(items=[await self._out(e) for e in cases if _may_open(caller, e)])
 
     async def remove(self, caller: Caller, given: OneCase) -> CaseOut:
         """Delete a case; the result is for the audit log."""
@@ -197,7 +200,7 @@ class CaseOperations:
     async def add_note(self, caller: Caller, given: AddNote) -> CaseOut:
         """Add a note."""
         note = CaseNote(text=given.text, author=_author(caller))
-        return case_out(
+        return await self._out(
             await self._change(caller, given.id, lambda c: c.replace(notes=(*c.notes, note)))
         )
 
@@ -226,6 +229,9 @@ class CaseOperations:
             secret_hash=hash_secret(secret),
             password_hash=given.password and await asyncio.to_thread(hash_password, given.password),
             expires_us=now_us() + lifetime_us,
+            author=_author(caller),
+            author_subject=caller.actor,
+            author_tenant=caller.principal.tenant,
         )
         await self._change(caller, given.id, lambda case: case.replace(links=(*case.links, link)))
         return NewShareLinkOut(
@@ -243,7 +249,11 @@ class CaseOperations:
                 raise FleetNotFound(f"case {case.id} has no link {given.link[:100]!r}")
             return case.replace(links=others)
 
-        return case_out(await self._change(caller, given.id, edit))
+        return await self._out(await self._change(caller, given.id, edit))
+
+    async def _out(self, case: Case) -> CaseOut:
+        suspended = [e.id for e in case.links if not await self._authors.may_share(case, e)]
+        return case_out(case, suspended)
 
     async def _get(self, caller: Caller, id_: str) -> Case:
         return _checked(caller, await self._documents.get(caller.tenant, Case, id_))

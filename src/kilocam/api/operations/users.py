@@ -6,6 +6,7 @@ from pydantic import Field
 
 from kilocam.accounts import Credentials, Grant, User, UserDirectory, UserRole, user_id
 from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation
+from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.operations.cameras import Limit
 from kilocam.core import format_time
 from kilocam.fleet import AuditLog, DisplayName, FleetConflict, InvalidField, Role, random_id
@@ -108,8 +109,14 @@ class UserOperations:
     """The operations on users."""
 
     def __init__(
-        self, users: UserDirectory, credentials: Credentials, audit_log: AuditLog, inbox: Inbox
+        self,
+        users: UserDirectory,
+        credentials: Credentials,
+        audit_log: AuditLog,
+        inbox: Inbox,
+        authors: LinkAuthors,
     ) -> None:
+        self._authors = authors
         self._inbox = inbox
         self._users = users
         self._credentials = credentials
@@ -139,7 +146,7 @@ class UserOperations:
             takes=ChangeUser, gives=UserOut, call=self.change,
         ))  # fmt: skip
         add(Operation(
-            name="remove_user", summary="Remove a user with the user's private layouts and rules.",
+            name="remove_user", summary="Remove a user with private layouts, rules and links.",
             method="DELETE", path="/v1/users/{id}", needs=Role.ADMIN, status=204,
             takes=OneUser, gives=UserOut, call=self.remove,
         ))  # fmt: skip
@@ -186,6 +193,7 @@ class UserOperations:
     async def remove(self, caller: Caller, given: OneUser) -> UserOut:
         """Remove a user; the result is for the audit log."""
         _refuse_self(caller, given.id)
+        await self._authors.remove_links(caller.tenant, f"user/{given.id}")
         user = await self._users.remove(caller.tenant, given.id)
         await self._inbox.clear(caller.tenant, f"user/{given.id}")
         return user_out(user)

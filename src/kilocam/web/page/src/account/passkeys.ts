@@ -15,11 +15,14 @@ const answerOf = (asked: Promise<Credential | null>): Promise<Record<string, unk
   );
 
 export async function addPasskey(user: UserOut, name: string, password: string): Promise<void> {
-  const { challenge } = await api("get_sign_in_options", {});
+  const [{ challenge }, { user_handle }] = await Promise.all([
+    api("get_sign_in_options", {}),
+    api("prepare_passkey", {}),
+  ]);
   const publicKey: PublicKeyCredentialCreationOptions = {
     challenge: bytes(challenge),
     rp: { name: "Kilocam" },
-    user: { id: bytes(user.id), name: user.name, displayName: user.name },
+    user: { id: bytes(user_handle), name: user.name, displayName: user.name },
     pubKeyCredParams: ALGORITHMS.map((alg) => ({ type: "public-key", alg })),
     authenticatorSelection: { residentKey: "required", userVerification: "required" },
   };

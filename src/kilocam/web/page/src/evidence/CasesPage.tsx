@@ -114,7 +114,11 @@ function CaseView({ id, name, clips, events, notes, links, reload }: CaseOut & {
         ))}
         {links.map((link) => (
           <li key={link.id}>
-            <span class="spread">{t("Link for {0}, until {1}", link.name, when(link.expires))}</span>
+            <span class="spread">
+              {link.suspended
+                ? t("Link for {0}, stopped: {1} may no longer share this", link.name, link.author)
+                : t("Link for {0}, until {1}", link.name, when(link.expires))}
+            </span>
             <button onClick={attempt(() => api("revoke_share_link", { id, link: link.id }).then(reload))}>
               {t("End it")}
             </button>
