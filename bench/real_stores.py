@@ -1,8 +1,8 @@
 """Copies to a real Garage or MinIO (`garage`, `minio`), which is killed again and again.
 
 Two machines record. The store is killed while an upload runs, and started again. Then one machine
-is drained, stopped and removed with default settings, and its disk is deleted. All footage is
-read through the other one, and compared with what the cameras have sent.
+is drained, with one more kill, stopped and removed with default settings, and its disk is taken
+away. All footage is read through the other one, and compared with what the cameras have sent.
 """
 
 import shutil
@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 from bench.cluster import Cameras, Cluster, Machine, running_cluster
 from bench.machine_footage import compare_footage
@@ -34,34 +35,37 @@ def kilocam(machine: Machine, *words: str) -> "subprocess.CompletedProcess[str]"
     return done
 
 
-def restart_during_uploads(store: S3Program, proxy: S3Proxy, count: int) -> None:
-    """Kill it in turn before a file, page or root arrives, and before its answer is passed on."""
-    for number in range(count):
-        part = (".kcw", "/pages/", "/machines/")[number % 3]
-        killed: list[Request] = []
+def restart_during_upload(store: S3Program, proxy: S3Proxy, part: str, *, arrives: bool) -> None:
+    """Kill the store at an upload whose key has `part`: before it arrives, or before its answer."""
+    killed: list[Request] = []
 
-        def kill(request: Request, part: str = part, killed: list[Request] = killed) -> None:
-            if request.method == "PUT" and part in request.path and not killed:
-                store.kill()
-                killed.append(request)
+    def kill(request: Request) -> None:
+        if request.method == "PUT" and part in request.path and not killed:
+            store.kill()
+            killed.append(request)
 
-        def lose_answer(request: Request, answer: Answer, killed: list[Request] = killed) -> Answer:
-            kill(request)
-            return (502, {}, b"") if request in killed else answer
+    def lose_answer(request: Request, answer: Answer) -> Answer:
+        kill(request)
+        return (502, {}, b"") if request in killed else answer
 
-        if number % 2:
-            proxy.change_answer = lose_answer
-        else:
-            proxy.answer_instead = kill
-        wait_until(lambda killed=killed: killed, 120, "an upload")
-        proxy.answer_instead, proxy.change_answer = lambda _: None, lambda _, answer: answer
-        time.sleep(2)  # longer than the client repeats a request
-        store.start()
+    if arrives:
+        proxy.change_answer = lose_answer
+    else:
+        proxy.answer_instead = kill
+    wait_until(lambda: killed, 120, "an upload")
+    proxy.answer_instead, proxy.change_answer = lambda _: None, lambda _, answer: answer
+    time.sleep(2)  # longer than the client repeats a request
+    store.start()
 
 
-def retire(cluster: Cluster, stays: Machine, goes: Machine) -> Iterator[Check]:
+def retire(
+    cluster: Cluster, stays: Machine, goes: Machine, store: S3Program, proxy: S3Proxy
+) -> Iterator[Check]:
     start_s = time.monotonic()
-    drained = kilocam(stays, "machine", "drain", goes.name)
+    with ThreadPoolExecutor(1) as thread:
+        draining = thread.submit(kilocam, stays, "machine", "drain", goes.name)
+        restart_during_upload(store, proxy, f"/footage/{goes.name}-", arrives=False)
+        drained = draining.result()
     yield at_most("drain, exit status", drained.returncode, 0)
     yield Check("drain, s", round(time.monotonic() - start_s))
     goes.stop()
@@ -98,9 +102,11 @@ def run(
     cluster.wait_settled(count, machines=2)
     wait_until(cluster.states, 120, "the API")
     from_us = now_us()
-    restart_during_uploads(store, proxy, restarts)
+    for number in range(restarts):
+        part = (".kcw", "/pages/", "/machines/")[number % 3]
+        restart_during_upload(store, proxy, part, arrives=number % 2 == 1)
     checks.append(at_least("bytes on b alone", cluster.states()["b"]["uncopied_bytes"], 1))
-    checks += retire(cluster, stays, goes)
+    checks += retire(cluster, stays, goes, store, proxy)
     wiped = cluster.folder / "wiped"
     shutil.move(goes.installation.footage[0], wiped)
     disks = [open_local_archive(stays.installation), Archive([wiped])]

@@ -12,8 +12,9 @@ _UPLOAD_TIMEOUT_S = 180.0
 
 def examine_store(storage: StorageSettings) -> CheckResult:
     """Read the catalogue, and try each kind of request on objects that are deleted again."""
-    bucket = Bucket.from_settings(storage, timeout_s=_TIMEOUT_S, retries=0)
-    uploads = Bucket.from_settings(storage, timeout_s=_UPLOAD_TIMEOUT_S, retries=0)
+    # With repeats, like every other process: MinIO closes a connection after a refused write.
+    bucket = Bucket.from_settings(storage, timeout_s=_TIMEOUT_S)
+    uploads = Bucket.from_settings(storage, timeout_s=_UPLOAD_TIMEOUT_S)
     try:
         roots = CatalogueReader(bucket).refresh()
         warnings = try_store(bucket, uploads)

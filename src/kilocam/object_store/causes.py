@@ -18,7 +18,8 @@ _CAUSES = (
     ("NoSuchBucket", "the bucket does not exist; create it, or correct storage.cold"),
     ("RequestTimeTooSkewed", "it refuses the time of this machine; set the clock"),
     (
-        r"Quota|quota exceeded|StorageFull|[Ss]torage cap|quota is reached|status code: 507",
+        r"Quota|quota (exceeded|is reached)|StorageFull|[Ss]torage cap|[Nn]o space left"
+        r"|status code: 507",
         "it is full; give it more space, or keep footage for fewer days",
     ),
     (
@@ -57,8 +58,8 @@ _CAUSES = (
         "it answers too slowly or not at all; check it and the network",
     ),
     (
-        r"BrokenPipe|BodyWrite",
-        "it closed the connection during an upload; check its free space and its log",
+        r"BrokenPipe|BodyWrite|IncompleteBody",  # MinIO does both when its disk fills
+        "it took only a part of an upload and may be full; check its free space and the network",
     ),
     (
         r"error sending request|[Cc]onnect|body error",

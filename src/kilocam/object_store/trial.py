@@ -1,5 +1,6 @@
 """Sends a store each kind of request that Kilocam relies on, and checks the answers."""
 
+import re
 import secrets
 from contextlib import suppress
 
@@ -11,6 +12,8 @@ _FOLDER = "check"
 _KEEP_ONE_VERSION = (
     "switch versioning off, or add a lifecycle rule that keeps only the last version"
 )
+_UNKEPT_VERSION = re.compile("[0-9a-f]{64}")
+"""Garage has no versioning, and gives each upload such an id."""
 
 
 def try_store(bucket: Bucket, uploads: Bucket) -> list[str]:
@@ -58,7 +61,6 @@ def _try_conditions(bucket: Bucket, key: str) -> str:
 
 
 def _try_versions(bucket: Bucket, key: str) -> str:
-    """Garage names versions and keeps none, so the old one is asked for."""
     version = bucket.put(key, b"old")
     if not version:
         return ""
@@ -66,6 +68,8 @@ def _try_versions(bucket: Bucket, key: str) -> str:
     with suppress(ObjectStoreError):  # reading versions needs a permission of its own
         if bucket.get_tagged(key, version)[0] == b"old":
             return f"it keeps old versions, so deleted footage keeps its space: {_KEEP_ONE_VERSION}"
+    if _UNKEPT_VERSION.fullmatch(version):
+        return ""
     return f"it gives objects version ids; if it keeps old versions, {_KEEP_ONE_VERSION}"
 
 

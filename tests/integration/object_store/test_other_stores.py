@@ -152,6 +152,8 @@ def test_store_that_ignores_ranges_is_named_before_any_copy(
         (lambda r: len(r.body) > 500_000, (413, "EntityTooLarge"), "size"),
         (lambda r: r.headers["Range"], (403, "InvalidObjectState"), "archive"),
         (lambda r: r.method == "PUT", (403, "AccessDenied", "storage cap exceeded"), "full"),
+        (lambda r: r.method == "PUT", (500, "InternalError", "no space left on device"), "full"),
+        (lambda r: r.method == "PUT", (400, "IncompleteBody"), "full"),
         (lambda r: "delimiter" in r.path, (400, "Odd", "no folders; here"), "no folders, here"),
         (lambda r: "start-after" in r.path, (501, "NotImplemented"), "501"),
         (lambda r: r.method == "HEAD", (405, "MethodNotAllowed"), "405"),
