@@ -92,7 +92,13 @@ async def main(child: RoleProcess) -> None:
         settings = installation.settings
         digests = DigestService(database, settings.site.zone)
         load_zone = partial(load_time_zone, fleet.documents, default=settings.site.zone)
-        mail = DigestMailer(settings.mail, digests, fleet.enabled_cameras, load_zone)
+        mail = DigestMailer(
+            settings.mail,
+            digests,
+            fleet.enabled_cameras,
+            load_zone,
+            load_cameras=fleet.camera_names,
+        )
         loop = _ControlLoop(
             child, installation, control, fleet, bus, mail=mail, placement=placement
         )

@@ -8,11 +8,12 @@ message, it does not.
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from datetime import date, datetime, timedelta, tzinfo
 
 from kilocam.core import Clock, RetryDelay, SystemClock
+from kilocam.core.names import NamedCamera
 from kilocam.core.settings import MailSettings
 from kilocam.core.smtp import MailUnconfirmed, SmtpMailer
 from kilocam.events import DayNotStored, DigestService
@@ -37,17 +38,20 @@ class DigestMailer:
         recorded: Callable[[str], Awaitable[Mapping[str, int]]],
         load_zone: Callable[[str], Awaitable[tzinfo]],
         *,
+        load_cameras: Callable[[str], Awaitable[Sequence[NamedCamera]]] | None = None,
         mailer: SmtpMailer | None = None,
         clock: Clock | None = None,
     ) -> None:
         """`recorded` returns the enabled cameras of a tenant, and since when they are enabled.
 
-        `load_zone` returns the time zone of a tenant, which may change at any time.
+        `load_zone` returns the time zone of a tenant, which may change at any time. Without
+        `load_cameras` the digest has the ids of cameras in place of their names.
         """
         self._settings = settings
         self._digests = digests
         self._recorded = recorded
         self._load_zone = load_zone
+        self._load_cameras = load_cameras
         self._mailer = mailer or SmtpMailer(settings)
         self._clock = clock or SystemClock()
         self._zone: tzinfo | None = None
@@ -107,7 +111,9 @@ class DigestMailer:
 
     async def _deliver(self, tenant: str, day: date, zone: tzinfo) -> None:
         digest = await self._digests.in_zone(zone).build(tenant, day, await self._recorded(tenant))
-        message = write_digest_email(digest, self._settings, zone)
+        cameras = await self._load_cameras(tenant) if self._load_cameras else ()
+        names = {camera.id: camera.name for camera in cameras}
+        message = write_digest_email(digest, self._settings, zone, names)
         try:
             refused = await self._mailer.send(message)
         except MailUnconfirmed as error:

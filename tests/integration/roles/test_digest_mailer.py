@@ -24,6 +24,7 @@ from tests.integration.events.camera_days import (
 from tests.integration.events.sample_windows import GATE, VERSION, S
 from typing_extensions import override
 
+from kilocam.core.names import NamedCamera
 from kilocam.core.settings import MailSettings
 from kilocam.core.smtp import MailError, SmtpMailer
 from kilocam.database import TenantDatabase
@@ -112,6 +113,19 @@ async def test_digest_is_due_by_the_time_zone_that_is_chosen_now(database: Tenan
         zones.append(ZoneInfo("Europe/Athens"))
         await mail.turn()
     assert len(server.taken) == 1
+
+
+async def test_digest_has_the_names_of_cameras(database: TenantDatabase) -> None:
+    async def load_cameras(_tenant: str) -> list[NamedCamera]:
+        return [NamedCamera(id="gate", name="Loading bay")]
+
+    clock = FakeClock(site_time_us(7, day=NEXT))
+    async with running_smtp_server(SmtpServer()) as server:
+        digests = DigestService(database, BERLIN, clock)
+        await DigestMailer(
+            settings(server), digests, recorded, in_berlin, load_cameras=load_cameras, clock=clock
+        ).turn()
+    assert "Loading bay 1" in next(server.taken[0].iter_parts()).get_content()
 
 
 async def test_failed_digest_is_retried_and_its_error_has_no_password(

@@ -186,7 +186,8 @@ class DigestOperations:
         finally:
             self._requests[tenant] -= 1
         shown = [each.event for each in digest.unusual if each.event is not None]
-        return _digest_out(digest, await self._cameras.redact_events(caller, shown))
+        names = {each.id: each.name for each in await self._fleet.camera_names(tenant)}
+        return _digest_out(digest, await self._cameras.redact_events(caller, shown), names)
 
     async def _cached_digest(self, tenant: str, day: date | None) -> Digest:
         zone = self._zone_of(tenant)
@@ -204,7 +205,7 @@ class DigestOperations:
         return digest
 
 
-def _digest_out(digest: Digest, visible: Sequence[Event]) -> DigestOut:
+def _digest_out(digest: Digest, visible: Sequence[Event], names: Mapping[str, str]) -> DigestOut:
     """The digest for a caller who may see the events `visible`."""
     events = {event.id: event for event in visible}
     skipped: dict[str, int] = {}
@@ -217,7 +218,7 @@ def _digest_out(digest: Digest, visible: Sequence[Event]) -> DigestOut:
         start=format_time(digest.from_us),
         end=format_time(digest.to_us),
         whole=digest.whole,
-        unusual=[_unusual(each, events) for each in digest.unusual],
+        unusual=[_unusual(each, events, names) for each in digest.unusual],
         unusual_more=digest.unusual_more,
         compared=digest.compared,
         events=sum(count for _, count in digest.classes),
@@ -236,11 +237,13 @@ def _digest_out(digest: Digest, visible: Sequence[Event]) -> DigestOut:
     )
 
 
-def _unusual(shown: DigestAnomaly, events: Mapping[str, Event]) -> UnusualOut:
+def _unusual(
+    shown: DigestAnomaly, events: Mapping[str, Event], names: Mapping[str, str]
+) -> UnusualOut:
     event = events.get(shown.event.id) if shown.event else None
     one = shown.unusual.series
     return UnusualOut(
-        what=describe_anomaly(shown.unusual),
+        what=describe_anomaly(shown.unusual, names.get(one.camera, "")),
         kind=shown.unusual.kind,
         camera=one.camera,
         label=one.label,

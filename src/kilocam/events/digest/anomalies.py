@@ -190,11 +190,11 @@ def _at_most(many: int, size: float, odds: float) -> float:
     return total
 
 
-def describe_anomaly(found: Anomaly) -> str:
+def describe_anomaly(found: Anomaly, camera_name: str = "") -> str:
     """`14 people at gate in the night, usually about 2`."""
     one = found.series
     times = "at night" if one.part is PartOfDay.NIGHT else f"in the {one.part}"
-    where = f"at {one.camera} {times}"
+    where = f"at {camera_name or one.camera} {times}"
     days = f"{sum(one.watched)} days before"
     if found.kind is AnomalyKind.NEW:
         noun = class_noun(one.label, one.count)

@@ -1,6 +1,6 @@
 """The daily digest as an e-mail, in plain text and simple HTML without pictures."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime, tzinfo
 from email.message import EmailMessage
 from email.utils import localtime
@@ -14,9 +14,11 @@ _MOST = 12
 EmailSection = tuple[str, Sequence[str]]
 
 
-def write_digest_email(digest: Digest, mail: MailSettings, zone: tzinfo) -> EmailMessage:
-    """Write the e-mail with the addresses in `mail` and times in `zone`."""
-    sections = _sections(digest, zone)
+def write_digest_email(
+    digest: Digest, mail: MailSettings, zone: tzinfo, names: Mapping[str, str]
+) -> EmailMessage:
+    """Write the e-mail with the addresses in `mail`, times in `zone`, and `names` of cameras."""
+    sections = _sections(digest, zone, names)
     day = f"{digest.day:%A, %d %B %Y}"
     message = EmailMessage()
     message["From"] = mail.sender
@@ -39,43 +41,44 @@ def _gist(digest: Digest) -> str:
     return f"{many or 'nothing'} unusual, {events}" if known else events
 
 
-def _sections(digest: Digest, zone: tzinfo) -> list[EmailSection]:
+def _sections(digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> list[EmailSection]:
+    cameras = [(names.get(camera) or camera, count) for camera, count in digest.cameras]
     events = sum(count for _, count in digest.classes)
     missing = [each for each in digest.accounts if each.is_missing]
     return [
-        ("Unusual", _unusual(digest, zone)),
+        ("Unusual", _unusual(digest, zone, names)),
         (
             _counted(events, "event"),
             [
                 ", ".join(f"{name} {count}" for name, count in counts[:_MOST]) + _more(counts)
-                for counts in (digest.classes, digest.cameras)
+                for counts in (digest.classes, cameras)
                 if counts
             ],
         ),
         (
             "Missing",
-            [_missing(each, digest, zone) for each in missing[:_MOST]]
+            [_missing(each, digest, zone, names) for each in missing[:_MOST]]
             + ([f"{len(missing) - _MOST} more cameras"] if len(missing) > _MOST else [])
             or ["Nothing that lasted an hour"],
         ),
     ]
 
 
-def _unusual(digest: Digest, zone: tzinfo) -> list[str]:
+def _unusual(digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> list[str]:
     if digest.unusual:
         more = [f"{digest.unusual_more} more"] if digest.unusual_more else []
-        return [*(_shown(each, zone) for each in digest.unusual), *more]
+        return [*(_shown(each, zone, names) for each in digest.unusual), *more]
     if digest.compared < MIN_DAYS:
         return [f"Not known yet: this needs {MIN_DAYS} earlier days to compare with"]
     return ["Nothing"]
 
 
-def _shown(shown: DigestAnomaly, zone: tzinfo) -> str:
-    text = describe_anomaly(shown.unusual)
+def _shown(shown: DigestAnomaly, zone: tzinfo, names: Mapping[str, str]) -> str:
+    text = describe_anomaly(shown.unusual, names.get(shown.unusual.series.camera, ""))
     return f"{text} (best seen at {_clock(shown.event.best_us, zone)})" if shown.event else text
 
 
-def _missing(account: CameraDay, digest: Digest, zone: tzinfo) -> str:
+def _missing(account: CameraDay, digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> str:
     times = [
         f"{_clock(gap.start_us, zone)[:5]} to {_clock(gap.end_us, zone)[:5]}"
         for gap in account.gaps
@@ -85,7 +88,7 @@ def _missing(account: CameraDay, digest: Digest, zone: tzinfo) -> str:
     parts = [f"nothing was recorded {', '.join(times)}"] if times else []
     if account.is_mostly_missed:
         parts.append("most footage that should have been analysed was not")
-    return f"{account.camera}: {'; '.join(parts)}"
+    return f"{names.get(account.camera) or account.camera}: {'; '.join(parts)}"
 
 
 def _text(day: str, sections: Sequence[EmailSection]) -> str:

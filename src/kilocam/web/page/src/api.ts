@@ -310,7 +310,7 @@ export type Missing = { camera: string; dark: Span[]; looked: number; missed: nu
 export type Digest = {
   day: string;
   whole: boolean; // the day is over
-  unusual: { what: string; camera: string; event: CameraEvent | null }[];
+  unusual: { what: string; event: CameraEvent | null }[];
   unusual_more: number;
   compared: number; // days before
   events: number;

@@ -87,12 +87,7 @@ export function DigestPage({ day }: { day: string }) {
 type Listed = { shown: Digest; playing: string; play: (id: string) => void };
 
 function Unusual({ shown, playing, play }: Listed) {
-  const { unusual_more: more, compared } = shown;
-  const nameOf = useCameraName();
-  const unusual = shown.unusual.map(({ what, camera, event }) => ({
-    what: what.replace(` at ${camera} `, () => ` at ${nameOf(camera)} `),
-    event,
-  }));
+  const { unusual, unusual_more: more, compared } = shown;
   const none =
     compared < 3 ? t("Not known yet: this needs three earlier days to compare with.") : t("Nothing.");
   return (
