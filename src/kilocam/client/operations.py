@@ -804,7 +804,7 @@ class ClientOperations:
 
     @operation("DELETE", "/v1/users/{id}")
     def remove_user(self, *, id: str) -> None:
-        """Remove a user with the user's private layouts and rules."""
+        """Remove a user with private layouts, rules and links."""
 
     @operation("GET", "/v1/audit")
     def list_audit_entries(

@@ -437,6 +437,8 @@ class ShareLinkOut(TypedDict):
     name: str
     expires: str
     has_password: bool
+    author: str
+    suspended: bool
 
 
 class CaseOut(TypedDict):
