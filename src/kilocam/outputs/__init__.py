@@ -12,8 +12,10 @@ from kilocam.outputs.cursors import (
     OutputCursor,
     OutputCursorStore,
     OutputDeadLetter,
+    OutputState,
     OutputStatus,
     OutputStatusReader,
+    cursor_name,
 )
 from kilocam.outputs.delivery import Delivery
 from kilocam.outputs.errors import (
@@ -34,6 +36,7 @@ from kilocam.outputs.interfaces import (
     Output,
 )
 from kilocam.outputs.output_config import check_outputs, create_output
+from kilocam.outputs.state_writer import OutputStateWriter
 
 __all__ = [
     "BEGINNING",
@@ -51,10 +54,13 @@ __all__ = [
     "OutputError",
     "OutputNotFound",
     "OutputRefused",
+    "OutputState",
+    "OutputStateWriter",
     "OutputStatus",
     "OutputStatusReader",
     "OutputStatusUnavailable",
     "OutputUnavailable",
     "check_outputs",
     "create_output",
+    "cursor_name",
 ]

@@ -1,14 +1,19 @@
-"""Stores the cursors and dead letters of outputs, as rows of the tenant."""
+"""Stores the cursors, states and dead letters of outputs, as rows of the tenant."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Literal
 
+from kilocam.core import now_us
+from kilocam.core.settings import StreamSettings
 from kilocam.database import TenantDatabase, load_queries, map_database_errors
 from kilocam.outputs.errors import CursorConflict, OutputNotFound, OutputStatusUnavailable
 from kilocam.outputs.interfaces import OutgoingEvent
 
 _SQL = load_queries("kilocam.outputs")
+OutputState = Literal["ok", "idle", "failing", "stopped"]
+REPORT_EVERY_S = 10.0
+_STOPPED_AFTER_S = 4.5 * REPORT_EVERY_S
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,6 +48,15 @@ class OutputStatus:
     letters: int
     updated_us: int
     """When its cursor last moved, or when it began."""
+    state: OutputState = "stopped"
+    delivered_us: int | None = None
+    last_error: str = ""
+    failed_us: int | None = None
+
+
+def cursor_name(stream: StreamSettings) -> str:
+    """Cursors of alerts differ from those of events; names of outputs have no dot."""
+    return f"{stream.name}.alerts" if stream.alerts else stream.name
 
 
 class OutputCursorStore:
@@ -64,6 +78,13 @@ class OutputCursorStore:
         """Start the output at a position, if it has not begun."""
         async with self._database.for_tenant(self._key[0]) as transaction:
             await transaction.execute(_SQL["begin"], *self._key, at)
+
+    async def report(self, *, is_failing: bool, error: str, failed_us: int | None) -> bool:
+        """Store the state, at least every `REPORT_EVERY_S`; false if the output has not begun."""
+        async with self._database.for_tenant(self._key[0]) as transaction:
+            return bool(
+                await transaction.fetchval(_SQL["report"], *self._key, is_failing, error, failed_us)
+            )
 
     async def move(
         self,
@@ -97,24 +118,30 @@ class OutputCursorStore:
 
 
 class OutputStatusReader:
-    """Reads the status of outputs for the API.
+    """Reads the status of outputs for the API; `configured` are those of the settings.
 
     All methods raise `OutputStatusUnavailable` if the database is unavailable.
     """
 
-    def __init__(self, database: TenantDatabase) -> None:
+    def __init__(self, database: TenantDatabase, configured: Sequence[StreamSettings] = ()) -> None:
         self._database = database
+        self._configured = configured
+        self._known_since_us = now_us()
 
     async def statuses(self, tenant: str) -> tuple[OutputStatus, ...]:
-        """The status of every output that has begun, even if it is no longer configured.
+        """The status of every output that is configured, or has ever begun.
 
         Raises:
             OutputNotFound: the tenant does not exist.
         """
         with map_database_errors(OutputNotFound, OutputNotFound, OutputStatusUnavailable):
             async with self._database.for_tenant(tenant) as transaction:
-                rows = await transaction.fetch(_SQL["standings"], tenant)
-        return tuple(OutputStatus(**row) for row in rows)
+                rows = await transaction.fetch(_SQL["standings"], tenant, _STOPPED_AFTER_S)
+        found = {
+            name: OutputStatus(name=name, delivered=0, letters=0, updated_us=self._known_since_us)
+            for name in (cursor_name(each) for each in self._configured if each.tenant == tenant)
+        } | {row["name"]: OutputStatus(**row) for row in rows}
+        return tuple(found[name] for name in sorted(found))
 
     async def dead_letters(
         self, tenant: str, stream: str, limit: int = 100
@@ -130,7 +157,7 @@ class OutputStatusReader:
                 rows = await transaction.fetch(_SQL["letters"], tenant, stream, limit)
         if known is None:
             raise OutputNotFound(
-                f"stream {stream!r} has not begun: GET /v1/streams lists those that have"
+                f"stream {stream!r} has not begun: GET /v1/streams shows its state"
             )
         return tuple(OutputDeadLetter(**row) for row in rows)
 

@@ -19,7 +19,7 @@ from typing import Literal, Protocol
 
 from kilocam.core import Clock, KilocamError, RetryDelay
 from kilocam.outputs.cursors import OutputCursor, OutputDeadLetter, make_dead_letter
-from kilocam.outputs.errors import CursorConflict, OutputRefused, OutputUnavailable
+from kilocam.outputs.errors import CursorConflict, OutputError, OutputRefused, OutputUnavailable
 from kilocam.outputs.interfaces import BEGINNING, ChangeSource, OutgoingBatch, Output
 
 _log = logging.getLogger(__name__)
@@ -64,6 +64,9 @@ class Delivery:
         letters: dead letters since the output began.
         failures: by kind, since the start of this process.
         behind_since_us: since when undelivered events wait; None if none wait.
+        is_sending: false while another machine sends this output.
+        last_error: the last failure in this process, for administrators of the tenant.
+        failed_us: its time.
     """
 
     def __init__(
@@ -84,6 +87,9 @@ class Delivery:
         self.letters = 0
         self.failures: Counter[str] = Counter()
         self.behind_since_us: int | None = None
+        self.is_sending = False
+        self.last_error = ""
+        self.failed_us: int | None = None
         self._source = source
         self._cursors = cursors
         self._receiver = receiver
@@ -115,11 +121,13 @@ class Delivery:
             await guard(self._deliver_all)
 
     async def _deliver_all(self) -> None:
+        self.is_sending = True
         try:
             while True:
                 await self._sleep(await self.deliver_next())
         finally:
             self.behind_since_us = None  # another machine may send the rest
+            self.is_sending, self.last_error, self.failed_us = False, "", None
 
     async def deliver_next(self) -> float:
         """Deliver the next batch; returns the pause before the next turn in seconds."""
@@ -208,4 +216,8 @@ class Delivery:
 
     def _wait(self, kind: str, error: Exception, least_us: int = 0) -> float:
         self.failures[kind] += 1
+        # Other texts can name servers of the installation.
+        own = f"an error in Kilocam ({type(error).__name__}): see its log"
+        self.last_error = str(error) if isinstance(error, OutputError) else own
+        self.failed_us = self._clock.wall_us()
         return max(self._retry.failed(error), least_us / 1e6)

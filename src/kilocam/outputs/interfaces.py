@@ -75,6 +75,14 @@ class Output(Protocol):
         """Close connections quickly."""
         ...
 
+    async def probe(self) -> str:
+        """Connect without sending an event or disturbing a running output; returns what works.
+
+        Raises:
+            OutputUnavailable: the receiver cannot be reached, or refuses the login.
+        """
+        ...
+
     async def idle(self) -> None:
         """Keep the connection alive while no events wait.
 

@@ -9,6 +9,7 @@ one. The version with the greatest `changed` is valid.
 import asyncio
 import json
 import logging
+import os
 import threading
 import time
 from collections.abc import Callable, Sequence
@@ -24,6 +25,7 @@ from kilocam.outputs.interfaces import SCHEMA, VERSION, OutgoingEvent
 
 DELIVERY_S = 30.0
 _POLL_S = 0.1
+_PROBE_S = 10.0
 _HEADERS: list[tuple[str, str | bytes | None]] = [
     ("schema", SCHEMA), ("version", str(VERSION)), ("content-type", "application/json"),
 ]  # fmt: skip
@@ -54,6 +56,9 @@ class KafkaOutput:
             "log_level": 2,  # we log connection failures ourselves, once
             "security.protocol": "ssl" if parts.scheme == "kafkas" else "plaintext",
         }
+        # By itself, librdkafka looks for authorities only in the usual places.
+        if parts.scheme == "kafkas" and (authorities := os.environ.get("SSL_CERT_FILE")):
+            self._config["ssl.ca.location"] = authorities
         if stream.user:
             self._config |= {
                 "security.protocol": "sasl_ssl",
@@ -78,6 +83,26 @@ class KafkaOutput:
         self._thread.submit(self._discard)
         self._thread.shutdown(wait=False)
 
+    async def probe(self) -> str:
+        """List all topics; asking for one could create it."""
+        return await asyncio.get_running_loop().run_in_executor(self._thread, self._probe)
+
+    def _probe(self) -> str:
+        try:
+            producer = self._open_producer()
+        except KafkaException as error:  # SSL_CERT_FILE cannot be read
+            raise OutputUnavailable(f"{self._shown}: {error.args[0].str()}") from None
+        try:
+            topics = producer.list_topics(timeout=min(_PROBE_S, self._delivery_s)).topics
+        except KafkaException as error:
+            producer.poll(0)  # reports the reason
+            raise OutputUnavailable(
+                f"{self._shown}: {self._noted or error.args[0].name()}"
+            ) from None
+        if self._topic in topics:
+            return f"{self._shown} exists"
+        return f"{self._shown} is not listed: create it, unless the brokers create topics"
+
     async def idle(self) -> None:
         """Kafka needs no keep-alive."""
 
@@ -87,13 +112,17 @@ class KafkaOutput:
         values = [(_key(item), json.dumps(dict(item.body)).encode()) for item in items]
         await asyncio.get_running_loop().run_in_executor(self._thread, self._deliver, values)
 
-    def _deliver(self, values: Sequence[tuple[bytes, bytes]]) -> None:
+    def _open_producer(self) -> Producer:
         if self._producer is None:
             self._producer = Producer(
                 self._config,
                 logger=logging.getLogger(f"{__name__}.{self._name}"),
                 error_cb=self._note,
             )
+        return self._producer
+
+    def _deliver(self, values: Sequence[tuple[bytes, bytes]]) -> None:
+        producer = self._open_producer()
         self._noted = ""
         results: list[KafkaError | None] = []
 
@@ -101,7 +130,7 @@ class KafkaOutput:
             results.append(error)
 
         try:
-            self._send(self._producer, values, on_delivery, results)
+            self._send(producer, values, on_delivery, results)
         except KafkaException as error:
             self._discard()
             raise self._error(error.args[0]) from None

@@ -7,6 +7,7 @@ kilocam/<tenant>/<stream>/status     online, offline (retained; offline is our l
 
 import asyncio
 import json
+import secrets
 import ssl
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterable, Sequence
@@ -99,6 +100,11 @@ class MqttOutput:
             pass  # the broker publishes our last will
         await self._leave()
 
+    async def probe(self) -> str:
+        """Log in under another id: a broker disconnects the running client with the same one."""
+        async with self._acknowledged(), self._new_client(f"-{secrets.token_hex(2)}"):
+            return f"{self._shown} accepts this client"
+
     async def idle(self) -> None:
         """Stay connected, or Home Assistant shows all sensors as unavailable."""
         async with self._acknowledged():
@@ -178,19 +184,22 @@ class MqttOutput:
         self._configured -= removed
         self._compared_us = now_us
 
+    def _new_client(self, suffix: str = "", will: aiomqtt.Will | None = None) -> aiomqtt.Client:
+        return aiomqtt.Client(
+            self._host,
+            self._port,
+            username=self._stream.user or None,
+            password=self._stream.secret or None,
+            identifier=f"kilocam-{self._stream.tenant}-{self._stream.name}{suffix}",
+            tls_context=self._tls,
+            will=will,
+        )
+
     async def _connected(self) -> aiomqtt.Client:
         if self._watching is not None and self._watching.done():
             await self._leave()
         if self._client is None:
-            client = aiomqtt.Client(
-                self._host,
-                self._port,
-                username=self._stream.user or None,
-                password=self._stream.secret or None,
-                identifier=f"kilocam-{self._stream.tenant}-{self._stream.name}",
-                tls_context=self._tls,
-                will=aiomqtt.Will(self._status, "offline", qos=1, retain=True),
-            )
+            client = self._new_client(will=aiomqtt.Will(self._status, "offline", 1, retain=True))
             # A whole batch is sent at once; the library would log a warning each time.
             client.pending_calls_threshold = sys.maxsize
             await self._connection.enter_async_context(client)

@@ -8,6 +8,7 @@ withdrawal; the version with the greatest `changed` is valid.
 
 import asyncio
 import os
+import tempfile
 from collections import defaultdict
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -67,6 +68,19 @@ class ParquetOutput:
     async def __aexit__(self, *_: object) -> None:
         """An unfinished file is completed, and replaced later."""
         self._thread.shutdown(wait=False)
+
+    async def probe(self) -> str:
+        """Write a file without a name into the folder, or into its nearest existing parent."""
+        try:
+            await asyncio.get_running_loop().run_in_executor(self._thread, self._probe)
+        except OSError as error:
+            raise OutputUnavailable(f"{self._root} cannot be written: {error.strerror}") from None
+        return f"{self._root} can be written"
+
+    def _probe(self) -> None:
+        folder = next(each for each in (self._root, *self._root.parents) if each.exists())
+        with tempfile.TemporaryFile(dir=folder, prefix=".", buffering=0) as file:
+            file.write(b"kilocam")
 
     async def idle(self) -> None:
         """Files need no keep-alive."""

@@ -10,8 +10,16 @@ on conflict (tenant, stream) do nothing;
 -- name: move
 -- Moves the cursor; returns nothing if another process has moved it.
 update stream_place set place = $4, delivered = delivered + $5, letters = letters + $6,
-  updated = now()
+  updated = now(),
+  acknowledged = case when $5::bigint > 0 then now()
+                      when delivered > 0 then coalesce(acknowledged, updated) end
 where tenant = $1 and stream = $2 and place = $3 returning true;
+
+-- name: report
+-- Stores the state; the last error stays if there is no newer one. No row if it has not begun.
+update stream_place set reported = now(), is_failing = $3,
+  last_error = coalesce(nullif($4::text, ''), last_error), failed = coalesce($5, failed)
+where tenant = $1 and stream = $2 returning true;
 
 -- name: put_letter
 -- Stores a dead letter.
@@ -27,8 +35,12 @@ delete from stream_letter where tenant = $1 and stream = $2 and place = any(arra
 
 -- name: standings
 -- Status of all outputs of a tenant that have begun.
-select stream as name, delivered, letters, updated as updated_us from stream_place
-where tenant = $1 order by stream;
+-- Rows from before the column `acknowledged` have only `updated`.
+select stream as name, delivered, letters, updated as updated_us, last_error, failed as failed_us,
+  case when delivered > 0 then coalesce(acknowledged, updated) end as delivered_us,
+  case when reported is null or reported < now() - make_interval(secs => $2) then 'stopped'
+       when is_failing then 'failing' when delivered = 0 then 'idle' else 'ok' end as state
+from stream_place where tenant = $1 order by stream;
 
 -- name: letters
 -- The newest dead letters of an output.

@@ -60,6 +60,21 @@ class WebhookOutput:
         if self._client is not None:
             await self._client.aclose()
 
+    async def probe(self) -> str:
+        """Open a connection. A request could set off whatever the receiver does at an event."""
+        parts = urlsplit(self._url)
+        tls = ssl.create_default_context() if parts.scheme == "https" else None
+        try:
+            async with asyncio.timeout(CONNECT_S):
+                _, writer = await asyncio.open_connection(
+                    parts.hostname, parts.port or (443 if tls else 80), ssl=tls
+                )
+        except (OSError, UnicodeError) as error:
+            cause = str(error) or f"no answer within {CONNECT_S:g} s"
+            raise OutputUnavailable(f"{self._shown} cannot be connected to: {cause}") from None
+        writer.transport.abort()
+        return f"{self._shown} accepts connections; no request was sent"
+
     async def idle(self) -> None:
         """Webhooks need no keep-alive."""
 

@@ -31,7 +31,9 @@ from kilocam.outputs import (
     OutgoingBatch,
     OutgoingEvent,
     OutputCursorStore,
+    OutputStateWriter,
     create_output,
+    cursor_name,
 )
 from kilocam.roles.installation import Installation
 from kilocam.supervisor.role_process import RoleProcess
@@ -133,7 +135,11 @@ async def main(child: RoleProcess) -> None:
         ]
         _register_metrics(child, outputs, clock)
         running = map(partial(_run, installation), installation.settings.stream, outputs)
-        await child.until_stopped(*running, _report(child, outputs, clock))
+        states = [
+            OutputStateWriter(output, _cursors(database, each), clock).run()
+            for each, output in zip(installation.settings.stream, outputs, strict=True)
+        ]
+        await child.until_stopped(*running, *states, _report(child, outputs, clock))
 
 
 async def _run(installation: Installation, stream: StreamSettings, output: Delivery) -> None:
@@ -153,19 +159,21 @@ def _delivery(
     clock: Clock,
 ) -> Delivery:
     source: ChangeSource = EventChangeSource(insight, stream.tenant, stream.classes)
-    cursor_name = stream.name
-    if stream.alerts:  # cursors of alerts differ from those of events; output names have no dot
+    if stream.alerts:
         source = AlertSource(SavedSearchStore(database, insight), stream.tenant, stream.classes)
-        cursor_name = f"{stream.name}.alerts"
     return Delivery(
         stream.name,
         source,
-        OutputCursorStore(database, stream.tenant, cursor_name),
+        _cursors(database, stream),
         create_output(stream, clock, partial(_cameras, fleet, stream.tenant)),
         begins=stream.begins,
         clock=clock,
         rng=random.Random(),  # noqa: S311 - jitter for retries
     )
+
+
+def _cursors(database: TenantDatabase, stream: StreamSettings) -> OutputCursorStore:
+    return OutputCursorStore(database, stream.tenant, cursor_name(stream))
 
 
 async def _cameras(fleet: Fleet, tenant: str) -> Collection[str]:

@@ -18,6 +18,7 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
 from kilocam.database import TenantDatabase
 from kilocam.events import WindowWriter
+from kilocam.outputs import OutputStatusReader
 from kilocam.roles.installation import Installation
 
 SECRET = "nobody-may-see-this"
@@ -99,6 +100,15 @@ def _place(tree: RunningOutputs) -> None:
     asyncio.run(place())
 
 
+def _states(tree: RunningOutputs) -> list[str]:
+    async def read() -> list[str]:
+        home = Installation(DataDir(tree.data), Settings())
+        async with TenantDatabase(home.shards, home.database_secrets) as database:
+            return [each.state for each in await OutputStatusReader(database).statuses("default")]
+
+    return asyncio.run(read())
+
+
 def test_outputs_continue_after_kills_and_do_not_delay_each_other(
     streams: RunningOutputs,
 ) -> None:
@@ -117,6 +127,7 @@ def test_outputs_continue_after_kills_and_do_not_delay_each_other(
     )  # fmt: skip
     assert streams.child("streams-0")["ready"]
     wait_until(lambda: streams.figure("streams-0", "behind_s") > 0, 30, "how far it is behind")
+    wait_until(lambda: _states(streams) == ["ok", "failing"], 30, "the stored states")
     page = (streams.data / "run" / "metrics" / "streams-0.prom").read_text()
     assert 'failed="away",stream="hook"' in page
     shown = [streams.log, *streams.data.joinpath("run").rglob("*")]

@@ -10,6 +10,7 @@ from kilocam.fleet import Role
 from kilocam.outputs import (
     OutputDeadLetter,
     OutputNotFound,
+    OutputState,
     OutputStatus,
     OutputStatusReader,
     OutputStatusUnavailable,
@@ -32,7 +33,21 @@ class StreamOut(ApiModel):
     dead_letters: Annotated[
         int, Field(description="Messages that the receiver refused, since the output exists.")
     ]
-    updated: Annotated[str, Field(description="Time of the last acknowledged message.")]
+    updated: Annotated[
+        str, Field(description="Time of its last progress; before that, since when it is known.")
+    ]
+    state: Annotated[
+        OutputState,
+        Field(
+            description="`ok`; `idle`: there was nothing to send yet; `failing`: see `last_error`; "
+            "`stopped`: no machine sends it, which needs the role `streams` and this `[[stream]]`."
+        ),
+    ]
+    last_delivered: Annotated[
+        str | None, Field(description="Time of the last acknowledged message.")
+    ]
+    last_error: Annotated[str, Field(description="It stays when the output works again.")]
+    last_error_at: str | None
 
 
 class StreamList(ApiModel):
@@ -104,6 +119,10 @@ def _stream(status: OutputStatus) -> StreamOut:
         delivered=status.delivered,
         dead_letters=status.letters,
         updated=format_time(status.updated_us),
+        state=status.state,
+        last_delivered=None if status.delivered_us is None else format_time(status.delivered_us),
+        last_error=status.last_error,
+        last_error_at=None if status.failed_us is None else format_time(status.failed_us),
     )
 
 
