@@ -6,8 +6,11 @@ The libraries are imported on first use, because they delay the start.
 import asyncio
 import base64
 import hmac
+import logging
+import re
+from collections.abc import AsyncIterator
 from dataclasses import asdict
-from urllib.parse import urlsplit
+from urllib.parse import unquote, urlsplit
 
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import (
@@ -18,6 +21,7 @@ from cryptography.hazmat.primitives.serialization import (
 )
 from pydantic import Field
 
+from kilocam.core import Clock, SystemClock, parse_retry_after
 from kilocam.core.camera_url import is_loopback
 from kilocam.core.settings import PushSettings
 from kilocam.fleet import Document, InvalidField, Keyring, KeyUse
@@ -26,6 +30,10 @@ from kilocam.notifications.message import NotificationMessage
 GONE = "the device refuses push messages: turn them on there again"
 _TTL_S = 86_400
 _TIMEOUT_S = 15
+_TOKEN_S = 12 * 3600
+"""A token is used for half of this time. Apple wants no new one within an hour."""
+_MAX_TOKENS = 1000
+_MAX_REASON_BYTES = 4096
 
 
 class PushDevice(Document):
@@ -45,11 +53,18 @@ class PushDevice(Document):
 class PushSender:
     """Sends messages. Its key (RFC 8292) is derived from the installation's session key."""
 
-    def __init__(self, keyring: Keyring, settings: PushSettings) -> None:
+    def __init__(
+        self, keyring: Keyring, settings: PushSettings, clock: Clock | None = None
+    ) -> None:
         seed = hmac.digest(keyring.newest(KeyUse.SESSION).secret, b"web push", "sha256")
         # One bit less keeps the number below the order of the curve.
         self._key = ec.derive_private_key((int.from_bytes(seed) >> 1) + 1, ec.SECP256R1())
         self._settings = settings
+        self._clock = clock or SystemClock()
+        self._tokens: dict[str, tuple[str, int]] = {}
+        """By origin, with the time of signing."""
+        self._not_before_us: dict[str, int] = {}
+        """By endpoint, after an answer with `Retry-After`."""
 
     @property
     def public_key(self) -> str:
@@ -78,8 +93,26 @@ class PushSender:
             raise InvalidField(
                 "endpoint", "this is no push subscription: subscribe again"
             ) from None
-        headers = {name: str(value) for name, value in made.headers.items()} | {"urgency": "high"}
-        return self._check_host(str(subscription.endpoint)), headers, made.encrypted
+        url = self._check_host(str(subscription.endpoint))
+        headers = {name: str(value) for name, value in made.headers.items()}
+        headers |= {"urgency": "high", "authorization": self._authorization(url)}
+        return url, headers, made.encrypted
+
+    def _authorization(self, url: str) -> str:
+        """The library's header is new each time, and its `aud` has no port (RFC 8292 section 2)."""
+        import jwt
+
+        parts, now_s = urlsplit(url), self._clock.wall_us() // 1_000_000
+        origin = f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}"
+        token, signed_s = self._tokens.get(origin, ("", 0))
+        if not token or not 0 <= now_s - signed_s < _TOKEN_S // 2:
+            contact = f"mailto:{self._settings.contact}"
+            claims = {"aud": origin, "exp": now_s + _TOKEN_S, "sub": contact}
+            token = jwt.encode(claims, self._key, "ES256")
+            if len(self._tokens) >= _MAX_TOKENS:
+                self._tokens.clear()
+            self._tokens[origin] = token, now_s
+        return f"vapid t={token}, k={self.public_key}"
 
     def _check_host(self, url: str) -> str:
         """Any user can name an endpoint, but must not reach the server's network through it."""
@@ -94,10 +127,24 @@ class PushSender:
             )
         return url
 
+    def wait_s(self, device: PushDevice) -> float:
+        """How long the push service still wants no message for this device."""
+        now_us = self._clock.monotonic_us()
+        return (max(self._not_before_us.get(device.endpoint, now_us), now_us) - now_us) / 1e6
+
+    def _pause(self, device: PushDevice, retry_after: str) -> None:
+        now_us = self._clock.monotonic_us()
+        self._not_before_us = {url: at for url, at in self._not_before_us.items() if at > now_us}
+        if wait_us := parse_retry_after(retry_after, self._clock.wall_us()):
+            self._not_before_us[device.endpoint] = now_us + wait_us
+
     async def send(self, device: PushDevice, message: NotificationMessage) -> str:
         """Send a message; return the problem, which is `GONE` for an ended subscription."""
         import httpx2
 
+        logging.getLogger("httpx2").setLevel(logging.WARNING)  # it logs the secret endpoint
+        if wait_s := self.wait_s(device):
+            return f"the push service is busy: it takes the next message in {wait_s:.0f} s"
         try:
             url, headers, body = self.prepare(device, message)
             async with (
@@ -107,10 +154,36 @@ class PushSender:
             ):
                 if answer.status_code in (404, 410):
                     return GONE
-                return (
-                    "" if answer.is_success else f"the push service answered {answer.status_code}"
-                )
+                if answer.is_success:
+                    return ""
+                self._pause(device, answer.headers.get("retry-after", ""))
+                reason = await _read_reason(answer.aiter_bytes(), url)
+                return _describe_refusal(answer.status_code, reason)
         except InvalidField as error:
             return str(error)
         except (httpx2.HTTPError, TimeoutError):
             return "the push service cannot be reached: the server needs internet access for it"
+
+
+async def _read_reason(chunks: AsyncIterator[bytes], url: str) -> str:
+    """The start of an answer on one line, without the secret parts of the endpoint."""
+    body = b""
+    async for chunk in chunks:
+        body += chunk
+        if len(body) >= _MAX_REASON_BYTES:
+            break
+    text, parts = body[:_MAX_REASON_BYTES].decode(errors="replace"), urlsplit(url)
+    for each in re.split("[/&=]", f"{parts.path}/{parts.query}"):
+        if len(each) >= 8:
+            text = text.replace(each, "***").replace(unquote(each), "***")
+    return "".join(filter(str.isprintable, " ".join(text.split())))[:200]
+
+
+def _describe_refusal(status: int, reason: str) -> str:
+    text = f"the push service answered {status}" + (f" ({reason})" if reason else "")
+    if status not in (401, 403):
+        return text
+    return (
+        f"{text}: open the page on that device again, or ask an administrator to check "
+        "push.contact and the server's clock"
+    )

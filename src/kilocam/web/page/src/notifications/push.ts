@@ -14,6 +14,21 @@ async function send(subscription: PushSubscription): Promise<void> {
   await api("add_push_device", { endpoint: subscription.endpoint, p256dh, auth });
 }
 
+function hasKey({ options }: PushSubscription, key: string): boolean {
+  if (!options.applicationServerKey) return true; // this browser does not tell
+  const own = String.fromCharCode(...new Uint8Array(options.applicationServerKey));
+  return own === atob(key.replace(/-/g, "+").replace(/_/g, "/"));
+}
+
+/** A subscription works with one key only, and a new key file gives the server another one. */
+async function subscribe(key: string): Promise<PushSubscription> {
+  const { pushManager } = await navigator.serviceWorker.ready;
+  const present = await pushManager.getSubscription();
+  if (present && hasKey(present, key)) return present;
+  await present?.unsubscribe();
+  return pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: key });
+}
+
 export async function turnPushOn(): Promise<void> {
   if (!isSecureContext)
     throw new Error(t("Push needs an address with https. See “Remote access” in the manual."));
@@ -25,16 +40,11 @@ export async function turnPushOn(): Promise<void> {
     );
   const { key } = await api("get_push_key", {});
   await register();
-  const { pushManager } = await navigator.serviceWorker.ready;
-  const subscription = await pushManager
-    .subscribe({ userVisibleOnly: true, applicationServerKey: key })
-    .catch(() => {
-      throw new Error(
-        t(
-          "The browser cannot reach its push service. Check the internet connection, and leave private mode.",
-        ),
-      );
-    });
+  const subscription = await subscribe(key).catch(() => {
+    throw new Error(
+      t("The browser cannot reach its push service. Check the internet connection, and leave private mode."),
+    );
+  });
   await send(subscription).catch(async (error) => {
     await subscription.unsubscribe();
     throw error;
@@ -45,6 +55,7 @@ export const turnPushOff = async (): Promise<unknown> => (await findSubscription
 
 /** A new password ends push, and a new release has another worker: renew both at each start. */
 export async function renewPush(): Promise<void> {
-  const subscription = await findSubscription();
-  if (subscription) await Promise.all([register(), send(subscription)]);
+  if (!(await findSubscription())) return;
+  const renewed = api("get_push_key", {}).then(({ key }) => subscribe(key));
+  await Promise.all([register(), renewed.then(send)]);
 }
