@@ -9,6 +9,7 @@ from collections import OrderedDict
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from contextvars import ContextVar
+from urllib.parse import unquote
 
 from blake3 import blake3
 from opentelemetry import trace
@@ -55,10 +56,9 @@ class _ReportingExporter(SpanExporter):
     def __init__(self, endpoint: str, headers: str) -> None:
         self._url = endpoint.rstrip("/").removesuffix(_PATH) + _PATH
         pairs = (pair.partition("=") for pair in headers.split(",") if pair)
-        self._exporter = OTLPSpanExporter(
-            self._url, headers={name.strip(): value.strip() for name, _, value in pairs},
-            timeout=_SEND_S,
-        )  # fmt: skip
+        # As in OTEL_EXPORTER_OTLP_HEADERS, from which people copy them. HTTP sends Latin-1.
+        decoded = {name.strip(): unquote(value, "latin-1").strip() for name, _, value in pairs}
+        self._exporter = OTLPSpanExporter(self._url, headers=decoded, timeout=_SEND_S)
         self._has_failed = False
 
     @override

@@ -136,7 +136,8 @@ async def test_trace_of_a_question_has_steps_and_model_calls_but_no_secret(
 
 
 def test_settings_reach_the_collector(tmp_path: Path, collector: TraceCollector) -> None:
-    tracing = {"endpoint": f"{collector.url}/", "sample": 1, "headers": "Authorization=A b=, x=1"}
+    headers = "Authorization=A b=, x=1,y=Basic%20a+b%2C%3D"
+    tracing = {"endpoint": f"{collector.url}/", "sample": 1, "headers": headers}
     config = Installation(DataDir(tmp_path), Settings(tracing=tracing)).to_json()
     with exporting_traces(config["tracing"], "recorder", "recorder-0"):
         wait_until(is_tracing, 60, "tracing")
@@ -144,6 +145,7 @@ def test_settings_reach_the_collector(tmp_path: Path, collector: TraceCollector)
     wait_until(lambda: bool(collector.spans), 60, "a span")
     assert not is_tracing()
     assert (collector.headers["authorization"], collector.headers["x"]) == ("A b=", "1")
+    assert collector.headers["y"] == "Basic a+b,="
 
 
 def test_refusing_collector_costs_one_line(collector: TraceCollector, caplog) -> None:
