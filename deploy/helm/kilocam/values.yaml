@@ -25,7 +25,8 @@ secrets:
 # machine.name, machine.labels, machine.recorders, storage.max_size and what the secrets contain.
 settings: ""
 
-# More variables for all pods, such as KILOCAM_MAIL__SECRET from a secret.
+# More variables for all pods, such as KILOCAM_MAIL__SECRET from a secret. A variable with the name
+# of one of the chart's replaces it, such as KILOCAM_STORAGE__MAX_SIZE.
 extraEnv: []
 # A service account, for the credentials of a cloud's object store. Kilocam never calls Kubernetes.
 serviceAccountName: ""
@@ -85,7 +86,16 @@ ingress:
   host: ""
   # Secret with the certificate. Without it, the page is served by http.
   tlsSecret: ""
+  # Requests have up to 8 MiB. For ingress-nginx: nginx.ingress.kubernetes.io/proxy-body-size: 10m
   annotations: {}
+
+# Closes the ports for footage and metrics to other pods. The lists take peers of a NetworkPolicy.
+networkPolicy:
+  enabled: false
+  # Such as [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}].
+  metricsFrom: []
+  # Machines of this installation outside of the release, such as [{ipBlock: {cidr: 10.1.0.0/24}}].
+  footageFrom: []
 
 # For the Prometheus Operator.
 monitoring:

@@ -1,5 +1,17 @@
-{{/* The settings that the chart decides; variables have priority over the settings file. */}}
+{{/* One of `extraEnv` replaces a variable of the chart: Kubernetes refuses a name twice. */}}
 {{- define "kilocam.env" -}}
+{{- $env := .root.Values.extraEnv | default list -}}
+{{- $replaced := dict -}}
+{{- range $env }}{{ $_ := set $replaced (.name | default "" | upper) true }}{{ end -}}
+{{- $own := list -}}
+{{- range include "kilocam.ownEnv" . | fromYamlArray -}}
+{{- if not (hasKey $replaced .name) }}{{ $own = append $own . }}{{ end -}}
+{{- end -}}
+{{- concat $own $env | toYaml -}}
+{{- end -}}
+
+{{/* The settings that the chart decides; variables have priority over the settings file. */}}
+{{- define "kilocam.ownEnv" -}}
 {{- $values := .root.Values -}}
 {{- $secrets := $values.secrets -}}
 - name: KILOCAM_MACHINE__NAME
@@ -29,9 +41,6 @@
 - {name: KILOCAM_MACHINE__LABELS, value: {{ toJson $values.recorder.labels | quote }}}
 {{- else if and (eq .role "api") $values.api.trustedProxies }}
 - {name: KILOCAM_HTTP__TRUSTED_PROXIES, value: {{ toJson $values.api.trustedProxies | quote }}}
-{{- end }}
-{{- with $values.extraEnv }}
-{{ toYaml . }}
 {{- end }}
 {{- end -}}
 

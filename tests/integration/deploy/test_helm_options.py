@@ -1,0 +1,40 @@
+"""Variables, network policy and warnings of the chart."""
+
+import subprocess
+
+import pytest
+from kubernetes_validate import validate
+from tests.fakes.helm_chart import CHART, ChartRefused, render, workloads
+
+
+def test_extra_variable_replaces_that_of_the_chart():
+    own = {"name": "KILOCAM_STORAGE__MAX_SIZE", "value": "100GB"}
+    for workload in workloads(render({"extraEnv": [own]})).values():
+        [container] = workload["spec"]["template"]["spec"]["containers"]
+        assert [each for each in container["env"] if each["name"] == own["name"]] == [own]
+
+
+def test_network_policy_closes_footage_and_metrics():
+    prometheus = [{"namespaceSelector": {"matchLabels": {"name": "monitoring"}}}]
+    found = render({"networkPolicy": {"enabled": True, "metricsFrom": prometheus}})
+    [policy] = [each for each in found if each["kind"] == "NetworkPolicy"]
+    validate(policy, "1.33", strict=True)
+    peers = {each["ports"][0]["port"]: each.get("from") for each in policy["spec"]["ingress"]}
+    own = [{"podSelector": policy["spec"]["podSelector"]}]
+    assert peers == {8000: None, 8001: own, 9464: prometheus}
+    with pytest.raises(ChartRefused, match="metricsFrom"):
+        render({"networkPolicy": {"enabled": True}, "monitoring": {"serviceMonitor": True}})
+
+
+@pytest.mark.parametrize(
+    ("settings", "enabled", "warns"),
+    [
+        ("[[stream]]", "false", True),
+        ("[[stream]]", "true", False),
+        ("# [[stream]]", "false", False),
+    ],
+)
+def test_notes_warn_of_an_output_without_a_pod(settings, enabled, warns):
+    values = f"image.repository=kilocam,outputs.enabled={enabled},settings=[site]\n{settings}"
+    argv = ["helm", "install", "kilocam", CHART, "--dry-run=client", "--set", values]
+    assert ("no pod sends it" in subprocess.check_output(argv, text=True)) == warns
