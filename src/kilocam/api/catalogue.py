@@ -24,7 +24,15 @@ from pydantic_core import to_json
 from kilocam.api.byte_ranges import SizedBody
 from kilocam.api.problems import Problem
 from kilocam.core import format_time
-from kilocam.fleet import SYSTEM, AuditEntry, AuditLog, FleetNotFound, Principal, Role
+from kilocam.fleet import (
+    DEFAULT_TENANT,
+    SYSTEM,
+    AuditEntry,
+    AuditLog,
+    FleetNotFound,
+    Principal,
+    Role,
+)
 
 MAX_BODY_BYTES = 1 << 20
 """Enough for JSON; operations that accept media have their own limit."""
@@ -77,6 +85,11 @@ class Caller:
     def actor(self) -> str:
         """The name in the audit log, such as `token/3f…`."""
         return self.principal.subject
+
+    @property
+    def is_owner(self) -> bool:
+        """Whether it belongs to the installation's owner, not to a further tenant."""
+        return self.principal.tenant in (SYSTEM, DEFAULT_TENANT)
 
     def need(
         self, role: Role, operation: str, *, in_system: bool = False, reach: Reach = Reach.TENANT

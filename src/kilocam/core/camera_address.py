@@ -2,6 +2,11 @@
 
 import re
 from dataclasses import dataclass
+from typing import NamedTuple
+from urllib.parse import urlsplit
+
+from kilocam.core.camera_url import REMOTE_SCHEMES, url_scheme
+from kilocam.core.ids import CameraKey
 
 _HOST = re.compile(
     r"(?i)(?:(rtsp|https?)://)?(?:[^/]*@)?([\w.-]{1,253}|\[[0-9a-f:]+\])(?::(\d{1,5}))?/?", re.ASCII
@@ -29,3 +34,24 @@ def parse_camera_host(address: str) -> CameraHost | None:
 def is_onvif_address(address: str) -> bool:
     """Whether the address has one of the usual paths of ONVIF's device service."""
     return _ONVIF.fullmatch(address) is not None
+
+
+class CameraHosts(NamedTuple):
+    """Where a camera is; `restricted`: a further tenant gave the addresses."""
+
+    key: CameraKey
+    hosts: tuple[str, ...]
+    restricted: bool = False
+
+
+def connected_host(url: str) -> str:
+    """The host of a camera on a network; empty for files, devices, sites and invalid addresses."""
+    try:
+        return (urlsplit(url).hostname or "") if url_scheme(url) in REMOTE_SCHEMES else ""
+    except ValueError:
+        return ""
+
+
+def connected_hosts(*urls: str) -> tuple[str, ...]:
+    """The hosts of a camera's addresses, each once."""
+    return tuple(dict.fromkeys(filter(None, map(connected_host, urls))))

@@ -3,6 +3,8 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from kilocam.core.network_rule import NetworkRule
+
 URL_PLACEHOLDER = "{address}"
 """Placeholder for the camera's address in a property; the address may contain a password."""
 
@@ -23,6 +25,8 @@ class GStreamerPipeline:
     shown: str
     """The address without credentials."""
     elements: tuple[GStreamerElement, ...]
+    rule: NetworkRule | None = None
+    """Limits all its connections, for a further tenant."""
 
     @property
     def launch(self) -> str:

@@ -1,18 +1,22 @@
 """Conversion between database rows and camera types."""
 
+from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import fields
+from dataclasses import fields, replace
 from typing import Any
 
 from kilocam.core import redact_camera_url
 from kilocam.core.camera_options import CameraOptions
 from kilocam.core.settings import MAX_RETENTION_US, MAX_WEIGHT, MIN_WEIGHT
 from kilocam.database import Row
-from kilocam.fleet.camera_logins import share_login
+from kilocam.fleet.camera_logins import share_login, split_login
 from kilocam.fleet.camera_urls import check_camera_url
 from kilocam.fleet.encryption import AddressCipher
 from kilocam.fleet.errors import DecryptionFailed, InvalidField, InvalidFleetRequest
 from kilocam.fleet.types import UNSET, Assignment, Camera, CameraChange, CameraInput
+
+_RESTRICTED = "restricted"
+"""Stored beside the options, where earlier releases ignore it. No caller can set it."""
 
 
 def camera_from_row(row: Row) -> Camera:
@@ -61,7 +65,8 @@ class CameraRows:
             "sealed_url": self._cipher.seal(url, context),
             "sealed_detect_url": self._cipher.seal(detect, context) if detect else "",
             "transport": camera.transport,
-            "options": camera.options.as_json(),
+            "options": camera.options.as_json()
+            | ({_RESTRICTED: True} if camera.restricted else {}),
             "keep_us": camera.keep_us,
             "enabled": camera.enabled,
             "weight": camera.weight,
@@ -83,6 +88,7 @@ class CameraRows:
             options=CameraOptions(**row["options"]),
             keep_us=row["keep_us"],
             version=row["version"],
+            restricted=_RESTRICTED in row["options"],
         )
 
     def is_unchanged(self, row: Row, camera: CameraInput) -> bool:
@@ -99,10 +105,11 @@ class CameraRows:
             row["enabled"],
             row["weight"],
             now.options,
+            now.restricted,
         )
         return stored == (
             camera.url, camera.detect_url, camera.transport, camera.keep_us, camera.enabled,
-            camera.weight, camera.options,
+            camera.weight, camera.options, camera.restricted,
         )  # fmt: skip
 
     def apply_change(self, row: Row, change: CameraChange) -> CameraInput:
@@ -127,7 +134,39 @@ class CameraRows:
             keep_us=row["keep_us"] if change.keep_us is UNSET else change.keep_us,
             enabled=row["enabled"] if change.enabled is UNSET else change.enabled,
             weight=row["weight"] if change.weight is UNSET else change.weight,
+            restricted=_RESTRICTED in row["options"],
         )
+
+    def from_event(self, tenant: str, camera: str, data: Mapping[str, Any]) -> CameraInput:
+        """The camera that `event_data` has described; raises `DecryptionFailed`."""
+        row: Any = {"options": {}, "weight": 1.0, **data, "tenant": tenant, "id": camera}
+        return self.apply_change(row, CameraChange())
+
+    def new_addresses(self, row: Row | None, wanted: CameraInput) -> set[str]:
+        """The names of the addresses that differ from the stored ones in more than the login."""
+        before = {"url": "", "detect_url": "", "onvif_url": ""}
+        if row is not None:
+            before["onvif_url"] = row["options"].get("onvif_url", "")
+            with suppress(DecryptionFailed):
+                before |= {name: self._decrypted(row, name) for name in ("url", "detect_url")}
+        after = {
+            "url": wanted.url, "detect_url": wanted.detect_url,
+            "onvif_url": wanted.options.onvif_url,
+        }  # fmt: skip
+        return {
+            name
+            for name, url in after.items()
+            if url and split_login(url)[0] != split_login(before[name])[0]
+        }
+
+    def restrict(self, row: Row | None, wanted: CameraInput, *, by_tenant: bool) -> CameraInput:
+        """A new address from a further tenant restricts a camera. The owner frees it with all."""
+        new = self.new_addresses(row, wanted)
+        if by_tenant and new:
+            return replace(wanted, restricted=True)
+        if not by_tenant and "url" in new and ("detect_url" in new or not wanted.detect_url):
+            return replace(wanted, restricted=False)
+        return replace(wanted, restricted=row is not None and _RESTRICTED in row["options"])
 
     def _address(self, row: Row, name: str, wanted: Any) -> str:
         # `Any`: str or UNSET.

@@ -1,11 +1,12 @@
 """Operations on tenants and cameras; the event store records each change."""
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Literal
 
 from kilocam.core import CameraKey, Clock, SystemClock, check_id
+from kilocam.core.camera_address import CameraHosts, connected_hosts
 from kilocam.core.names import NamedCamera
 from kilocam.database import SYSTEM, Row, TenantDatabase, Transaction, UnknownTenant, load_queries
 from kilocam.fleet.camera_details import CameraDetails
@@ -46,6 +47,9 @@ _SQL = load_queries("kilocam.fleet")
 
 UndeclaredFate = Callable[[CameraKey], Literal["keep", "remove", "release"]]
 """For a camera that is no longer declared; a released one can be changed through the API."""
+AddressCheck = Callable[[Sequence[str]], Awaitable[None]]
+"""Raises if a caller of a further tenant may not use these as `url` and `detect_url`."""
+_MAX_CAMERAS = 1_000_000
 _MAX_NAME_LENGTH = 200
 _MAX_EVENT_ID = 2**63 - 1
 
@@ -138,6 +142,21 @@ class Fleet:
         """All cameras of a tenant by id."""
         return await read_all_pages(partial(self.cameras, tenant))
 
+    async def camera_hosts(self) -> list[CameraHosts]:
+        """Where the cameras of all tenants are."""
+        found = []
+        for tenant in await self.tenant_ids():
+            rows: Sequence[Row] = ()
+            with suppress(FleetNotFound):  # it has just been erased
+                async with tenant_transaction(self._database, tenant) as transaction:
+                    rows = await transaction.fetch(_SQL["cameras"], tenant, "", _MAX_CAMERAS, None)
+            for row in rows:
+                with suppress(DecryptionFailed):
+                    each = self._camera_rows.assignment(row)
+                    hosts = connected_hosts(each.url, each.detect_url)
+                    found.append(CameraHosts(each.key, hosts, each.restricted))
+        return found
+
     async def add_camera(
         self, tenant: str, camera: CameraInput, *, actor: str, declared: bool = False
     ) -> Camera:
@@ -219,22 +238,37 @@ class Fleet:
         *,
         actor: str,
         expected: int | None = None,
+        check: AddressCheck | None = None,
     ) -> Camera:
         """Change a camera; `expected` is the version that the caller has read.
 
         An address without credentials, as the API shows it, leaves the stored address unchanged.
+        Callers of further tenants have a `check`, and their new addresses restrict the camera.
 
         Raises:
             FleetNotFound: there is none with this id.
             FleetConflict: its version is not `expected`, or the configuration file declares it.
             InvalidFleetRequest: a value is not valid.
         """
+        if check is not None:
+            await self.check_change(tenant, camera, change, check)
+        rows = self._camera_rows
         async with tenant_transaction(self._database, tenant) as transaction:
             row = await self._row(transaction, tenant, camera)
             _check_changeable(row, expected)
-            wanted = self._camera_rows.apply_change(row, change)
+            wanted = rows.restrict(row, rows.apply_change(row, change), by_tenant=bool(check))
             await self._store(transaction, row, wanted, declared=False, actor=actor)
             return camera_from_row(await self._row(transaction, tenant, camera))
+
+    async def check_change(
+        self, tenant: str, camera: str, change: CameraChange, check: AddressCheck
+    ) -> None:
+        """Check the new addresses of a change; outside a transaction, as names are looked up."""
+        async with tenant_transaction(self._database, tenant) as transaction:
+            row = await self._row(transaction, tenant, camera)
+        wanted = self._camera_rows.apply_change(row, change)
+        if not row["declared"] and self._camera_rows.new_addresses(row, wanted):
+            await check((wanted.url, wanted.detect_url))
 
     async def remove_camera(
         self, tenant: str, camera: str, *, actor: str, expected: int | None = None
@@ -250,7 +284,15 @@ class Fleet:
             _check_changeable(row, expected)
             await _remove(transaction, row, actor)
 
-    async def restore_camera(self, tenant: str, camera: str, version: int, *, actor: str) -> Camera:
+    async def restore_camera(
+        self,
+        tenant: str,
+        camera: str,
+        version: int,
+        *,
+        actor: str,
+        check: AddressCheck | None = None,
+    ) -> Camera:
         """Give a changed or removed camera the settings of an earlier version again.
 
         Raises:
@@ -265,6 +307,13 @@ class Fleet:
                 raise FleetNotFound(f"camera {camera!r} has no version {version} to restore")
             if row := await transaction.fetchrow(_SQL["camera"], tenant, camera):
                 _check_changeable(row, None)
+        if check is not None:  # another tenant may have a camera at the old address by now
+            wanted = self._camera_rows.from_event(tenant, camera, data)
+            if self._camera_rows.new_addresses(row, wanted):
+                await check((wanted.url, wanted.detect_url))
+            wanted = self._camera_rows.restrict(row, wanted, by_tenant=True)
+            data = self._camera_rows.event_data(tenant, wanted, declared=False)
+        async with tenant_transaction(self._database, tenant) as transaction:
             await append_event(
                 transaction, tenant=tenant, aggregate=aggregate, version=last + 1,
                 kind=CAMERA_CHANGED if row else CAMERA_ADDED, data=data, actor=actor,

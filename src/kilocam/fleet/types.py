@@ -79,6 +79,8 @@ class CameraInput:
     keep_us: int | None = None
     enabled: bool = True
     weight: float = 1.0
+    restricted: bool = False
+    """A further tenant gave the addresses, so its network rule applies to each connection."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -107,6 +109,7 @@ class Assignment:
     options: CameraOptions = DEFAULT_OPTIONS
     keep_us: int | None
     version: int
+    restricted: bool = False
 
     @property
     def key(self) -> CameraKey:

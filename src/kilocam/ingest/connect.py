@@ -5,13 +5,15 @@ import contextlib
 import dataclasses
 import secrets
 import socket
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import partial
 from typing import Protocol
 
 from kilocam.core import GapCause, SystemClock, Track
 from kilocam.core.camera_options import Transport
+from kilocam.core.network_rule import AddressClosed, NetworkRule
 from kilocam.ingest.certificate_pins import CertificatePins
 from kilocam.ingest.dns import Address, DnsResolver, system_lookup
 from kilocam.ingest.errors import ConnectFailed, NotRtsp, TransportRefused
@@ -59,6 +61,20 @@ _CAUSES = {
 }
 
 
+RuleSource = Callable[[], Awaitable[NetworkRule]]
+_RULE_SOURCE = ContextVar[RuleSource | None]("network rule", default=None)
+
+
+@contextlib.contextmanager
+def limit_connections(source: RuleSource | None) -> Iterator[None]:
+    """Apply a rule to each `TcpDialler` that is made or used inside, also by tasks made inside."""
+    token = _RULE_SOURCE.set(source)
+    try:
+        yield
+    finally:
+        _RULE_SOURCE.reset(token)
+
+
 class Dialler(Protocol):
     """Opens TCP connections."""
 
@@ -99,18 +115,36 @@ class TcpDialler:
 
     Args:
         names: resolves host names.
+        rule_source: gives the rule for each connection. Default: that of `limit_connections`.
     """
 
-    def __init__(self, names: DnsResolver | None = None) -> None:
+    def __init__(
+        self, names: DnsResolver | None = None, rule_source: RuleSource | None = None
+    ) -> None:
         self._names = names or DnsResolver()
+        self._rule_source = rule_source or _RULE_SOURCE.get()
 
-    async def dial(self, address: tuple[str, int]) -> socket.socket:
-        """Try the addresses of a host in turn. Each one but the last has 2 s to answer."""
-        host, port = address
+    async def rule(self) -> NetworkRule | None:
+        """The rule that applies now; None if all addresses are open."""
+        source = self._rule_source or _RULE_SOURCE.get()
+        return await source() if source else None
+
+    async def open_addresses(self, host: str) -> Sequence[Address]:
+        """The addresses of a host that the rule allows; raises `AddressClosed` if none is left."""
         try:
             addresses: Sequence[Address] = system_lookup(host, numeric=True)
         except socket.gaierror:
             addresses = await self._names.addresses(host)
+        if (rule := await self.rule()) is not None:
+            addresses = [each for each in addresses if rule.allows(str(each[1][0]))]
+            if not addresses:
+                raise AddressClosed(rule.tenant)
+        return addresses
+
+    async def dial(self, address: tuple[str, int]) -> socket.socket:
+        """Try the addresses of a host in turn. Each one but the last has 2 s to answer."""
+        host, port = address
+        addresses = await self.open_addresses(host)
         failure: OSError | None = None
         for number, (family, (where, _, *more)) in enumerate(addresses, 1):
             try:

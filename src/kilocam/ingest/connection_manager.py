@@ -6,7 +6,7 @@ task; cameras that play or wait have none.
 
 import asyncio
 import logging
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import cache, partial
 from pathlib import Path
@@ -82,6 +82,7 @@ class ConnectionManager:
         handshake_s: time for a camera to start its stream.
         runner: runs pipelines for cameras without RTSP; without it they are not recorded.
         pin_folder: stores the certificates of cameras; without it they are kept in memory.
+        restricted_dialler: gives the dialler of a camera that may not reach every address.
     """
 
     def __init__(
@@ -95,11 +96,13 @@ class ConnectionManager:
         handshake_s: float = HANDSHAKE_S,
         runner: PipelineRunner | None = None,
         pin_folder: Path | None = None,
+        restricted_dialler: Callable[[CameraKey], Dialler | None] = lambda _: None,
     ) -> None:
         self._sink = sink
         self._clock = clock
         self._random = random
         self._dialler = dialler
+        self._restricted_dialler = restricted_dialler
         self._runner = runner
         self._pins_of = cache(partial(CertificatePins, pin_folder))
         self._epoch = epoch
@@ -191,9 +194,11 @@ class ConnectionManager:
 
     def _add(self, spec: CameraSpec) -> None:
         now = self._clock.wall_us()
+        # A host that is closed to one tenant must not count as down for the others.
+        scope = f"{spec.tenant} " if self._restricted_dialler(spec.key) else ""
         camera = _Camera(
             spec=spec,
-            host=address_of(spec.url),
+            host=scope + address_of(spec.url),
             transports=TransportChoice(spec.transport),
             state=CameraState.WAITING,
             since_us=now,
@@ -242,7 +247,7 @@ class ConnectionManager:
                 self._set_state(camera, CameraState.CONNECTING)
                 connected = await open_camera(
                     camera.spec.url,
-                    self._dialler,
+                    self._restricted_dialler(camera.spec.key) or self._dialler,
                     self._runner,
                     within_s=self._handshake_s,
                     transport=camera.transports,

@@ -4,12 +4,13 @@ From then on they are handled like all other cameras. This module only describes
 `PipelineRunner` runs them.
 """
 
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 from ipaddress import ip_address
 from typing import Protocol
-from urllib.parse import parse_qs, quote, unquote_to_bytes, urlsplit
+from urllib.parse import parse_qs, quote, unquote, unquote_to_bytes, urlsplit
 
 from kilocam.core import (
     AMBIGUOUS_URL_HINT,
@@ -24,8 +25,17 @@ from kilocam.core import (
     url_scheme,
 )
 from kilocam.core.camera_options import Transport
+from kilocam.core.network_rule import AddressClosed, NetworkRule
 from kilocam.ingest.certificate_pins import CertificatePins
-from kilocam.ingest.connect import HANDSHAKE_S, CameraConnection, Dialler, PipelineHandle, connect
+from kilocam.ingest.connect import (
+    HANDSHAKE_S,
+    CameraConnection,
+    Dialler,
+    PipelineHandle,
+    TcpDialler,
+    connect,
+    limit_connections,
+)
 from kilocam.ingest.errors import ConnectFailed
 from kilocam.ingest.transport_choice import TransportChoice
 from kilocam.rtsp.access_unit_reader import is_known_codec
@@ -40,6 +50,8 @@ _QUEUE = GStreamerElement(factory="queue", properties={
 
 Packets that wait in the kernel get late timestamps, and are lost in the end.
 """
+_LISTENS = re.compile(r"(?i)(?:^|&)(?:mode=(?!caller(?:&|$))|local)")
+"""Options with which SRT opens a port of this machine."""
 _DECODE = GStreamerElement(factory="decodebin")
 _URI_SOURCE = (GStreamerElement(factory="uridecodebin", properties={"uri": URL_PLACEHOLDER}),)
 _HTTP = (
@@ -215,6 +227,10 @@ async def _connect_pipeline(
 ) -> CameraConnection:
     if runner is None:
         raise ConnectFailed(GapCause.NOT_CONNECTED, "GStreamer pipelines cannot run here")
+    if isinstance(dialler, TcpDialler) and (rule := await dialler.rule()):
+        pipeline = await _limited(pipeline, dialler, rule)
+        with limit_connections(None):  # the pipeline's own server is on the loopback interface
+            return await _connect_pipeline(pipeline, TcpDialler(), runner, within_s)
     try:
         running = await runner.start(pipeline)
     except KilocamError as error:
@@ -231,6 +247,25 @@ async def _connect_pipeline(
     return replace(
         connected, source=pipeline.shown, running=running, pipeline=pipeline.launch, transport=""
     )
+
+
+async def _limited(
+    pipeline: GStreamerPipeline, dialler: TcpDialler, rule: NetworkRule
+) -> GStreamerPipeline:
+    """Its process judges TCP connections. For datagrams it gets an address that is judged here."""
+    url, address = urlsplit(pipeline.address), pipeline.address
+    try:
+        host = str((await dialler.open_addresses(url.hostname or ""))[0][1][0])
+        if url.scheme == "srt" and _LISTENS.search(unquote(url.query)):
+            raise AddressClosed(rule.tenant)
+    except OSError as error:
+        text = f"{pipeline.shown} cannot be reached: {error.strerror or error}"
+        raise ConnectFailed(GapCause.NOT_CONNECTED, text) from None
+    if url.scheme in ("srt", "udp"):
+        place = (f"[{host}]" if ":" in host else host) + (f":{url.port}" if url.port else "")
+        query = f"?{url.query}" if url.query and url.scheme == "srt" else ""
+        address = f"{url.scheme}://{place}{query}"
+    return replace(pipeline, address=address, rule=rule)
 
 
 async def explain_failure(

@@ -11,6 +11,7 @@ reports on standard output where it plays, why it ends, and that it has ended:
     {"run": 7, "url": "rtsp://…", "graph": "…"}     {"run": 7, "why": "…", "kind": "not-found"}
     {"run": 7}
 
+A start may have a `rule` (`NetworkRule.as_json`), which all connections of the pipeline keep to.
 `graph` names an abstract Unix socket that gives the pipeline's graph in DOT. If the address is a
 folder, the next video file in it is played, and a file in `notes` records its name. The folder is
 read in this process, so that a network share that hangs affects one camera only.
@@ -19,6 +20,7 @@ read in this process, so that a network share that hangs affects one camera only
 import contextlib
 import ctypes
 import hashlib
+import ipaddress
 import json
 import mmap
 import os
@@ -39,7 +41,7 @@ import gi
 
 gi.require_version("Gst", "1.0")
 gi.require_version("GstRtspServer", "1.0")
-from gi.repository import Gio, GLib, Gst, GstRtspServer  # noqa: E402
+from gi.repository import Gio, GLib, GObject, Gst, GstRtspServer  # noqa: E402
 
 Gst.init(None)  # starts no thread, so it is safe before forking
 
@@ -109,9 +111,13 @@ _ADDRESS = re.compile(r"\w+://[^\s\"\\]+")
 _RESOURCE_ERRORS, _STREAM_ERRORS = Gst.ResourceError.quark(), Gst.StreamError.quark()
 _USED_IN_THREADS = (
     Gst.MessageType, Gst.EventType, Gst.PadProbeType, Gst.PadProbeReturn, Gst.URIType,
-    Gst.Format, Gio.TlsCertificateFlags,
+    Gst.Format, Gio.TlsCertificateFlags, Gio.SocketClientEvent, Gio.TcpConnection,
+    Gio.InetSocketAddress, Gio.InetAddress, Gio.NetworkAddress,
 )  # fmt: skip
 """Looked up here: `gi` makes a class at its first use, and other threads can see it unfinished."""
+_JUDGED_SOURCES = frozenset({"souphttpsrc", "rtspsrc", "rtmp2src", "appsrc"})
+"""They connect through GIO, where `ConnectionGuard` sees it, or not at all."""
+_NAT64 = ipaddress.IPv6Network("64:ff9b::/96")
 _SOUND_JITTER_NS = 200_000_000
 _KINDS = frozenset({"not-found", "not-authorized"})
 """GStreamer's names of errors that the parent process handles specially."""
@@ -163,6 +169,50 @@ def _order(path: str) -> list[str | int]:
     return [int(part) if n % 2 else part for n, part in enumerate(parts)]
 
 
+class ConnectionGuard:
+    """Ends this process before it connects to an address that the rule of a tenant closes.
+
+    Redirects and playlists name further addresses, so the camera's own address tells too little.
+    """
+
+    def __init__(self, number: int, rule: dict[str, Any]) -> None:
+        self._number = number
+        self._refusal = rule["refusal"]
+        self._closed = frozenset(rule["closed"])
+        self._ranges = [(ipaddress.ip_network(each), is_open) for each, is_open in rule["ranges"]]
+
+    def install(self, first_element: str) -> None:
+        """Watch all connections of GIO, and remove the sources that connect in other ways."""
+        registry = Gst.Registry.get()
+        for factory in registry.get_feature_list(Gst.ElementFactory):
+            is_source = factory.get_uri_type() == Gst.URIType.SRC
+            if is_source and factory.get_name() not in {*_JUDGED_SOURCES, first_element}:
+                registry.remove_feature(factory)
+        os.environ["GIO_USE_PROXY_RESOLVER"] = "dummy"  # a proxy would connect unchecked
+        self._client = Gio.SocketClient()  # the signal exists only while its class is in use
+        GObject.add_emission_hook(Gio.SocketClient, "event", self._judge)
+
+    def _judge(self, _client: object, event: Any, _target: object, connection: Any) -> bool:
+        if event == Gio.SocketClientEvent.CONNECTING:
+            is_open = False
+            try:
+                is_open = self._allows(connection.get_remote_address().get_address().to_string())
+            finally:  # also after an error
+                if not is_open:
+                    write_message(run=self._number, why=self._refusal, kind="")
+                    os._exit(0)
+        return True
+
+    def _allows(self, text: str) -> bool:
+        address = ipaddress.ip_address(text.partition("%")[0])
+        if isinstance(address, ipaddress.IPv6Address) and (
+            address.ipv4_mapped or address in _NAT64
+        ):
+            address = ipaddress.IPv4Address(address.packed[-4:])
+        verdicts = (is_open for each, is_open in self._ranges if address in each)
+        return str(address) not in self._closed and next(verdicts, False)
+
+
 class PipelineProcess:
     """A pipeline and its RTSP server, in a process of their own."""
 
@@ -179,6 +229,7 @@ class PipelineProcess:
         """Name of the video file that is played, if the address is a folder."""
         self._outer_bin: Any = None
         self._elements = command["elements"]
+        self._guard = command.get("rule") and ConnectionGuard(self._number, command["rule"])
         self._loop = GLib.MainLoop()
         self._no_viewer_timer = 0
         self._streams = 0
@@ -213,6 +264,8 @@ class PipelineProcess:
                 self.end(str(error))
                 return
             self._file, self._address = file.name, file.as_uri()
+        if self._guard:
+            self._guard.install(self._elements[0][0])
         server = GstRtspServer.RTSPServer()
         server.set_address("127.0.0.1")
         server.set_service("0")
@@ -328,6 +381,8 @@ class PipelineProcess:
             # So the camera's times stay, and the camera sets the pace.
             element.set_property("ignore-pcr", True)
             self.media.set_rate_control(False)
+        if chosen == "rtspsrc" and self._guard:  # with UDP, the camera says where reports go
+            Gst.util_set_object_arg(element, "protocols", "tcp")
         if chosen == "rtspsrc" and self._address.startswith("rtsps:"):
             self._secure(element)
         if chosen == "rtspsrc":

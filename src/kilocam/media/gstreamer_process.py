@@ -16,6 +16,7 @@ from typing import Any
 
 from kilocam.core import GStreamerPipeline
 from kilocam.core.child_process import ChildProcess, start_process
+from kilocam.core.network_rule import AddressClosed
 from kilocam.media.errors import PipelineError
 
 SYSTEM_PYTHON = "/usr/bin/python3"
@@ -106,7 +107,9 @@ class GStreamerPipelines:
         elements = [(each.factory, dict(each.properties)) for each in pipeline.elements]
         _send(server.process, {
             "start": self._last, "address": pipeline.address, "notes": str(self._notes),
-            "elements": elements,
+            "elements": elements, "rule": pipeline.rule and {
+                **pipeline.rule.as_json(), "refusal": str(AddressClosed(pipeline.rule.tenant)),
+            },
         })  # fmt: skip
         try:
             async with asyncio.timeout(_START_S):

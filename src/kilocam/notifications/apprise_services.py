@@ -1,28 +1,41 @@
-"""Messages to chat, mail and push services through Apprise. All functions block.
+"""Messages to chat, mail and push services through Apprise."""
 
-Apprise loads over a hundred modules, so it is imported on first use.
-"""
-
-import logging
+import asyncio
+import json
 import re
+import sys
+from collections import defaultdict
+from collections.abc import Awaitable, Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from subprocess import DEVNULL
 from tempfile import TemporaryDirectory
 from typing import Any
 from urllib.parse import unquote
 
-from kilocam.fleet import InvalidField
+from kilocam.core.child_process import start_process
+from kilocam.core.network_rule import AddressClosed, NetworkRule
+from kilocam.fleet import DEFAULT_TENANT, InvalidField
+from kilocam.notifications import apprise_delivery
+from kilocam.notifications.apprise_delivery import EXIT_CLOSED, TIMEOUT_S, deliver, load_apprise
 
-_FILE_OPTION = re.compile(r"(?i)[?&;][^=&;?]*(file|template|pgp|path|cert)[^=&;?]*=")
+_OWNER_THREADS = 8
+_PROCESSES_PER_TENANT = 2
+_OPTION = re.compile(r"[?&;]([^=&;?]*)=")
+_FILE_WORD = re.compile("file|template|pgp|path|cert")
+_NO_FILES = frozenset({"file_url", "filename", "path", "pgp", "profile", "template"})
+"""Options with such a word that name no file, in the services that declare them."""
 _LOCAL_SERVICE = re.compile(r"(?i)\W*(blink1|dbus|gio|glib|gnome|kde|macosx|qt|syslog|windows):")
 
 
 def check_service_url(url: str) -> str:
-    """The name of the service at an Apprise URL; an error never contains the URL."""
-    if _FILE_OPTION.search(unquote(url)) or _LOCAL_SERVICE.match(url):
+    """The name of the service at an Apprise URL; blocks. An error never contains the URL."""
+    apprise = load_apprise()
+    if _LOCAL_SERVICE.match(url) or _names_file(apprise, url):
         raise InvalidField(
             "services", "an address names a file, template or device of the server: leave that out"
         )
-    service = _load().Apprise.instantiate(url)
+    service = apprise.Apprise.instantiate(url)
     if service is None:
         raise InvalidField(
             "services", "Apprise does not know an address: write it like ntfys://host/topic"
@@ -30,25 +43,63 @@ def check_service_url(url: str) -> str:
     return str(service.service_name)
 
 
-def send_to_service(url: str, title: str, body: str, picture: bytes) -> bool:
-    """Send plain text, and a JPEG if there is one and the service takes it; return success."""
-    apprise = _load()
-    service = apprise.Apprise.instantiate(url)
-    if service is None:
-        return False
-    with TemporaryDirectory() as folder:
-        attachment = None
-        if picture and service.attachment_support:
-            attachment = f"{folder}/picture.jpg"
-            Path(attachment).write_bytes(picture)
-        return bool(
-            apprise.Apprise(service).notify(body, title, body_format="text", attach=attachment)
+def _names_file(apprise: Any, url: str) -> bool:
+    """Options that begin with `+`, `-` or `:` are headers and values for the receiver."""
+    options = {name.strip().lower() for name in _OPTION.findall(unquote(url))}
+    doubtful = {e for e in options if _FILE_WORD.search(e) and not e.startswith(("+", "-", ":"))}
+    if not doubtful or doubtful - _NO_FILES:
+        return bool(doubtful)
+    parsed = apprise.plugins.url_to_dict(url)
+    declared = apprise.plugins.N_MGR[parsed["schema"]].template_args if parsed else {}
+    is_template_file = "path" in str(declared.get("template", {}).get("name", "")).lower()
+    return bool(doubtful - declared.keys()) or ("template" in doubtful and is_template_file)
+
+
+class ServiceSender:
+    """Sends so that no tenant waits for another.
+
+    The owner's messages have threads of their own. Each message of a further tenant has a process,
+    which keeps to the tenant's network rule and can be ended when its time is over.
+    """
+
+    def __init__(self, rule_of: Callable[[str], Awaitable[NetworkRule]]) -> None:
+        self._rule_of = rule_of
+        self._threads = ThreadPoolExecutor(_OWNER_THREADS, "apprise")
+        self._turns: dict[str, asyncio.Semaphore] = defaultdict(
+            lambda: asyncio.Semaphore(_PROCESSES_PER_TENANT)
         )
 
+    async def send(self, tenant: str, url: str, title: str, body: str, picture: bytes) -> bool:
+        """Send plain text, and a JPEG if there is one; return success.
 
-def _load() -> Any:
-    """The module; `Any`, because its plug-ins have no common types."""
-    import apprise
+        Raises:
+            AddressClosed: the service is not in the tenant's networks.
+            OSError: the time is over, or this machine cannot send now.
+        """
+        with TemporaryDirectory(ignore_cleanup_errors=True) as folder:
+            file = f"{folder}/picture.jpg" if picture else ""
+            if picture:
+                await asyncio.to_thread(Path(file).write_bytes, picture)
+            async with asyncio.timeout(TIMEOUT_S):
+                if tenant == DEFAULT_TENANT:
+                    loop = asyncio.get_running_loop()
+                    return await loop.run_in_executor(
+                        self._threads, deliver, url, title, body, file
+                    )
+                async with self._turns[tenant]:
+                    order = {"url": url, "title": title, "body": body, "picture_file": file}
+                    return await _send_in_process(order, await self._rule_of(tenant))
 
-    logging.getLogger("apprise").propagate = False  # its lines can contain the secrets of URLs
-    return apprise
+
+async def _send_in_process(order: dict[str, str], rule: NetworkRule) -> bool:
+    process = await start_process((sys.executable, "-P", apprise_delivery.__file__), stderr=DEVNULL)
+    try:
+        # Through the pipe, as the address is secret.
+        process.stdin.write(json.dumps({**order, "rule": rule.as_json()}).encode() + b"\n")
+        await process.wait()
+    finally:
+        process.kill()
+        status = await process.wait()
+    if status == EXIT_CLOSED:
+        raise AddressClosed(rule.tenant)
+    return status == 0

@@ -2,16 +2,17 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 
 from kilocam.accounts import UserDirectory
 from kilocam.core import KilocamError
+from kilocam.core.network_rule import AddressClosed
 from kilocam.core.retry import backoff
 from kilocam.fleet import AddressCipher, DecryptionFailed, DocumentStore, Principal, hash_secret
-from kilocam.notifications.apprise_services import send_to_service
+from kilocam.ingest.tenant_networks import TenantNetworks
+from kilocam.notifications.apprise_services import ServiceSender
 from kilocam.notifications.inbox import Inbox, Notification
 from kilocam.notifications.message import NotificationMessage, compose_message
 from kilocam.notifications.rules import NotificationRule
@@ -20,7 +21,6 @@ from kilocam.notifications.web_push import GONE, PushDevice, PushSender
 _AT_ONCE = 8
 _MAX_ATTEMPTS = 12
 """They take about an hour."""
-_SERVICE_TIMEOUT_S = 60
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,8 +34,9 @@ class NotificationSender:
     cipher: AddressCipher
     picture: Callable[[Principal, str, int], Awaitable[bytes]]
     public_url: str
-    threads: Executor = field(default_factory=partial(ThreadPoolExecutor, _AT_ONCE, "apprise"))
-    """Its own, so that slow services hold up no request."""
+    services: ServiceSender = field(
+        default_factory=lambda: ServiceSender(TenantNetworks({}).service_rule)
+    )
 
     def seal_service(self, tenant: str, url: str) -> str:
         """The stored form of a service's URL."""
@@ -99,9 +100,11 @@ class NotificationSender:
         link = f"\n{self.public_url.rstrip('/')}{message.link}" if self.public_url else ""
         with suppress(DecryptionFailed, OSError):  # also the timeout
             url = self.cipher.unseal(sealed, f"{tenant}/notification/service")
-            sending = asyncio.get_running_loop().run_in_executor(
-                self.threads, send_to_service, url, message.title, message.body + link, picture
-            )
-            if await asyncio.wait_for(sending, _SERVICE_TIMEOUT_S):
-                return ""
+            try:
+                if await self.services.send(
+                    tenant, url, message.title, message.body + link, picture
+                ):
+                    return ""
+            except AddressClosed as error:
+                return f"{name}: {error}"
         return f"{name} did not take the message: check its address in the rule"

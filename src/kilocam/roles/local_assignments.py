@@ -88,7 +88,8 @@ def recorded_elsewhere(camera: AssignedCamera) -> AssignedCamera:
     """The camera for a recorder that only has to know its retention."""
     if camera.paused:
         return camera
-    return replace(camera, url="", detect_url="", paused=True, elsewhere=True)
+    hosts = camera.place.hosts
+    return replace(camera, url="", detect_url="", hosts=hosts, paused=True, elsewhere=True)
 
 
 def _merge(files: Iterable[list[AssignedCamera]]) -> list[AssignedCamera]:

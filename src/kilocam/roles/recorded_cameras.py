@@ -6,7 +6,8 @@ from typing import NamedTuple
 from kilocam.core import CameraKey
 from kilocam.core.streams import camera_of, is_sub_stream
 from kilocam.ingest import CameraState, CameraStatus, ConnectionManager
-from kilocam.roles.recorder_assignment import AssignedCamera
+from kilocam.ingest.tenant_networks import TenantNetworks
+from kilocam.roles.recorder_assignment import AssignedCamera, share_places
 
 
 class SubStreamStatus(NamedTuple):
@@ -23,20 +24,25 @@ class RecordedCameras:
     Args:
         ingest: has a connection for each stream.
         analysis_problem: gives the reason why a camera's sub stream cannot be analysed, or "".
+        networks: is told where the cameras are.
     """
 
     def __init__(
         self,
         ingest: ConnectionManager,
         analysis_problem: Callable[[CameraKey], str] = lambda _: "",
+        networks: TenantNetworks | None = None,
     ) -> None:
         self._ingest = ingest
+        self._networks = networks
         self._analysis_problem = analysis_problem
         self._sub_stream_count = 0
 
     def apply(self, cameras: Sequence[AssignedCamera]) -> None:
         """Replace the cameras; unchanged streams are not interrupted."""
         specs = [spec for camera in cameras if not camera.paused for spec in camera.specs]
+        if self._networks is not None:
+            share_places(self._networks, cameras)
         self._ingest.apply(specs)
         self._sub_stream_count = sum(is_sub_stream(spec.key) for spec in specs)
 

@@ -9,18 +9,20 @@ key.
 import asyncio
 import json
 import logging
-from collections.abc import AsyncIterator, Iterable, Mapping
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Protocol
 
 from kilocam.core import CameraKey, ConfigError
+from kilocam.core.camera_address import CameraHosts, connected_hosts
 from kilocam.core.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import CameraSettings
 from kilocam.core.streams import sub_stream_key
 from kilocam.fleet import DecryptionFailed
 from kilocam.ingest import CameraSpec
+from kilocam.ingest.tenant_networks import TenantNetworks
 
 FORMAT = 1
 POLL_S = 0.5
@@ -64,6 +66,16 @@ class AssignedCamera:
     """The camera is not recorded now; its footage stays until its retention ends."""
     elsewhere: bool = False
     """It is paused here because another recorder has it."""
+    hosts: tuple[str, ...] = ()
+    """In place of the addresses of a camera that is `elsewhere`: closed to other tenants."""
+    restricted: bool = False
+    """A further tenant gave the addresses, so its network rule applies to each connection."""
+
+    @property
+    def place(self) -> CameraHosts:
+        """Where the camera is."""
+        hosts = self.hosts or connected_hosts(self.url, self.detect_url)
+        return CameraHosts(self.key, hosts, self.restricted)
 
     @property
     def key(self) -> CameraKey:
@@ -96,6 +108,12 @@ class AssignedCamera:
         return self.spec, replace(self.spec, camera=name, url=self.detect_url)
 
 
+def share_places(networks: TenantNetworks, cameras: Sequence[AssignedCamera]) -> None:
+    """Tell `networks` where the cameras are, if any of them needs a rule."""
+    is_needed = any(each.restricted and not each.elsewhere for each in cameras)
+    networks.set_cameras([each.place for each in cameras] if is_needed else ())
+
+
 def declared_camera(camera: CameraSettings, default_keep_us: int) -> AssignedCamera:
     """A camera of the settings file."""
     return AssignedCamera(
@@ -124,6 +142,8 @@ def camera_item(camera: AssignedCamera, seal: CameraUrlCipher) -> dict[str, obje
         "own_keep": camera.own_keep,
         "paused": camera.paused,
         "elsewhere": camera.elsewhere,
+        "hosts": camera.hosts,
+        "restricted": camera.restricted,
     }
 
 
@@ -175,6 +195,8 @@ def read_camera(item: Mapping[str, Any], seal: CameraUrlCipher) -> AssignedCamer
         own_keep=item.get("own_keep"),
         paused=item.get("paused", False),
         elsewhere=item.get("elsewhere", False),
+        hosts=tuple(item.get("hosts", ())),
+        restricted=item.get("restricted", False),
     )
 
 

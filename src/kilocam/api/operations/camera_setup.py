@@ -12,11 +12,13 @@ from pydantic import Field
 from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation
 from kilocam.api.operations.cameras import CameraAddress
 from kilocam.api.problems import Problem
+from kilocam.api.tenant_reach import address_check
 from kilocam.core import format_duration, redact_camera_url
 from kilocam.core.settings import StorageSettings
 from kilocam.fleet import Fleet, Role, check_camera_url
 from kilocam.fleet.camera_brands import known_brands
 from kilocam.fleet.camera_logins import address_with_login
+from kilocam.ingest.tenant_networks import TenantNetworks
 
 _MAX_PROBES = 4
 
@@ -98,7 +100,7 @@ class CameraProber(Protocol):
 
 
 class StorageOut(ApiModel):
-    """The space for the footage of all tenants."""
+    """The space for the footage of all tenants; the sizes are 0 for further tenants."""
 
     keep: Annotated[str, Field(description="Retention of cameras that have none of their own.")]
     max_bytes: int
@@ -114,7 +116,9 @@ class CameraSetupOperations:
         prober: CameraProber,
         storage: StorageSettings,
         folders: Sequence[Path],
+        networks: TenantNetworks | None = None,
     ) -> None:
+        self._networks = networks or TenantNetworks({})
         self._fleet = fleet
         self._prober = prober
         self._storage = storage
@@ -154,36 +158,40 @@ class CameraSetupOperations:
     async def probe(self, caller: Caller, given: CameraAddress) -> ProbeOut:
         """Play an address that could be added as a camera."""
         url = check_camera_url("new", given.full_url())
-        async with self._turn():
+        async with self._turn(caller, url):
             found = await self._prober.probe(url)
         return found.model_copy(update={"same_as": await self._cameras_with(caller, url)})
 
     async def find_streams(self, caller: Caller, given: FindStreams) -> FoundStreamsOut:
         """Search only at the named host, with the checks for the address of a camera."""
         address = address_with_login(given.url.strip(), given.user, given.password)
-        check_camera_url("new", address if "://" in address else f"rtsp://{address}")
-        async with self._turn():
+        url = check_camera_url("new", address if "://" in address else f"rtsp://{address}")
+        async with self._turn(caller, url):
             found = await self._prober.find(address, given.brand, is_onvif=given.onvif)
         return found.model_copy(update={"same_as": await self._cameras_with(caller, found.url)})
 
     @asynccontextmanager
-    async def _turn(self) -> AsyncIterator[None]:
+    async def _turn(self, caller: Caller, url: str) -> AsyncIterator[None]:
+        """One of the few places for a test, in which the caller's network rule applies."""
+        if check := address_check(self._networks, caller):
+            await check((url,))
         if self._probing.locked():
             raise Problem(503, "busy", "other cameras are being tested; try again in a moment")
         async with self._probing:
-            yield
+            with self._networks.limit(caller.tenant, restricted=not caller.is_owner):
+                yield
 
     async def _cameras_with(self, caller: Caller, url: str) -> list[str]:
         shown = redact_camera_url(url).replace(":554/", "/", 1)
         cameras = await self._fleet.all_cameras(caller.tenant)
         return [each.id for each in cameras if each.url.replace(":554/", "/", 1) == shown]
 
-    async def storage(self, _caller: Caller, _given: Nothing) -> StorageOut:
+    async def storage(self, caller: Caller, _given: Nothing) -> StorageOut:
         """Settings and free space."""
         return StorageOut(
             keep=format_duration(self._storage.keep),
-            max_bytes=self._storage.max_size,
-            free_bytes=await asyncio.to_thread(self._free_bytes),
+            max_bytes=self._storage.max_size if caller.is_owner else 0,
+            free_bytes=await asyncio.to_thread(self._free_bytes) if caller.is_owner else 0,
         )
 
     def _free_bytes(self) -> int:

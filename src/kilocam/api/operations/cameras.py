@@ -11,6 +11,7 @@ from kilocam.accounts import UserDirectory
 from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.mask_access import redact_urls_for, sees_unmasked
+from kilocam.api.tenant_reach import address_check
 from kilocam.core import CameraKey, format_duration, format_time
 from kilocam.core.camera_options import CameraOptions, Transport
 from kilocam.core.settings import MAX_WEIGHT, MIN_WEIGHT
@@ -33,6 +34,7 @@ from kilocam.fleet import (
     share_login,
     with_login,
 )
+from kilocam.ingest.tenant_networks import TenantNetworks
 
 CameraId = Annotated[str, Field(description="Id of the camera, unique in its tenant.")]
 DetectUrl = Annotated[
@@ -284,7 +286,14 @@ _UNKNOWN = CameraStatusOut(
 class CameraOperations:
     """The operations on cameras."""
 
-    def __init__(self, fleet: Fleet, states: CameraStatusSource, users: UserDirectory) -> None:
+    def __init__(
+        self,
+        fleet: Fleet,
+        states: CameraStatusSource,
+        users: UserDirectory,
+        networks: TenantNetworks | None = None,
+    ) -> None:
+        self._networks = networks or TenantNetworks({})
         self._users = users
         self._fleet = fleet
         self._states = states
@@ -382,6 +391,15 @@ class CameraOperations:
         await self._users.refresh(caller.tenant)
         return await self._show(caller, camera)
 
+    async def check_reach(self, caller: Caller, given: AddCamera | ChangeCamera) -> None:
+        """Refuse new addresses that are closed to the caller; stores nothing."""
+        if (check := address_check(self._networks, caller)) is None:
+            return
+        if isinstance(given, AddCamera):
+            await check((given.full_url(), given.detect_url))
+        else:
+            await self._fleet.check_change(caller.tenant, given.id, _change(given), check)
+
     async def store_new(self, caller: Caller, given: AddCamera) -> Camera:
         """Add a camera; its groups apply after the next refresh of the users."""
         if not given.id and not given.name:
@@ -395,8 +413,11 @@ class CameraOperations:
             keep_us=_keep(given.keep),
             enabled=given.enabled,
             weight=given.weight,
+            restricted=not caller.is_owner,
         )
+        await self.check_reach(caller, given)
         added = await self._fleet.add_camera(caller.tenant, camera, actor=caller.actor)
+        self._networks.note_change(caller.tenant)
         details = CameraDetails(id=added.id, **given.model_dump(include=set(_DETAILS)))
         await self._fleet.documents.put(caller.tenant, details)
         return added
@@ -412,22 +433,16 @@ class CameraOperations:
         changed = given.model_fields_set
         if (given.user or given.password or given.brand) and "url" not in changed:
             raise InvalidField("url", "a new login or brand needs the address, too")
-        change = CameraChange(
-            url=given.full_url() if "url" in changed else UNSET,
-            detect_url=given.detect_url if "detect_url" in changed else UNSET,
-            transport=given.transport if "transport" in changed else UNSET,
-            options=given.model_dump(include=changed & CameraOptions.model_fields.keys()),
-            keep_us=_keep(given.keep) if "keep" in changed else UNSET,
-            enabled=given.enabled if "enabled" in changed else UNSET,
-            weight=given.weight if "weight" in changed else UNSET,
-        )
+        change = _change(given)
         described = {name: getattr(given, name) for name in _DETAILS & changed}
         if described and change == CameraChange():  # also for cameras of the settings file
             camera = await self._fleet.camera(caller.tenant, given.id)
         else:
             camera = await self._fleet.update_camera(
-                caller.tenant, given.id, change, actor=caller.actor, expected=given.version
-            )
+                caller.tenant, given.id, change, actor=caller.actor, expected=given.version,
+                check=address_check(self._networks, caller),
+            )  # fmt: skip
+            self._networks.note_change(caller.tenant)
         if described:
             documents = self._fleet.documents
             with suppress(FleetConflict):
@@ -439,14 +454,17 @@ class CameraOperations:
 
     async def restore(self, caller: Caller, given: RestoreCamera) -> CameraOut:
         """Return to an earlier version, with its password."""
+        check = address_check(self._networks, caller)
         camera = await self._fleet.restore_camera(
-            caller.tenant, given.id, given.version, actor=caller.actor
+            caller.tenant, given.id, given.version, actor=caller.actor, check=check
         )
+        self._networks.note_change(caller.tenant)
         return await self._show(caller, camera)
 
     async def remove(self, caller: Caller, given: OneCamera) -> Nothing:
         """Remove a camera; its footage stays."""
         await self._fleet.remove_camera(caller.tenant, given.id, actor=caller.actor)
+        self._networks.note_change(caller.tenant)
         return Nothing()
 
     async def _show(self, caller: Caller, camera: Camera) -> CameraOut:
@@ -457,6 +475,19 @@ class CameraOperations:
     ) -> CameraOut:
         details = self._users.cameras(caller.tenant).get(camera.id, _NO_DETAILS)
         return _camera_out(caller, camera, details, figures.get(camera.key))
+
+
+def _change(given: ChangeCamera) -> CameraChange:
+    changed = given.model_fields_set
+    return CameraChange(
+        url=given.full_url() if "url" in changed else UNSET,
+        detect_url=given.detect_url if "detect_url" in changed else UNSET,
+        transport=given.transport if "transport" in changed else UNSET,
+        options=given.model_dump(include=changed & CameraOptions.model_fields.keys()),
+        keep_us=_keep(given.keep) if "keep" in changed else UNSET,
+        enabled=given.enabled if "enabled" in changed else UNSET,
+        weight=given.weight if "weight" in changed else UNSET,
+    )
 
 
 def _keep(text: str | None) -> int | None:

@@ -1,0 +1,28 @@
+"""Keeps callers of further tenants within the networks that the operator allows them."""
+
+from collections.abc import Sequence
+from functools import partial
+
+from kilocam.api.catalogue import Caller
+from kilocam.core.camera_address import connected_host
+from kilocam.core.network_rule import AddressClosed
+from kilocam.fleet import InvalidField
+from kilocam.fleet.fleet import AddressCheck
+from kilocam.ingest.tenant_networks import TenantNetworks
+
+
+def address_check(networks: TenantNetworks, caller: Caller) -> AddressCheck | None:
+    """The check for the addresses that a caller gives; None for the installation's owner.
+
+    It only gives an early answer. Each connection is judged again, as names can change.
+    """
+    return None if caller.is_owner else partial(_check, networks, caller.tenant)
+
+
+async def _check(networks: TenantNetworks, tenant: str, urls: Sequence[str]) -> None:
+    for field, url in zip(("url", "detect_url"), urls, strict=False):
+        if host := connected_host(url):
+            try:
+                await networks.check_host(tenant, host)
+            except AddressClosed as error:
+                raise InvalidField(field, str(error)) from None
