@@ -30,7 +30,7 @@ from kilocam.core.metrics import Metrics
 from kilocam.core.settings import Settings
 from kilocam.database import TenantDatabase
 from kilocam.events import WindowWriter
-from kilocam.fleet import Principal, Role, load_camera_rules
+from kilocam.fleet import SYSTEM, Principal, Role, load_camera_rules
 from kilocam.roles.api_application import ApiApplication, build_application
 from kilocam.roles.api_stores import ApiStores, open_stores
 from kilocam.roles.installation import ROOMS, Installation
@@ -65,6 +65,10 @@ class WholeApi:
 
     def admin(self, tenant="default") -> httpx.AsyncClient:
         return self.client(Principal(tenant=tenant, role=Role.ADMIN, subject="link/administrator"))
+
+    def owner(self) -> httpx.AsyncClient:
+        """With the administrator's token for all tenants."""
+        return self.admin(SYSTEM)
 
     async def invite(self, name, tenant="default", **permissions) -> dict[str, str]:
         """The body that accepts the invitation."""
@@ -134,5 +138,5 @@ async def whole_api(postgres, folder, footage, **settings) -> AsyncIterator[Whol
                 "url": f"rtsp://user:secret@127.0.0.1:9/{camera}",
                 "groups": groups,
             }
-            ok(await api.admin(tenant).post("/v1/cameras", json=given))
+            ok(await api.owner().post("/v1/cameras", json=given, params={"tenant": tenant}))
         yield api

@@ -67,7 +67,7 @@ _RULE_SOURCE = ContextVar[RuleSource | None]("network rule", default=None)
 
 @contextlib.contextmanager
 def limit_connections(source: RuleSource | None) -> Iterator[None]:
-    """Apply a rule to each `TcpDialler` that is made or used inside, also by tasks made inside."""
+    """Apply a rule to each `TcpDialler` that is used inside, also by tasks that are made inside."""
     token = _RULE_SOURCE.set(source)
     try:
         yield
@@ -122,7 +122,12 @@ class TcpDialler:
         self, names: DnsResolver | None = None, rule_source: RuleSource | None = None
     ) -> None:
         self._names = names or DnsResolver()
-        self._rule_source = rule_source or _RULE_SOURCE.get()
+        self._rule_source = rule_source
+
+    @classmethod
+    def with_present_rule(cls) -> "TcpDialler":
+        """A dialler for one camera, which keeps the rule of `limit_connections` afterwards."""
+        return cls(rule_source=_RULE_SOURCE.get())
 
     async def rule(self) -> NetworkRule | None:
         """The rule that applies now; None if all addresses are open."""

@@ -74,7 +74,7 @@ class TenantNetworks:
         return TcpDialler(self._names, partial(self.rule, stream.tenant))
 
     def limit(self, tenant: str, *, restricted: bool) -> AbstractContextManager[None]:
-        """Apply a tenant's rule to diallers and tasks that are made inside, if `restricted`."""
+        """If `restricted`, apply a tenant's rule to the connections and the tasks made inside."""
         return limit_connections(partial(self.rule, tenant) if restricted else None)
 
     async def check_host(self, tenant: str, host: str) -> None:
