@@ -9,6 +9,7 @@ from tests.fakes.snapshot_camera import SnapshotCamera, answer
 from tests.fakes.whole_api import ok, refused_field, whole_api
 
 from kilocam.core.network_rule import NetworkRule
+from kilocam.ingest import tenant_networks
 from kilocam.notifications import apprise_services
 from kilocam.notifications.apprise_services import ServiceSender
 
@@ -64,7 +65,8 @@ async def test_a_test_follows_no_redirect_to_a_closed_address(api):
     assert not camera.connections
 
 
-async def test_new_addresses_of_a_tenant_are_restricted_and_those_of_the_owner_are_not(api):
+async def test_new_addresses_of_a_tenant_are_restricted_but_not_the_owners(api, monkeypatch):
+    monkeypatch.setattr(tenant_networks, "_LOAD_EVERY_S", -1)  # an address that it left closes now
     other, one = api.admin("other"), "/v1/cameras/vault"
     login = {"url": "rtsp://127.0.0.1:9/vault", "user": "new", "password": "new", "keep": "3d"}
     ok(await other.patch(one, json=login))

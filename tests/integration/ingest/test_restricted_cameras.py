@@ -154,7 +154,7 @@ async def test_a_recorder_limits_only_restricted_cameras_and_needs_only_its_file
         sink=MemoryPieceSink(), clock=SystemClock(), random=Random(1), dialler=TcpDialler(),
         epoch=1, restricted_dialler=networks.dialler_for,
     )  # fmt: skip
-    file, cipher = tmp_path / "cameras.json", AddressCipher(Keyring.generate())
+    file, cipher = tmp_path / "cameras.json", AddressCipher(Keyring.open(tmp_path / "keys.json"))
     async with SnapshotCamera().serving() as theirs, SnapshotCamera().serving() as stored:
         cameras = [
             AssignedCamera(

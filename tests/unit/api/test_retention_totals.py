@@ -15,7 +15,7 @@ from kilocam.fleet import Principal, Role
 async def test_a_further_tenant_gets_days_but_no_sizes():
     report = SimpleNamespace(
         machine="", fits_us=86_400_000_000, promised_us=777 * 86_400_000_000, used_bytes=777,
-        capacity_bytes=777, bytes_per_s=777 / 86_400, needed_bytes=777, warning="777 GB are missing",
+        capacity_bytes=777, bytes_per_s=777 / 86_400, needed_bytes=777, warning="777 GB",
         thinning_problem="777", has_store=False,
     )  # fmt: skip
     reports = Mock(current=AsyncMock(return_value=[report]))
