@@ -2,7 +2,8 @@
 
 import asyncio
 import socket
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, closing
+from itertools import cycle
 from random import Random
 
 import pytest
@@ -126,15 +127,15 @@ async def test_no_pipeline_starts_for_a_closed_address(url):
 
 async def test_a_pipeline_plays_from_an_open_address(tmp_path):
     async def serve(reader, writer):
-        await reader.read(4096)
-        writer.write(
-            b"HTTP/1.0 200 OK\r\nContent-Type: multipart/x-mixed-replace;boundary=b\r\n\r\n"
-        )
-        for picture in numbered_pictures() * 10:
-            if writer.is_closing():
-                break
-            writer.write(b"--b\r\nContent-Type: image/jpeg\r\n\r\n" + picture + b"\r\n")
-            await asyncio.sleep(0.1)
+        with closing(writer):
+            await reader.read(4096)
+            kind = b"Content-Type: multipart/x-mixed-replace;boundary=b"
+            writer.write(b"HTTP/1.0 200 OK\r\n" + kind + b"\r\n\r\n")
+            for picture in cycle(numbered_pictures()):
+                if writer.is_closing():
+                    break
+                writer.write(b"--b\r\nContent-Type: image/jpeg\r\n\r\n" + picture + b"\r\n")
+                await asyncio.sleep(0.1)
 
     pipelines = GStreamerPipelines(tmp_path)
     async with await asyncio.start_server(serve, OPEN, 0) as server:

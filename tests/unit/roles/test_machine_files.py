@@ -59,7 +59,7 @@ def test_cameras_stay_with_their_recorder_until_the_next_start(tmp_path):
     LocalAssignments(home).write(LocalAssignments(home).read(), rebalance=True)
     assert recorded(home) == ["ac", "eg"]
     known = read_assignment(home.data.assignment("recorder-1"), AddressCipher(home.keyring))
-    assert known[0] == replace(camera("a"), url="", paused=True, elsewhere=True)
+    assert known[0] == replace(camera("a"), url="", hosts=("h",), paused=True, elsewhere=True)
 
 
 def test_cameras_of_a_recorder_that_no_longer_exists_go_to_the_others(tmp_path):
