@@ -2,7 +2,7 @@
 
 import asyncio
 import socket
-from contextlib import asynccontextmanager, closing
+from contextlib import asynccontextmanager, closing, suppress
 from itertools import cycle
 from random import Random
 
@@ -28,15 +28,15 @@ OPEN, CLOSED = "127.0.0.2", "127.0.0.1"
 
 
 @asynccontextmanager
-async def listener(host, reply=b""):
-    """Gives its port and the requests that it got."""
+async def listener(host, reply=None):
+    """Gives its port, and a list with an item for each connection."""
     requests = []
 
     async def serve(reader, writer):
         requests.append(b"")
-        requests[-1] = request = await reader.read(4096)
-        writer.write(reply(request) if callable(reply) else reply)
-        writer.close()
+        with closing(writer), suppress(OSError):
+            while reply is not None and (request := await reader.read(4096)):
+                writer.write(reply(request))
 
     async with await asyncio.start_server(serve, host, 0) as server:
         yield server.sockets[0].getsockname()[1], requests
@@ -82,7 +82,8 @@ def leading_to(target):
         if b"RTSP/1.0" in request:
             number = request.partition(b"CSeq: ")[2].split()[0].decode()
             fields = f"CSeq: {number}\r\nLocation: rtsp://{target}/a"
-            return f"RTSP/1.0 302 Moved\r\n{fields}\r\n\r\n".encode()
+            status = "200 OK" if request.startswith(b"TEARDOWN") else "302 Moved"
+            return f"RTSP/1.0 {status}\r\n{fields}\r\n\r\n".encode()
         if b".m3u8" in request:
             lines = f"#EXTM3U\n#EXT-X-TARGETDURATION:1\n#EXTINF:1,\nhttp://{target}/a.ts\n"
             playlist = f"{lines}#EXT-X-ENDLIST\n".encode()
