@@ -170,11 +170,11 @@ class ResultWriter:
         """Skip a window whose analysis failed finally."""
         self._retry.retries[reason] += 1
         if reason is SkipReason.FAILED:
-            self._count_failure(error)
+            self.count_failure(error)
         _log.info("camera %s: window %s skipped: %s", job.key, job.pending.start_us, error)
         self._scheduler.give_up(job, cost_us=job.estimated_cost_us, reason=reason)
 
-    def _count_failure(self, error: Exception) -> None:
+    def count_failure(self, error: Exception) -> None:
         """Warn once about failures in a row. Single damaged recordings are expected."""
         self._failed += 1
         if self._failed == FAILURES_BEFORE_WARNING:

@@ -20,7 +20,7 @@ from kilocam.analysis.detection.pipeline import (
     AnalysisTask,
 )
 from kilocam.analysis.detection.state_store import DetectionStateStore
-from kilocam.analysis.errors import FootageAwayError, FootageError, WorkerError
+from kilocam.analysis.errors import FootageAwayError, FootageError, WorkerError, WorkerStartError
 from kilocam.analysis.interfaces import (
     AnalysisObserver,
     AnalysisSummary,
@@ -435,7 +435,7 @@ class AnalysisService:
             timer.cancel()
 
     async def _run_analysis(self, job: ScheduledWindow, lease: LeasedPartition) -> None:
-        outcome = await self._analyse_window(job)
+        outcome = await self._analyse_window(job, lease)
         self._analysing_count -= 1
         if outcome is not None:
             if job.queue is WindowQueue.LIVE:
@@ -447,11 +447,20 @@ class AnalysisService:
         self._running[job.partition] -= 1
         self._on_settled()
 
-    async def _analyse_window(self, job: ScheduledWindow) -> AnalysisOutcome | None:
+    async def _analyse_window(
+        self, job: ScheduledWindow, lease: LeasedPartition
+    ) -> AnalysisOutcome | None:
         """Analyse a window; None if it had to be skipped."""
         try:
-            analysis = self._away_retry.run(lambda: self._analyse_with_waits(job))
-            return await traced_analysis(job, analysis)
+            while True:
+                try:
+                    analysis = self._away_retry.run(lambda: self._analyse_with_waits(job))
+                    return await traced_analysis(job, analysis)
+                except WorkerStartError as error:  # the window is not the cause, so it waits
+                    if self._partitions.get(job.partition) is not lease:
+                        raise
+                    self._writer.count_failure(error)
+                    await self._retry.wait_after_failure("start", error)
         except FootageAwayError as error:
             self._writer.give_up(job, SkipReason.AWAY, error)
         except FootageError as error:

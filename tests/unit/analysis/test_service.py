@@ -14,7 +14,7 @@ from kilocam.analysis.detection.pipeline import (
     DetectionState,
     WindowFindings,
 )
-from kilocam.analysis.errors import FootageError, ModelError, WorkerError
+from kilocam.analysis.errors import FootageError, ModelError, WorkerError, WorkerStartError
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.result_writer import ResultWriterOptions
 from kilocam.analysis.scheduling.scheduler import SchedulerOptions
@@ -480,6 +480,16 @@ async def test_short_recorder_outage_loses_no_window() -> None:
         stage.grant()
         start = stage.queue.offer()
         await stage.until(lambda: stage.storage.starts == [start])
+
+
+async def test_window_waits_while_no_worker_starts() -> None:
+    async with _running() as stage:
+        failures = iter([WorkerStartError("not ready after 60 s")] * 3)
+        stage.workers.error = lambda _: next(failures, None)
+        stage.grant()
+        start = stage.queue.offer()
+        await stage.until(lambda: stage.storage.starts == [start])
+        assert stage.storage.skipped == {}
 
 
 async def test_failed_window_is_skipped_and_others_are_analysed() -> None:

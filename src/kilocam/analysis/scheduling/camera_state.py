@@ -58,6 +58,10 @@ class CameraQueueState:
     """The window whose key frame showed a moving object and whose rest is not analysed yet."""
     backlog: list[PendingWindow] = field(default_factory=list)
     """Older pending windows, in order of time."""
+    unchecked: list[PendingWindow] = field(default_factory=list)
+    """The same for those that wait only because no analysis was near them."""
+    checked_us: int = 0
+    """Start of the last window whose live analysis is stored."""
     in_flight: ScheduledWindow | None = None
     unsettled: set[int] = field(default_factory=set)
     """Starts of the pending windows ..."""

@@ -2,10 +2,13 @@
 
 The newest window of a camera waits in the live queue (`live_queue.py`), older ones in the backlog.
 While both have work, the backlog gets a fixed share of the time. An empty queue lends its share.
+Unchecked windows (`unchecked_windows.py`) get what the backlog leaves of its share, but under
+overload only idle time.
 
     offered ──▶ newest ──take──▶ in flight ──complete──▶ analysed
                   │ replaced by a newer one   └─give_up──▶ skipped (unreadable, failed)
                   ├──▶ skipped (quiet, camera)
+                  ├──▶ unchecked ──take──▶ in flight; or skipped (quiet) by an analysis near it
                   └──▶ backlog ──take──▶ in flight
                           └──▶ skipped (overload: beyond the backlog's share; too old)
 
@@ -33,6 +36,7 @@ from kilocam.analysis.scheduling.types import (
     WindowCounts,
     WindowQueue,
 )
+from kilocam.analysis.scheduling.unchecked_windows import UNCHECKED_AFTER_US, UncheckedWindows
 from kilocam.analysis.scheduling.window_counters import WindowCounters
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
@@ -96,6 +100,7 @@ class Scheduler:
         self._cameras: dict[CameraKey, CameraQueueState] = {}
         self._live_queue = LiveQueue(options.quiet_interval_us, options.weight)
         self._backlog_queue: list[tuple[int, CameraKey]] = []
+        self._unchecked = UncheckedWindows(options.quiet_interval_us)
         self._paused_partitions: set[int] = set()
         """Partitions whose backlog is still being read."""
         self._shares = QueueShares()
@@ -148,7 +153,9 @@ class Scheduler:
 
     def backlog(self, now_us: int) -> tuple[int, int]:
         """Number of windows that wait behind a newer one of their camera, and the oldest's age."""
-        waiting = [camera.backlog for camera in self._cameras.values() if camera.backlog]
+        cameras = self._cameras.values()
+        waiting = [camera.backlog for camera in cameras if camera.backlog]
+        waiting += [camera.unchecked for camera in cameras if camera.unchecked]
         oldest_us = min((each[0].start_us for each in waiting), default=now_us)
         return sum(map(len, waiting)), max(0, now_us - oldest_us)
 
@@ -206,6 +213,7 @@ class Scheduler:
             self._counters.record_skipped(camera, pending, SkipReason.CAMERA)
         elif late:
             self._add_late(camera, pending)
+            self._unchecked.give_turn(camera)
             self._enqueue(camera)
         else:
             self._add_live(camera, pending, now_us)
@@ -228,6 +236,8 @@ class Scheduler:
         self._note_time(now_us)
         live, backlog = self._live_queue.next_camera(now_us), self._next_backlog_camera(now_us)
         self._load_control.record_quiet_delay(self._live_queue.quiet_delay_us(now_us), now_us)
+        if backlog is None and (live is None or not self.key_frames_only):
+            backlog = self._next_unchecked_camera(now_us)
         if live is None and backlog is None:
             return None
         if backlog is None or (live is not None and not self._shares.backlog_is_due):
@@ -240,6 +250,7 @@ class Scheduler:
         if (
             self._live_queue.next_camera(now_us) is not None
             or self._next_backlog_camera(now_us) is not None
+            or self._next_unchecked_camera(now_us) is not None
         ):
             return now_us
         return self._live_queue.next_due_us()
@@ -277,6 +288,11 @@ class Scheduler:
             if camera.threshold.is_trained and not was_trained:
                 self._recheck_backlog(camera)
             camera.object_window = job.pending if found else None
+            camera.checked_us = job.pending.start_us
+        if camera.unchecked:
+            # With more windows to check than time allows, the oldest may never have their turn.
+            self._drop_old(camera, camera.unchecked, self._latest_us)
+            self._settle_unchecked(camera, job, None if changed or found else SkipReason.QUIET)
         self._enqueue(camera)
 
     def give_up(self, job: ScheduledWindow, *, cost_us: int, reason: SkipReason) -> None:
@@ -285,6 +301,7 @@ class Scheduler:
         if camera is None:
             return
         self._counters.record_skipped(camera, job.pending, reason)
+        self._settle_unchecked(camera, job, reason)
         self._enqueue(camera)
 
     def pause_backlog(self, partition: int) -> None:
@@ -296,6 +313,7 @@ class Scheduler:
         self._paused_partitions.discard(partition)
         for camera in self._cameras.values():
             if camera.partition == partition:
+                self._unchecked.give_turn(camera)
                 self._enqueue(camera)
 
     def drop_partition(self, partition: int) -> None:
@@ -304,13 +322,14 @@ class Scheduler:
         for key in [k for k, camera in self._cameras.items() if camera.partition == partition]:
             camera = self._cameras.pop(key)
             self._live_queue.remove(camera)
+            self._unchecked.end_turn(camera)
             self._counters.remove_camera(camera)
             self._baselines[camera.baseline_key] = camera.baseline()
 
     def check_invariants(self) -> None:
         """For tests: check that every window is counted once and stored in exactly one place."""
         for camera in self._cameras.values():
-            pending_starts = [p.start_us for p in camera.backlog]
+            pending_starts = [p.start_us for p in (*camera.backlog, *camera.unchecked)]
             pending_starts += [p.start_us for p in (camera.newest,) if p]
             pending_starts += [job.pending.start_us for job in (camera.in_flight,) if job]
             assert sorted(pending_starts) == sorted(camera.unsettled)
@@ -377,6 +396,11 @@ class Scheduler:
             self._load_control.record_busy(missed=True)
         # The complexity that comes with a window is about the packets before it.
         newest.complexity += pending.complexity
+        # While an analysis is not stored, `camera.active` may be out of date.
+        newest.unchecked = (
+            camera.in_flight is not None
+            or not 0 <= newest.start_us - camera.checked_us < UNCHECKED_AFTER_US
+        )
         if newest.stands_out or pending.stands_out or camera.active:
             newest.awaits_baseline = not (camera.threshold.is_trained or camera.active)
             newest.may_be_noise = not (newest.stands_out or camera.active)
@@ -399,7 +423,7 @@ class Scheduler:
             if follows and not (previous.stands_out or pending.stands_out):
                 del camera.backlog[at - 1]
                 self._skip_quiet(camera, previous)
-        pending.late = True
+        pending.late = pending.unchecked = True
         self._add_to_backlog(camera, pending)
 
     def _recheck_backlog(self, camera: CameraQueueState) -> None:
@@ -424,10 +448,31 @@ class Scheduler:
             and last.may_be_noise
             and 0 <= seen.start_us - last.end_us <= MAX_WINDOW_GAP_US
         ):
+            last.unchecked = False
             self._skip_quiet(camera, camera.backlog.pop())
 
+    def _settle_unchecked(
+        self, camera: CameraQueueState, job: ScheduledWindow, reason: SkipReason | None
+    ) -> None:
+        """Skip the unchecked windows near a finished analysis; without a reason they stay.
+
+        After a failure they share its reason: otherwise each of them would fail in its turn.
+        """
+        if reason is not None:
+            for pending in self._unchecked.remove_near(camera, job.pending.start_us):
+                pending.unchecked = False
+                if reason is SkipReason.QUIET:
+                    self._skip_quiet(camera, pending)
+                else:
+                    self._counters.record_skipped(camera, pending, reason)
+        self._unchecked.give_turn(camera)
+
     def _skip_quiet(self, camera: CameraQueueState, pending: PendingWindow) -> None:
-        """Skip a quiet window, unless it is in the audit sample."""
+        """Skip a window with quiet packets, unless it is unchecked or in the audit sample."""
+        if pending.unchecked:
+            for excess in self._unchecked.add(camera, pending, len(self._cameras)):
+                self._counters.record_skipped(camera, excess, SkipReason.OVERLOAD)
+            return
         self._load_control.record_skipped()
         if is_sampled(camera.key, pending.start_us, self._options.audit_every):
             pending.audit, pending.may_be_noise = True, False
@@ -469,7 +514,7 @@ class Scheduler:
             camera = self._cameras.get(self._backlog_queue[0][1])
             read = camera is not None and camera.partition not in self._paused_partitions
             if camera is not None and read and camera.in_backlog_queue and camera.in_flight is None:
-                self._drop_old(camera, now_us)
+                self._drop_old(camera, camera.backlog, now_us)
                 if camera.backlog:
                     return camera
             heapq.heappop(self._backlog_queue)
@@ -477,9 +522,18 @@ class Scheduler:
                 camera.in_backlog_queue = False
         return None
 
-    def _drop_old(self, camera: CameraQueueState, now_us: int) -> None:
-        while camera.backlog and now_us - camera.backlog[0].stored_us > self._options.max_age_us:
-            self._counters.record_skipped(camera, camera.backlog.pop(0), SkipReason.TOO_OLD)
+    def _next_unchecked_camera(self, now_us: int) -> CameraQueueState | None:
+        while (camera := self._unchecked.next_camera(self._paused_partitions)) is not None:
+            self._drop_old(camera, camera.unchecked, now_us)
+            if camera.unchecked:
+                break
+        return camera
+
+    def _drop_old(
+        self, camera: CameraQueueState, waiting: list[PendingWindow], now_us: int
+    ) -> None:
+        while waiting and now_us - waiting[0].stored_us > self._options.max_age_us:
+            self._counters.record_skipped(camera, waiting.pop(0), SkipReason.TOO_OLD)
 
     @property
     def _share(self) -> float:
@@ -522,10 +576,14 @@ class Scheduler:
     def _take_backlog(
         self, camera: CameraQueueState, now_us: int, *, other_is_empty: bool
     ) -> ScheduledWindow:
-        heapq.heappop(self._backlog_queue)
-        camera.in_backlog_queue = False
-        camera.last_catch_up_us = now_us
-        pending = camera.backlog.pop(_next_in_backlog(camera.backlog))
+        if self._backlog_queue:  # `_next_backlog_camera` has emptied it, or this camera is first
+            heapq.heappop(self._backlog_queue)
+            camera.in_backlog_queue = False
+            camera.last_catch_up_us = now_us
+            pending = camera.backlog.pop(_next_in_backlog(camera.backlog))
+        else:
+            self._unchecked.end_turn(camera)
+            pending = camera.unchecked.pop(0)
         job = self._start_analysis(camera, WindowQueue.BACKLOG, pending, None)
         if other_is_empty:
             self._shares.even_out(WindowQueue.BACKLOG)

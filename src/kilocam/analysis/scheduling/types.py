@@ -37,6 +37,8 @@ class PendingWindow:
     """Only its later packets showed activity."""
     has_onset: bool = False
     """Its first frames stand out, and no moving object is known that would explain it."""
+    unchecked: bool = False
+    """No analysis of its camera was near it, so its packets alone do not make it quiet."""
     audit: bool = False
     """It was skipped as quiet, and is analysed to measure the miss rate."""
     of_sub_stream: bool = False

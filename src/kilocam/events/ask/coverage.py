@@ -10,9 +10,11 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from kilocam.core import Gap
+from kilocam.core import Gap, Span
+from kilocam.core.spans import merge_spans
 from kilocam.events.ask.caller_data import AnalysisCoverage, CallerData, ToolRefused
 from kilocam.events.ask.text_format import (
+    format_camera,
     format_clock,
     format_count,
     format_day_and_time,
@@ -28,6 +30,10 @@ AUDIO_CLASSES = frozenset({"speech", "sound"})
 """Classes that come from sound."""
 NORMAL_LAG_US = 15_000_000
 """Analysis is normally no further behind than this."""
+_MAX_UNSEEN_US = 10_000_000
+"""Each camera is analysed once in this time, so a shorter time without stored windows is normal."""
+_MAX_QUIET_ALONE = 20
+"""Quiet windows that may lie between the start of an hour and its first analysis."""
 LIVE_LAG_US = 60_000_000
 """Live sound is analysed within this time; older sound is analysed when there is capacity."""
 MAX_AUDIO_AGE_US = 3_600_000_000
@@ -223,13 +229,39 @@ def describe_disabled_classes(
 
 
 def _describe_unanalysed_footage(analysis: AnalysisCoverage, coverage: CameraCoverage) -> str:
-    """Describe the footage after the last analysed window; empty if there is little or none."""
-    if analysis.windows.last_look_us is None:
+    """Describe footage that waits for analysis or was never offered; empty if there is little."""
+    spans = _unanalysed_spans(analysis.missing_windows, coverage)
+    if analysis.windows.last_look_us is not None:
+        since_us = max(analysis.windows.last_look_us, coverage.start_us)
+        if _recorded_us(since_us, coverage.end_us, coverage.gaps) > NORMAL_LAG_US:
+            spans = merge_spans([*spans, Span(start_us=since_us, end_us=coverage.end_us)])
+    if not spans:
         return ""
-    since_us = max(analysis.windows.last_look_us, coverage.start_us)
-    if _recorded_us(since_us, coverage.end_us, coverage.gaps) <= NORMAL_LAG_US:
-        return ""
-    return f"footage from {format_range(since_us, coverage.end_us)} is not analysed yet"
+    shown = [format_range(each.start_us, each.end_us) for each in spans[-_SHOWN_TIMES:]]
+    shown += ["other times"] if spans[_SHOWN_TIMES:] else []
+    return f"footage from {join_words(shown)} is not analysed yet"
+
+
+def _unanalysed_spans(missing: Sequence[Span], coverage: CameraCoverage) -> list[Span]:
+    """Return the times without windows that have footage.
+
+    Windows with activity are analysed first and cut such a time into parts, which are joined.
+    """
+    runs: list[tuple[Span, int]] = []
+    gaps = _join_gaps(coverage.gaps)
+    for each in missing:
+        start_us, end_us = max(each.start_us, coverage.start_us), min(each.end_us, coverage.end_us)
+        for gap in gaps:
+            start_us = gap.end_us if gap.start_us <= start_us < gap.end_us else start_us
+            end_us = gap.start_us if gap.start_us < end_us <= gap.end_us else end_us
+        if end_us <= start_us:
+            continue
+        recorded_us = _recorded_us(start_us, end_us, coverage.gaps)
+        if runs and start_us - runs[-1][0].end_us < _MAX_UNSEEN_US:
+            before, before_us = runs.pop()
+            start_us, recorded_us = before.start_us, before_us + recorded_us
+        runs.append((Span(start_us=start_us, end_us=end_us), recorded_us))
+    return [span for span, recorded_us in runs if recorded_us > _MAX_UNSEEN_US]
 
 
 def _recorded_us(from_us: int, to_us: int, gaps: Iterable[CoverageGap | Gap]) -> int:
@@ -349,8 +381,13 @@ def _is_complete(each: CameraCoverage) -> bool:
         not each.problem
         and not each.gaps
         and not any(_unanalysed(each).values())
-        and each.looked + each.skipped.get("quiet", 0) > 0
+        and _was_analysed(each)
     )
+
+
+def _was_analysed(each: CameraCoverage) -> bool:
+    """Whether a picture was analysed: quiet packets alone prove nothing."""
+    return each.looked > 0 or 0 < each.skipped.get("quiet", 0) <= _MAX_QUIET_ALONE
 
 
 def is_complete(found: Sequence[CameraCoverage], cameras: int) -> bool:
@@ -364,7 +401,7 @@ def describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
         return "No camera was recording then."
     if len(found) == cameras and all(map(_has_no_footage, found)):
         where = (
-            f" at {join_words([each.camera for each in found], 'or')}"
+            f" at {join_words([format_camera(each.camera) for each in found], 'or')}"
             if cameras <= _MAX_NAMED
             else ""
         )
@@ -372,7 +409,7 @@ def describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
     cameras_by_text: dict[str, list[str]] = {}
     for each in found:
         for text in _missing_parts(each):
-            cameras_by_text.setdefault(text, []).append(each.camera)
+            cameras_by_text.setdefault(text, []).append(format_camera(each.camera))
     parts = []
     for text, affected in cameras_by_text.items():
         everywhere = len(affected) == cameras and cameras > 1
@@ -416,13 +453,11 @@ def _missing_parts(each: CameraCoverage) -> list[str]:
         parts.append(f"nothing was recorded at {_CAMERAS} from {_describe_gaps(gaps)}")
     if each.problem:
         parts.append(f"{_CAMERAS}: {each.problem}")
-    if not each.gaps and not each.problem and not _is_complete(each):
-        unanalysed_count = sum(_unanalysed(each).values())
-        parts.append(
-            f"{format_count(unanalysed_count, 'short piece')} of footage of {_CAMERAS} not analysed"
-            if unanalysed_count
-            else f"no footage of {_CAMERAS} was analysed"
-        )
+    if unanalysed_count := sum(_unanalysed(each).values()):
+        pieces = format_count(unanalysed_count, "short piece")
+        parts.append(f"{pieces} of footage of {_CAMERAS} not analysed")
+    elif each.recorded is not None and not _was_analysed(each):
+        parts.append(f"no footage of {_CAMERAS} was analysed")
     return parts
 
 
@@ -462,7 +497,7 @@ def _describe_camera(each: CameraCoverage) -> str:
     quiet = each.skipped.get("quiet", 0)
     offered = each.looked + sum(each.skipped.values())
     if not offered:
-        return f"{each.camera}: {recorded}; none of it was offered to analysis."
+        return f"{format_camera(each.camera)}: {recorded}; none of it was offered to analysis."
     unanalysed = join_words(
         [
             f"{many} left to the camera's detector" if reason == "camera" else f"{reason} {many}"
@@ -472,7 +507,7 @@ def _describe_camera(each: CameraCoverage) -> str:
     )
     pieces = format_count(offered, "short piece")
     return (
-        f"{each.camera}: {recorded}; of {pieces} of footage in those hours "
+        f"{format_camera(each.camera)}: {recorded}; of {pieces} of footage in those hours "
         f"{each.looked} analysed, {quiet} skipped as nothing moved"
         + (f", not analysed: {unanalysed}." if unanalysed else ", none left out.")
     )

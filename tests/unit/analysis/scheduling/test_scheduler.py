@@ -410,7 +410,8 @@ def test_waiting_quiet_windows_are_skipped_once_the_baseline_is_known() -> None:
         if turn in (0, 9):
             assert harness.analyse_next() == ("a", start)
     # Window 2 stands out, and too much time passes until the second analysis to learn it as quiet.
-    assert sorted(harness.drain()) == [2, 38]
+    # Windows 10 and 28 are far from any analysis.
+    assert sorted(harness.drain()) == [2, 10, 28, 38]
     reasons = {reason for _, reason in harness.skipped()}
     assert reasons == {SkipReason.QUIET}
 
@@ -764,7 +765,8 @@ def test_backlog_of_a_new_camera_has_only_outstanding_windows() -> None:
     newest, *caught_up = harness.drain()
     assert newest == 58
     assert {38, 40} <= set(caught_up)
-    assert len(caught_up) < 12
+    # The first four have nothing to be compared with; of the others one in three is checked.
+    assert caught_up == [40, 38, 0, 2, 4, 6, 12, 18, 24, 30, 46, 52]
 
 
 def test_backlog_of_a_busy_camera_has_all_windows() -> None:
@@ -778,7 +780,7 @@ def test_backlog_of_a_busy_camera_has_all_windows() -> None:
         for start in range(2, 60, 2):
             one.offer("street", start, complexity=100)
     assert len(after.drain()) == 29
-    assert len(new.drain()) < 10
+    assert new.drain() == [58, 2, 4, 6, 8, *range(14, 54, 6)]
 
 
 def test_baselines_outlive_the_lease_of_their_partition() -> None:
@@ -804,7 +806,7 @@ def test_usual_windows_of_a_known_quiet_camera_are_skipped() -> None:
     harness.now = 60.0
     for start in range(2, 60, 2):
         harness.offer("yard", start, complexity=500 if start == 30 else 90)
-    assert harness.drain() == [58, 30, 28]
+    assert harness.drain() == [58, 30, 28, 2, 8, 14, 20, 36, 42, 48]
 
 
 def test_sample_of_quiet_windows_is_audited() -> None:
@@ -875,10 +877,10 @@ def test_late_quiet_windows_are_skipped() -> None:
     # The complexity of a window describes the packets before it.
     for start in range(10, 60, 2):
         harness.offer("yard", start, complexity=500 if start == 30 else 90)
-    assert harness.drain() == [58, 30, 28]
+    assert harness.drain() == [58, 30, 28, 10, 16, 22, 36, 42, 48]
     skipped = harness.skipped()
     assert {reason for _, reason in skipped} == {SkipReason.QUIET}
-    assert len(skipped) == 22
+    assert len(skipped) == 16
 
 
 def test_late_windows_end_at_the_start_of_the_next_in_any_order() -> None:

@@ -1,0 +1,71 @@
+"""Windows with quiet packets that no analysis was near: they wait until they can be checked.
+
+Packets alone miss slow and steady motion. Normally the regular analysis of quiet cameras finds it.
+That analysis stops while the database is away, while no worker starts, or while the analyst is off.
+Afterwards the oldest unchecked window is analysed. If it shows no change, its neighbours are quiet;
+otherwise the next one is analysed, as it would have been live.
+"""
+
+from bisect import bisect_left, bisect_right, insort
+from collections import OrderedDict
+from collections.abc import Collection
+from operator import attrgetter
+
+from kilocam.analysis.scheduling.camera_state import CameraQueueState
+from kilocam.analysis.scheduling.types import PendingWindow
+
+UNCHECKED_AFTER_US = 10_000_000
+"""A window that starts so long after the last analysed one is not quiet by its packets alone."""
+MAX_UNCHECKED = 100_000
+"""Of all cameras. More would take the memory in which windows with activity wait."""
+MIN_UNCHECKED = 8
+"""Of each camera, whatever the number of cameras."""
+_START = attrgetter("start_us")
+
+
+class UncheckedWindows:
+    """Holds the unchecked windows in their cameras, and lets these cameras take turns.
+
+    Args:
+        reach_us: an analysis answers for the windows that start less than this before or after it.
+    """
+
+    def __init__(self, reach_us: int) -> None:
+        self._reach_us = reach_us
+        self._turns: OrderedDict[CameraQueueState, None] = OrderedDict()
+
+    def add(
+        self, camera: CameraQueueState, pending: PendingWindow, camera_count: int
+    ) -> list[PendingWindow]:
+        """Hold a window; removes and returns the oldest ones beyond the camera's limit."""
+        insort(camera.unchecked, pending, key=_START)
+        limit = max(MIN_UNCHECKED, MAX_UNCHECKED // camera_count)
+        excess = camera.unchecked[:-limit]
+        del camera.unchecked[:-limit]
+        return excess
+
+    def remove_near(self, camera: CameraQueueState, start_us: int) -> list[PendingWindow]:
+        """Remove and return the windows that an analysis answers for."""
+        first = bisect_right(camera.unchecked, start_us - self._reach_us, key=_START)
+        end = bisect_left(camera.unchecked, start_us + self._reach_us, key=_START)
+        near = camera.unchecked[first:end]
+        del camera.unchecked[first:end]
+        return near
+
+    def give_turn(self, camera: CameraQueueState) -> None:
+        """Let a camera wait for its turn, unless it does already."""
+        if camera.unchecked:
+            self._turns[camera] = None
+
+    def end_turn(self, camera: CameraQueueState) -> None:
+        """Remove a camera from the turns."""
+        self._turns.pop(camera, None)
+
+    def next_camera(self, paused: Collection[int]) -> CameraQueueState | None:
+        """The camera whose turn it is. Busy ones and those of `paused` partitions lose theirs."""
+        while self._turns:
+            camera = next(iter(self._turns))
+            if camera.unchecked and camera.in_flight is None and camera.partition not in paused:
+                return camera
+            del self._turns[camera]
+        return None

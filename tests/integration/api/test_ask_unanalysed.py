@@ -1,0 +1,31 @@
+"""Answers name the footage that was recorded but not analysed."""
+
+import re
+from pathlib import Path
+
+import pytest
+from tests.fakes.postgres import PostgresServer
+from tests.fakes.question_gateway import YARD, question_gateway, store_two_minutes
+from tests.integration.events.sample_windows import T0, S, make_result, make_skipped_window
+
+from kilocam.events.ask.text_format import format_range
+
+pytestmark = pytest.mark.asyncio
+
+
+async def test_waiting_windows_are_named_until_they_are_analysed(
+    postgres: PostgresServer, tmp_path: Path
+) -> None:
+    waiting = [number for number in range(15, 38) if number % 4]
+    question = "was there a bus in the yard in the last 2 minutes?"
+    (tmp_path / "log").mkdir()
+    async with question_gateway(postgres, tmp_path, store_two_minutes(tmp_path / "log")) as gateway:
+        await gateway.fill(waiting=waiting)
+        during = await gateway.ask(question)
+        await gateway.windows.write(make_result(waiting[0], key=YARD))
+        await gateway.windows.skip([make_skipped_window(each, key=YARD) for each in waiting])
+        after = await gateway.ask(question)
+        beside_gaps = await gateway.ask("was there a bus at the gate in the last 2 minutes?")
+    assert f"{format_range(T0 + 34 * S, T0 + 72 * S)} is not analysed yet" in during["answer"]
+    assert "not analysed" not in after["answer"]
+    assert re.search("Nothing was recorded.* 1 short piece", beside_gaps["answer"])
