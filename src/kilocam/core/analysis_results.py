@@ -68,7 +68,7 @@ class Contribution:
     label: str
     """The object's most likely label so far."""
     still: bool
-    """The object has not moved for a while, like a parked car."""
+    """The object has not moved for a while. A vehicle or other thing is still until it moves."""
     boxes: Sequence[TimedBox]
     """In order of time; at least one."""
     colours: Sequence[str] = ()

@@ -126,11 +126,17 @@ def absorb_change(
         fitted = np.frombuffer(compiled, np.float32).reshape(HEIGHT, WIDTH)
     else:
         fitted = _fit_light(mean, now)
-    object_cells = differs & _cells_under(objects)
+    object_cells = differs & cells_under(objects)
     slow_rate, normal_rate = map(np.float32, _learning_rates(elapsed))
     next_mean = fitted + np.where(object_cells, slow_rate, normal_rate) * (now - fitted)
     next_noise = np.where(differs, noise, noise + normal_rate * (np.abs(now - fitted) - noise))
     return Background(at_us, _pack_cells(next_mean, next_noise))
+
+
+def background_picture(background: Background) -> Grey:
+    """The usual scene as a picture."""
+    mean = np.frombuffer(background.cells, np.uint16, HEIGHT * WIDTH).reshape(HEIGHT, WIDTH)
+    return (mean >> 8).astype(np.uint8)
 
 
 def _learning_rates(elapsed: int) -> tuple[float, float]:
@@ -146,7 +152,7 @@ def _as_floats(cells: bytes, grey: Grey) -> tuple[Cells, Cells, Cells]:
     return now, mean, noise
 
 
-def _cells_under(boxes: Iterable[Box]) -> Mask:
+def cells_under(boxes: Iterable[Box]) -> Mask:
     """Cells under any of the boxes."""
     covered = np.zeros((HEIGHT, WIDTH), dtype=np.bool_)
     for box in boxes:

@@ -13,7 +13,9 @@ import numpy as np
 
 from kilocam.analysis.detection.assignment import assign_pairs
 from kilocam.analysis.detection.colours import NEUTRAL_COLOURS, main_colours
-from kilocam.analysis.detection.detector import KIND_OF, THRESHOLD
+from kilocam.analysis.detection.detector import KIND_OF, MIN_SCORE, THRESHOLD
+from kilocam.analysis.detection.movement import THING_KINDS, Movement
+from kilocam.analysis.detection.places import Scene
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection
 from kilocam.core.analysis_results import Contribution, TimedBox
@@ -73,6 +75,12 @@ class TrackedObject:
     """Number of confident detections that showed each colour."""
     sightings: list[TimedBox] = field(default_factory=list)
     """Detections in the current window."""
+    movement: Movement | None = None
+    """Only of things, which can be parked."""
+    last_found: Detection | None = None
+    """Its detection in the picture that is being processed, until `judge_movement`."""
+    has_left: bool = False
+    """The picture showed that it is gone; the track ends with the window."""
 
     @property
     def label(self) -> str:
@@ -96,6 +104,14 @@ class TrackedObject:
         """Whether the object has stayed in place for a while."""
         return self.at_us - self.anchor_us >= STILL_US
 
+    @property
+    def is_at_rest(self) -> bool:
+        """Whether it is reported as still: a thing is, except for a while after it has moved."""
+        if self.movement is None:
+            return self.still
+        moved_us = self.movement.moved_us
+        return moved_us is None or self.at_us - moved_us >= STILL_US
+
     def predicted(self, at_us: int) -> Box:
         """Predicted box at a time."""
         elapsed = (at_us - self.at_us) / 1e6
@@ -108,6 +124,8 @@ class TrackedObject:
         """Whether to drop the track if the object is not detected in the picture at `at_us`."""
         if not self.event_id:
             return True
+        if self.has_left or (self.movement and self.movement.gone_count and self.is_at_rest):
+            return False  # its last contribution is not made yet
         return at_us - self.at_us > (LOST_STILL_US if self.still else LOST_US)
 
     def update(self, found: Detection) -> None:
@@ -141,6 +159,24 @@ class TrackedObject:
             for name in main_colours(found.colours):
                 self.hue_sightings[name] = self.hue_sightings.get(name, 0) + 1
         self.sightings.append(TimedBox(at_us=found.at_us, box=found.box, score=found.score))
+        self.last_found = found
+
+    def judge_movement(self, at_us: int, scene: Scene | None, covers: Sequence[Box]) -> None:
+        """Find out from a picture whether a thing has come, moved or left."""
+        found, self.last_found = self.last_found, None
+        if self.kind not in THING_KINDS or self.has_left:
+            return
+        covers = covers if self.kind == "vehicle" else ()  # people ride and carry the others
+        if self.movement is None:
+            self.movement = Movement.begin(found, scene, covers) if found else None
+        elif found:
+            self.movement.see(found, scene, covers)
+        elif scene and self.event_id and self.is_at_rest:
+            self.has_left = self.movement.has_left(self.at_us, scene, covers)
+            if self.has_left:
+                # A contribution needs a box: the last one, with a score that is never the best.
+                self.at_us = self.movement.moved_us = at_us
+                self.sightings.append(TimedBox(at_us=at_us, box=self.box, score=MIN_SCORE))
 
 
 @dataclass(slots=True)
@@ -160,25 +196,42 @@ class Tracker:
 
     def begin_window(self, window_us: int) -> None:
         """Start a window; the following detections are its contribution."""
+        self.tracks = [track for track in self.tracks if not track.has_left]
         for track in self.tracks:
             if track.event_id and self._reported(track):
                 track.reported_us = track.sightings[-1].at_us
             track.sightings = []
         self.window_us, self.opened = window_us, 0
 
-    def update(self, found: Sequence[Detection], at_us: int, aspect: float) -> None:
+    def update(
+        self, found: Sequence[Detection], at_us: int, aspect: float, scene: Scene | None = None
+    ) -> None:
         """Process one picture's detections, best first; `aspect` is its width by height."""
         strong = [each for each in found if each.score >= THRESHOLD]
         weak = [each for each in found if each.score < THRESHOLD]
-        tracks, strong = self._assign(self.tracks, strong, _overlap_cost(at_us, MIN_OVERLAP))
+        tracks = [track for track in self.tracks if not track.has_left]
+        tracks, strong = self._assign(tracks, strong, _overlap_cost(at_us, MIN_OVERLAP))
         tracks, _ = self._assign(tracks, weak, _overlap_cost(at_us, MIN_OVERLAP_WEAK))
         tracks, strong = self._assign(tracks, strong, _distance_cost(at_us, aspect))
+        covers = [e.box for e in found if e.score >= THRESHOLD and KIND_OF[e.label] != "vehicle"]
+        for track in self.tracks:
+            track.judge_movement(at_us, scene, covers)
         unseen = {id(track) for track in tracks}
         self.tracks = [t for t in self.tracks if id(t) not in unseen or not t.lost(at_us)]
         for each in strong[: MAX_TRACKS - len(self.tracks)]:
-            self._start(each)
+            self._start(each).judge_movement(at_us, scene, covers)
         for track in self.tracks:
             self._open(track)
+
+    def update_unchanged(self, at_us: int, scene: Scene) -> None:
+        """Process a picture without motion, on which the detector did not run.
+
+        It is the usual scene again after a car has passed that one key frame showed.
+        """
+        for track in self.tracks:
+            movement = track.movement
+            if movement and (movement.gone_count or movement.may_be_passing(track.at_us)):
+                track.judge_movement(at_us, scene, ())
 
     def findings(self) -> tuple[Contribution, ...]:
         """Contributions of the current window so far, in order of opening."""
@@ -188,7 +241,7 @@ class Tracker:
                 opens=track.opened_us == self.window_us,
                 label=track.label,
                 colours=track.colours,
-                still=track.still,
+                still=track.is_at_rest,
                 boxes=tuple(track.sightings),
             )
             for track in self.tracks
@@ -198,7 +251,7 @@ class Tracker:
     @property
     def moving(self) -> bool:
         """Whether an object in the current window may have moved by the next picture."""
-        return any(track.sightings and not track.still for track in self.tracks)
+        return any(t.sightings and not (t.still or t.has_left) for t in self.tracks)
 
     @property
     def moved(self) -> bool:
@@ -212,7 +265,8 @@ class Tracker:
     def _reported(self, track: TrackedObject) -> bool:
         if not track.sightings:
             return False
-        return not track.still or track.sightings[-1].at_us - track.reported_us >= STILL_REPORT_US
+        is_due = track.sightings[-1].at_us - track.reported_us >= STILL_REPORT_US
+        return is_due or not (track.still and track.is_at_rest)
 
     def _assign(
         self, tracks: list[TrackedObject], found: list[Detection], cost: Cost
@@ -235,7 +289,7 @@ class Tracker:
             [each for column, each in enumerate(found) if column not in columns],
         )
 
-    def _start(self, found: Detection) -> None:
+    def _start(self, found: Detection) -> TrackedObject:
         track = TrackedObject(
             kind=KIND_OF[found.label],
             box=found.box,
@@ -245,6 +299,7 @@ class Tracker:
         )
         track.add_sighting(found)
         self.tracks.append(track)
+        return track
 
     def _open(self, track: TrackedObject) -> None:
         if track.event_id or not (track.hits > 1 or track.sightings[-1].score >= CONFIDENT_SCORE):

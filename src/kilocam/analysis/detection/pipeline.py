@@ -15,6 +15,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum, auto
+from functools import partial
 
 from kilocam.analysis.detection.colours import Pixels, is_monochrome, measure_colours
 from kilocam.analysis.detection.detector import THRESHOLD
@@ -30,6 +31,7 @@ from kilocam.analysis.detection.motion_detection import (
 )
 from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks, sample_blocks
+from kilocam.analysis.detection.places import Scene
 from kilocam.analysis.detection.plugins import ObjectDetector
 from kilocam.analysis.detection.tiling import (
     MIN_PICTURE_HEIGHT,
@@ -286,7 +288,8 @@ class _Analysis:
     def analyse_rest(self, picture: Picture) -> None:
         """Analyse a picture after the key frame; it goes straight to object detection."""
         if self._task.detects_objects:
-            self._detect(picture, "whole", None)
+            scene = Scene(partial(picture.grey, WIDTH, HEIGHT), self._background)
+            self._detect(picture, "whole", None, scene)
 
     def analyse_key_frame(self, picture: Picture) -> None:
         """Analyse the key frame; motion detection comes first."""
@@ -295,13 +298,16 @@ class _Analysis:
             self._previous = replace(self._previous, objects=objects, stages=self._stages)
             self._stages = {}
         self.tracker.begin_window(self._task.window.start_us)
-        change = self._compare(picture)
+        usual = self._background
+        change, grey = self._compare(picture)
         is_wanted = change.changed or self._must_detect(picture.at_us)
         if is_wanted and self._task.detects_objects:
-            found = self._detect(picture, "detector", change)
+            found = self._detect(picture, "detector", change, Scene(lambda: grey, usual))
             self._detected_us = max(self._detected_us, picture.at_us)
             if change.changed_cells is not None and change.changed:
                 self._learn_background(picture.at_us, change.changed_cells, found)
+        elif self.tracker.tracks:
+            self.tracker.update_unchanged(picture.at_us, Scene(lambda: grey, usual))
         self.done_with_key = True
 
     def count(self, stage: str, started_ns: int, *, seen: int, passed: int) -> None:
@@ -347,14 +353,14 @@ class _Analysis:
             audible=has_supported_audio(self._task.footage[-1][0]),  # it had a picture
         )
 
-    def _compare(self, picture: Picture) -> SceneChange:
+    def _compare(self, picture: Picture) -> tuple[SceneChange, Grey]:
         started_ns = self._stopwatch_ns()
         self._grey = grey = picture.grey(WIDTH, HEIGHT)
         self._blocks = None if self._task.is_complete else sample_blocks(picture)
         change, self._background = detect_motion(self._background, grey, picture.at_us)
         self._changed = change.box if change.changed else None
         self.count("difference", started_ns, seen=1, passed=int(change.changed))
-        return change
+        return change, grey
 
     def _learn_background(self, at_us: int, differs: Mask, found: list[Detection]) -> None:
         """Learn changes without an object as the new background."""
@@ -363,7 +369,9 @@ class _Analysis:
             objects = (each.box for each in found)
             self._background = absorb_change(background, self._grey, at_us, differs, objects)
 
-    def _detect(self, picture: Picture, stage: str, change: SceneChange | None) -> list[Detection]:
+    def _detect(
+        self, picture: Picture, stage: str, change: SceneChange | None, scene: Scene
+    ) -> list[Detection]:
         """Run object detection on a picture and its tiles; `change` is None if not known yet."""
         tile_detections = self._detect_parts(picture, change) if self._task.use_tiles else []
         started_ns = self._stopwatch_ns()
@@ -374,7 +382,7 @@ class _Analysis:
             found = merge_detections([*found, *tile_detections])
         labels = self._task.labels
         selected = found if labels is None else [each for each in found if each.label in labels]
-        self.tracker.update(selected, picture.at_us, aspect)
+        self.tracker.update(selected, picture.at_us, aspect, scene)
         self.count(stage, started_ns, seen=1, passed=int(_any_above_threshold(selected)))
         return found  # objects of other labels are not background either
 

@@ -1,0 +1,136 @@
+"""Tells from the picture whether a thing has come to a place or left it.
+
+Boxes alone cannot tell. A parked car gets a new box whenever the detector finds it again, and a
+passing car may be in one key frame only. So the cells under a box are compared between two
+pictures, by correlation: other light changes their brightness, but not their pattern.
+"""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+
+import numpy as np
+
+from kilocam.analysis.detection.motion_detection import (
+    HEIGHT,
+    WIDTH,
+    Background,
+    Cells,
+    Grey,
+    Mask,
+    background_picture,
+    cells_under,
+)
+from kilocam.analysis.pictures import box_slices
+from kilocam.core.geometry import Box
+
+SAME_PATTERN = 0.7
+"""From this correlation on, two pictures show the same thing at a place."""
+SAME_LEVEL = 3.0
+"""So they do if their cells differ by fewer grey levels on average, whatever their pattern."""
+SAME_LIGHT = 8.0
+"""Largest median difference of the cells around a place while the light stays the same."""
+DARK_LEVEL, DARK_CONTRAST = 40.0, 4.0
+"""With a lower mean and a lower standard deviation, a place is too dark to show what is there."""
+MAX_STEP = 4.0
+"""Steps between neighbouring cells count up to this, so that the edge of a shadow counts little."""
+MARGIN_CELLS = 3
+MIN_VISIBLE_SHARE = 0.4
+"""Of a place's cells; if people hide more, it is not judged."""
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """A box, and the cells in and around it in one picture."""
+
+    box: Box
+    cells: bytes
+
+
+class Scene:
+    """One picture, for comparisons with earlier ones. It is reduced only if there is one to make.
+
+    Args:
+        grey: gives the picture as motion detection uses it.
+        background: the usual scene before it; None if there is none yet.
+    """
+
+    def __init__(self, grey: Callable[[], Grey], background: Background | None) -> None:
+        self._grey = grey
+        self._background = background
+
+    @cached_property
+    def _picture(self) -> Grey:
+        return self._grey()
+
+    def place(self, box: Box) -> Place:
+        """The place of a box in this picture."""
+        return Place(box, self._picture[_around(box)].tobytes())
+
+    def usual_place(self, box: Box) -> Place | None:
+        """The place of a box in the background."""
+        if self._background is None:
+            return None
+        return Place(box, background_picture(self._background)[_around(box)].tobytes())
+
+    def compare(self, earlier: Place, covers: Sequence[Box] = ()) -> "PlaceChange":
+        """Compare a place with this picture, without the cells under `covers`."""
+        around = _around(earlier.box)
+        now = self._picture[around].astype(np.float32)
+        before = np.frombuffer(earlier.cells, np.uint8).reshape(now.shape).astype(np.float32)
+        inside = cells_under([earlier.box])[around]
+        visible = inside & ~cells_under(covers)[around]
+        if visible.sum() <= MIN_VISIBLE_SHARE * inside.sum() or _is_same(before, now, visible):
+            return PlaceChange(differs=False, is_certain=False)
+        outside = np.abs(now - before)[~inside]
+        same_light = bool(outside.size) and float(np.median(outside)) <= SAME_LIGHT
+        is_dark = _is_dark(before[visible]) or _is_dark(now[visible])
+        return PlaceChange(differs=True, is_certain=same_light and not is_dark)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlaceChange:
+    """The result of a comparison."""
+
+    differs: bool
+    """The place shows another pattern."""
+    is_certain: bool
+    """The light does not explain it: the surroundings are the same, and neither picture is dark."""
+
+
+def _around(box: Box) -> tuple[slice, slice]:
+    rows, columns = box_slices(box, WIDTH, HEIGHT)
+    return (
+        slice(max(0, rows.start - MARGIN_CELLS), rows.stop + MARGIN_CELLS),
+        slice(max(0, columns.start - MARGIN_CELLS), columns.stop + MARGIN_CELLS),
+    )
+
+
+def _is_same(before: Cells, now: Cells, cells: Mask) -> bool:
+    if float(np.abs(now - before)[cells].mean()) < SAME_LEVEL:
+        return True
+    return (
+        _correlation(before[cells], now[cells]) >= SAME_PATTERN
+        or _correlation(_steps(before, cells), _steps(now, cells)) >= SAME_PATTERN
+    )
+
+
+def _steps(picture: Cells, cells: Mask) -> Cells:
+    """The differences between neighbours among some cells."""
+    down = np.diff(picture, axis=0)[cells[1:] & cells[:-1]]
+    across = np.diff(picture, axis=1)[cells[:, 1:] & cells[:, :-1]]
+    steps: Cells = np.clip(np.concatenate((down, across)), -MAX_STEP, MAX_STEP)
+    return steps
+
+
+def _correlation(one: Cells, other: Cells) -> float:
+    """Without its sign, because dark paint can be bright in infra-red light."""
+    if not one.size:
+        return 0.0
+    one, other = one - one.mean(), other - other.mean()
+    spread = float(np.sqrt(np.vdot(one, one) * np.vdot(other, other)))
+    return abs(float(np.vdot(one, other))) / spread if spread else 0.0
+
+
+def _is_dark(cells: Cells) -> bool:
+    return float(cells.mean()) < DARK_LEVEL and float(cells.std()) < DARK_CONTRAST
