@@ -1,12 +1,28 @@
-"""The cameras whose faults become events."""
+"""The cameras whose faults, text and speech become events."""
 
+from kilocam.core.analysis_results import SPEECH, TEXT
 from kilocam.database import TenantDatabase, load_queries
 from kilocam.fleet.event_sourcing import tenant_transaction
 
 _SQL = load_queries("kilocam.fleet", "watched_cameras.sql")
+_LABEL_OF_OPTION = {"ocr": TEXT, "speech": SPEECH}
 
 
 async def load_watched_cameras(database: TenantDatabase, tenant: str) -> frozenset[str]:
     """The enabled cameras without `health = false`. A site watches its cameras itself."""
     async with tenant_transaction(database, tenant) as transaction:
         return frozenset(row["id"] for row in await transaction.fetch(_SQL["watched"], tenant))
+
+
+async def load_enrichment_switches(
+    database: TenantDatabase, tenant: str
+) -> dict[str, frozenset[str]]:
+    """The labels that `ocr = false` and `speech = false` switch off, for cameras that have any."""
+    async with tenant_transaction(database, tenant) as transaction:
+        rows = await transaction.fetch(_SQL["enrichment_switches"], tenant)
+    return {
+        row["id"]: frozenset(
+            label for name, label in _LABEL_OF_OPTION.items() if row["options"].get(name) is False
+        )
+        for row in rows
+    }

@@ -41,6 +41,11 @@ class Occurrence:
         return self.event.id if self.event else f"{self.kind}/{self.camera or self.machine}"
 
 
+def is_parked(event: Event) -> bool:
+    """Whether it is an object other than a person that has not moved lately, or never."""
+    return event.still and event.label != "person" and not event.text and not event.is_fault
+
+
 class ActiveHours(BaseModel):
     """Times by the site's clock. If `end` is not after `start`, it is on the next day."""
 
@@ -101,8 +106,7 @@ class RuleConditions(BaseModel):
             return self.search == occurrence.search
         if not self.classes and (event.text or event.label in SIGNAL_LABELS):
             return False
-        parked = event.still and event.label != "person" and not event.text
-        return not parked and matches_filter(EventFilter(labels=self.classes), event)
+        return not is_parked(event) and matches_filter(EventFilter(labels=self.classes), event)
 
 
 class Presence(Document):

@@ -176,7 +176,9 @@ async def _work(child: RoleProcess) -> None:
         await asyncio.to_thread(_save_lease_holder, lease_file, leases.name)
         labels = enabled_labels(settings.analysis.classes)
         by_camera = CameraAnalysisSettings(database, settings.analysis.tenant_weight, labels)
-        disabled_classes = DisabledClassLog(database, by_camera.disabled_of)
+        disabled_classes = DisabledClassLog(
+            database, lambda key: by_camera.disabled_of(key) | enrichments.switches.disabled_of(key)
+        )
         storage = LiveResultStorage(database, disabled_classes, enrichments.add_objects)
         devices = DeviceReports(clock)
         health = picture_health_service(database)

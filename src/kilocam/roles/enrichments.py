@@ -7,6 +7,7 @@ or text in the pictures do not pay for them.
 import asyncio
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
+from functools import partial
 
 from kilocam.analysis import (
     AnalysisObserver,
@@ -23,12 +24,14 @@ from kilocam.analysis import (
     models_directory,
     worker_command,
 )
+from kilocam.analysis.models.manifest import has_sound_model
 from kilocam.core import Clock, Window
 from kilocam.core.metrics import counts_by_label
 from kilocam.core.settings import Settings
 from kilocam.database import TenantDatabase
 from kilocam.events import EnrichmentStore, SimilarityIndex
 from kilocam.roles.captions import caption_service
+from kilocam.roles.enrichment_switches import EnrichmentSwitches
 from kilocam.supervisor.role_process import RoleProcess
 
 _OPTIONS = PoolOptions(workers=1, start_s=300.0, task_s=120.0)
@@ -44,7 +47,9 @@ class Enrichments:
         audio: AudioService,
         captions: CaptionService | None,
         embeddings: EmbeddingService | None,
+        switches: EnrichmentSwitches,
     ) -> None:
+        self.switches = switches
         self._ocr = ocr
         self._audio = audio
         self._captions = captions
@@ -138,10 +143,14 @@ async def enrichment_services(
         captions = await stack.enter_async_context(
             caption_service(settings.llm, footage, store, clock)
         )
-        index = SimilarityIndex(database)
+        index, switches = SimilarityIndex(database), EnrichmentSwitches(database, clock)
         yield Enrichments(
-            OcrService(footage, ocr_pool, store, clock),
-            AudioService(sound, audio_pool, store, clock),
+            OcrService(footage, ocr_pool, store, clock, is_on=switches.reads_text),
+            AudioService(
+                sound, audio_pool, store, clock, transcribes=switches.transcribes,
+                finds_sounds=partial(has_sound_model, models),
+            ),
             captions,
             EmbeddingService(footage, embedding_pool, index, clock) if embedding_model else None,
-        )
+            switches,
+        )  # fmt: skip

@@ -6,12 +6,14 @@ had when the backup was made.
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from pathlib import Path
 
-from kilocam.core import Clock
+from kilocam.core import CameraKey, Clock
+from kilocam.core.retention_rule import RetentionRule
 from kilocam.database import ControlDatabase, delete_in_batches, load_queries
 from kilocam.events import create_partitions, drop_partitions
+from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.record import BootTimeClock, OldestFootage, RetentionClock
 
 _SQL = load_queries("kilocam.events")
@@ -34,14 +36,17 @@ class EventRetention:
         clock: Clock | None = None,
         *,
         elsewhere: Callable[[int], Awaitable[int | None]] | None = None,
+        rules: Callable[[], Mapping[CameraKey, RetentionRule]] = dict,
     ) -> None:
-        """`keep_us` returns the longest retention of all cameras.
+        """`keep_us` returns the longest retention of all cameras, `rules` that of each.
 
         `elsewhere` returns the first moment of the footage on other machines and in the object
         store; it gets the time of the retention clock.
         """
         self._elsewhere = elsewhere
         self._control = control
+        self._rules = rules
+        self._enrichments = EnrichmentExpiry(control)
         self._footage = OldestFootage(footage)
         self._keep_us = keep_us
         self._clock = clock or BootTimeClock()
@@ -49,7 +54,7 @@ class EventRetention:
         self._done_us: int | None = None
 
     async def run_once(self) -> list[str]:
-        """Once an hour create missing partitions, and delete old ones without footage.
+        """Delete expired enrichments; once an hour also create and delete partitions.
 
         Returns the tables that were deleted.
 
@@ -57,6 +62,12 @@ class EventRetention:
             DatabaseError: try again later.
         """
         age_clock_us = await self._tick()
+        dropped = await self._update_partitions(age_clock_us)
+        await self._enrichments.run_once(self._rules(), self._keep_us(), age_clock_us)
+        return dropped
+
+    async def _update_partitions(self, age_clock_us: int) -> list[str]:
+        """Create missing partitions, and delete old ones without footage."""
         expired_us = age_clock_us - self._keep_us()
         now_us = self._clock.wall_us()
         if self._done_us is not None and abs(now_us - self._done_us) < _EVERY_US:

@@ -112,6 +112,8 @@ class RetentionRuleCopy:
     def __init__(self, installation: Installation, control: ControlDatabase) -> None:
         self.longest_us = default_rule(installation.settings.storage).longest_us
         """The longest retention of any camera, or of the default."""
+        self.cameras: Mapping[CameraKey, RetentionRule] = {}
+        """The rule of each camera; empty until the rules are read."""
         self._installation = installation
         self._reader = RetentionRuleReader(control)
         self._written: RetentionRuleSet | None = None
@@ -136,6 +138,7 @@ class RetentionRuleCopy:
         policy = resolve_policy(self._installation, rules, {})
         default = default_rule(self._installation.settings.storage)
         self.longest_us = max(rule.longest_us for rule in (default, *policy.cameras.values()))
+        self.cameras = policy.cameras
         if rules != self._written:
             text = rules.model_dump_json(exclude_none=True)
             await asyncio.to_thread(write_atomic, rules_file(self._installation), text)

@@ -8,6 +8,7 @@ Progress over silence is stored every few seconds. After a crash, that silence i
 import asyncio
 import logging
 from collections import Counter
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import ClassVar
@@ -17,7 +18,7 @@ from kilocam.analysis.audio.interfaces import AudioStorage
 from kilocam.analysis.audio.sound_events import SoundEvents, audio_contribution
 from kilocam.analysis.audio.types import AudioOutcome, AudioTask, Transcript
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError, WorkerStartError
-from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
+from kilocam.analysis.interfaces import AnalysisSummary, CameraSwitch, TaskWorkers, always_on
 from kilocam.analysis.pictures import PieceSource
 from kilocam.analysis.retry import FAILED, Retry, read_footage
 from kilocam.analysis.throttled_service import ThrottledService
@@ -64,6 +65,9 @@ class AudioService(ThrottledService[AudioRequest]):
     sink: AudioStorage
     clock: Clock
     options: AudioServiceOptions = field(default_factory=AudioServiceOptions)
+    transcribes: CameraSwitch = always_on
+    finds_sounds: Callable[[], bool] = lambda: True
+    """Whether the workers have the model for other sounds, which they find also without speech."""
     counts: Counter[str] = field(default_factory=Counter)
     """Requests are `turns`, their failures `failed`, `unreadable`, `refused` and `overtaken`.
     Events are `said` and `sounds`. Each stage has its length of audio (`…_heard_us`) and processor
@@ -236,9 +240,18 @@ class AudioService(ThrottledService[AudioRequest]):
 
     async def _process(self, request: AudioRequest) -> int | None:
         """Analyse and store. Returns the processor time, or None after a failure."""
+        transcribes = await self._retry.attempt(
+            _DATABASE, self.transcribes(request.audio_range.key)
+        )
+        if transcribes is FAILED:
+            self._queue.postpone(request, self.clock.wall_us())
+            return 0
+        if not (transcribes or self.finds_sounds()):  # no worker has to start for this camera
+            self._queue.complete(request, request.to_us, loud=False, floor_db=None)
+            return 0
         self.counts["turns"] += 1
         try:
-            outcome = await self._transcribe(request)
+            outcome = await self._transcribe(request, transcribes=transcribes)
         except FootageError:
             self.counts["unreadable"] += 1
             self._queue.failed(request, self.clock.wall_us())
@@ -257,7 +270,7 @@ class AudioService(ThrottledService[AudioRequest]):
             return outcome.cost_us
         return None
 
-    async def _transcribe(self, request: AudioRequest) -> AudioOutcome | None:
+    async def _transcribe(self, request: AudioRequest, *, transcribes: bool) -> AudioOutcome | None:
         """Fetch and analyse footage. Returns None if no new footage has arrived."""
         key = request.audio_range.key
         since_us, upto_us = request.from_us - LEAD_US, request.to_us + LATE_US
@@ -278,6 +291,7 @@ class AudioService(ThrottledService[AudioRequest]):
                 last=request.last,
                 floor_db=request.floor_db,
                 footage=footage,
+                transcribes=transcribes,
             )
         )
 

@@ -196,7 +196,7 @@ class _Transcription:
             self.is_loud, self._floor_db = is_loud(sound.pcm, self._floor_db)
         self._loud |= self.is_loud
         done_us = sound.end_us if ends else max(sound.at_us, sound.end_us - OVERLAP_US)
-        if not self.is_loud:
+        if not (self.is_loud and self._task.transcribes):
             return done_us, []
         with self.timed("voice", sound):
             parts = find_speech(sound)

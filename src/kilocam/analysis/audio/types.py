@@ -18,6 +18,8 @@ class AudioTask:
     floor_db: float | None
     """Noise floor of the camera; None if unknown."""
     footage: StoredPieces
+    transcribes: bool = True
+    """False: only sounds other than speech are wanted."""
 
     @property
     def what(self) -> str:

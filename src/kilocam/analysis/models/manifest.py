@@ -159,6 +159,11 @@ def load_model(reference: str, directory: Path) -> Model:
     return Model(manifest=manifest, directory=directory, network=network)
 
 
+def has_sound_model(directory: Path) -> bool:
+    """Whether the optional model for sounds is installed, intact or not."""
+    return (directory / f"{SOUND_MODEL}.json").exists()
+
+
 def list_manifests(directory: Path) -> Iterator[ModelManifest | ModelError]:
     """Read all manifests of a folder in order of file name; yields an error for a damaged one."""
     for file in sorted(directory.glob("*.json")):

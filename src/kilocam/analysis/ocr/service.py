@@ -18,7 +18,8 @@ import numpy as np
 
 from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Grey
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError
-from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
+from kilocam.analysis.interfaces import AnalysisSummary, CameraSwitch, TaskWorkers, always_on
+from kilocam.analysis.ocr.camera_clock import remove_clock
 from kilocam.analysis.ocr.text_tracker import TextTracker
 from kilocam.analysis.ocr.types import WHOLE_PICTURE, OcrOutcome, OcrTask
 from kilocam.analysis.pictures import PieceSource, box_slices
@@ -38,6 +39,8 @@ MAX_BACKOFF_DOUBLINGS = 6
 """Limit of the back-off after failures: the interval grows to about four minutes."""
 MAX_REQUESTS_PER_CAMERA = 4
 """Waiting requests for different regions. More drop the oldest."""
+SWITCHED_OFF_US = 15 * _S
+"""A camera whose OCR is switched off makes no request for this time."""
 
 
 class OcrStorage(Protocol):
@@ -103,6 +106,7 @@ class _Camera:
     """Time of the last OCR run on the whole picture."""
     failures: int = 0
     """Consecutive failures."""
+    paused_until_us: int = 0
 
 
 class OcrQueue:
@@ -118,6 +122,8 @@ class OcrQueue:
         camera = self._cameras.get(summary.key)
         if camera is None:
             camera = self._cameras[summary.key] = _Camera(TextTracker(summary.key), now_us)
+        if now_us < camera.paused_until_us:
+            return False
         camera.texts.update_background(summary.window.start_us, summary.changed)
         region = self._region(summary, camera, now_us)
         if region is None or not self._is_due(camera, summary, region, now_us):
@@ -164,7 +170,7 @@ class OcrQueue:
         contributions = camera.texts.add_lines(
             summary.window.start_us,
             outcome.at_us,
-            outcome.lines,
+            remove_clock(outcome.lines, outcome.at_us),
             region=request.region,
             changed=summary.changed,
         )
@@ -179,6 +185,14 @@ class OcrQueue:
         if camera is not None:
             camera.read_us, camera.grey = now_us, None
             camera.failures = min(camera.failures + 1, MAX_BACKOFF_DOUBLINGS)
+
+    def pause(self, key: CameraKey, now_us: int) -> None:
+        """Forget the texts of a camera that is switched off, and take no request for a while."""
+        if (camera := self._cameras.get(key)) is not None:
+            self._counts["off"] += len(camera.requests)
+            self._cameras[key] = _Camera(
+                TextTracker(key), now_us, paused_until_us=now_us + SWITCHED_OFF_US
+            )
 
     def drop(self, partition: int) -> None:
         """Remove the cameras of a partition."""
@@ -216,10 +230,11 @@ class OcrService(ThrottledService[OcrRequest]):
     sink: OcrStorage
     clock: Clock
     options: OcrOptions = field(default_factory=OcrOptions)
+    is_on: CameraSwitch = always_on
     counts: Counter[str] = field(default_factory=Counter)
-    """Requests (`wished`) end as `replaced`, `expired`, `unreadable`, `failed`, `refused` or
-    `read`, unless their camera moves to another process. `kept` counts stored results; `lines`
-    and `cost_us` are totals."""
+    """Requests (`wished`) end as `replaced`, `expired`, `unreadable`, `failed`, `refused`,
+    `off` or `read`, unless their camera moves to another process. `kept` counts stored results;
+    `lines` and `cost_us` are totals."""
     problem: str = ""
     """Why OCR does not run; empty if it does."""
     _key_frames_only: bool = field(init=False, default=False)
@@ -250,6 +265,14 @@ class OcrService(ThrottledService[OcrRequest]):
 
     async def _process(self, request: OcrRequest) -> int | None:
         """Run OCR and store the text. Returns the processor time, or None after a failure."""
+        is_on = await self._retry.attempt("reading options", self.is_on(request.summary.key))
+        if is_on is FAILED:
+            self.counts["failed"] += 1
+            return 0
+        if not is_on:
+            self.counts["off"] += 1
+            self._queue.pause(request.summary.key, self.clock.monotonic_us())
+            return 0
         try:
             outcome = await self._run_ocr(request)
         except FootageError:

@@ -23,6 +23,7 @@ from kilocam.analysis.models.manifest import (
     OCR_MODEL,
     SOUND_MODEL,
     SPEECH_MODEL,
+    has_sound_model,
     load_model,
 )
 from kilocam.analysis.workers.ipc import (
@@ -161,8 +162,7 @@ def _load_audio(models: Path) -> Callable[[Any], object]:
     from kilocam.analysis.audio.speech_recognition import Transcriber
 
     # The sound model is optional, but a damaged one must be reported.
-    is_installed = (models / f"{SOUND_MODEL}.json").exists()
-    sounds = SoundClassifier(load_model(SOUND_MODEL, models)) if is_installed else None
+    sounds = SoundClassifier(load_model(SOUND_MODEL, models)) if has_sound_model(models) else None
     return Transcriber(load_model(SPEECH_MODEL, models), sounds).process
 
 

@@ -85,7 +85,7 @@ class CascadeOut(ApiModel):
 
 
 class NotSoughtOut(ApiModel):
-    """A class that was not detected; POST /v1/operations detects it afterwards."""
+    """A class that was not detected; POST /v1/operations detects objects afterwards."""
 
     label: Annotated[str, Field(alias="class")]
     start: Annotated[str, Field(alias="from")]

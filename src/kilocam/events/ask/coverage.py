@@ -11,6 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from kilocam.core import Gap, Span
+from kilocam.core.analysis_results import SPEECH, TEXT
 from kilocam.core.spans import merge_spans
 from kilocam.events.ask.caller_data import AnalysisCoverage, CallerData, ToolRefused
 from kilocam.events.ask.text_format import (
@@ -28,6 +29,8 @@ from kilocam.events.backfill.requests import DisabledClassSpan
 
 AUDIO_CLASSES = frozenset({"speech", "sound"})
 """Classes that come from sound."""
+_WORD_CLASSES = frozenset({SPEECH, TEXT})
+"""Classes that have words; a backfill cannot find them."""
 NORMAL_LAG_US = 15_000_000
 """Analysis is normally no further behind than this."""
 _MAX_UNSEEN_US = 10_000_000
@@ -205,14 +208,15 @@ def describe_disabled_classes(
 
     Args:
         disabled: the camera's disabled classes; the text is empty if none matters.
-        labels: the classes of the question; empty for all, None if it names none.
+        labels: the classes of the question; empty for all, None if it is only about words.
         from_us: start of the question's time.
         to_us: end of the question's time.
     """
     times: dict[str, tuple[int, int]] = {}
+    labels = _WORD_CLASSES if labels is None else labels
     for each in disabled:
         label, start, end = each.label, each.start_us, each.end_us
-        if labels is None or (labels and label not in labels) or start >= to_us or end <= from_us:
+        if (labels and label not in labels) or start >= to_us or end <= from_us:
             continue
         first, last = times.get(label, (start, end))
         times[label] = (max(from_us, min(first, start)), min(to_us, max(last, end)))
@@ -222,9 +226,10 @@ def describe_disabled_classes(
     more_count = len(names) - _SHOWN_CLASSES
     shown = [*names[:_SHOWN_CLASSES], *([f"{more_count} more"] if more_count > 0 else [])]
     start, end = min(a for a, _ in times.values()), max(b for _, b in times.values())
+    remedy = "; the operation look_again does it now" if _WORD_CLASSES.isdisjoint(names) else ""
     return (
         f"{join_words(shown)} {'was' if len(names) == 1 else 'were'} not looked for from "
-        f"{format_range(start, end)}, being switched off then; the operation look_again does it now"
+        f"{format_range(start, end)}, being switched off then{remedy}"
     )
 
 

@@ -283,6 +283,24 @@ async def test_text_is_stored_with_its_window() -> None:
 
 
 @pytest.mark.asyncio
+async def test_camera_that_is_switched_off_is_not_read() -> None:
+    other = CameraKey("default", "other")
+
+    async def is_on(key: CameraKey) -> bool:
+        return key == other
+
+    async with _running() as scenario:
+        scenario.service.is_on = is_on
+        scenario.looked()
+        await scenario.until(lambda: scenario.service.counts["off"] == 1)
+        scenario.looked()
+        scenario.looked(other)
+        await scenario.until(lambda: bool(scenario.storage.saved))
+        assert [task.key for task in scenario.workers.tasks] == [other]
+        assert scenario.service.counts["wished"] == 2
+
+
+@pytest.mark.asyncio
 async def test_picture_without_text_stores_nothing() -> None:
     async with _running() as scenario:
         scenario.workers.lines = ()

@@ -1,0 +1,95 @@
+"""Deletes the enrichments of a camera when its retention ends before their day is dropped.
+
+Partitions hold all cameras, so they stay as long as the longest retention. Transcripts, OCR text,
+captions and embeddings repeat what the footage showed, and must go with it.
+"""
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from datetime import date
+from typing import NamedTuple
+
+from kilocam.core import CameraKey
+from kilocam.core.analysis_results import SPEECH, TEXT
+from kilocam.core.retention_rule import RetentionRule
+from kilocam.database import ControlDatabase, SchemaLocation, load_queries
+from kilocam.events.partitions import DAY_US, day_of, day_start_us
+
+_SQL = load_queries("kilocam.events.store", "expired_enrichments.sql")
+_EVENT_SQL = load_queries("kilocam.events")
+
+_RECENT_US = 3_600_000_000
+"""A usual pass reads only what began at most this long before the end of the retention."""
+_SWEEP_EVERY_US = 6 * 3_600_000_000
+"""A sweep reads all days: for signs that stayed longer, and for footage that came late."""
+_CAMERAS_AT_ONCE = 20
+"""A long transaction would delay live events."""
+
+
+class _Expiry(NamedTuple):
+    """Of what, and after which time."""
+
+    is_sound: bool
+    age_us: int
+
+
+class EnrichmentExpiry:
+    """Call `run_once` every minute."""
+
+    def __init__(self, control: ControlDatabase) -> None:
+        self._control = control
+        self._swept_us: dict[tuple[CameraKey, _Expiry], int] = {}
+
+    async def run_once(
+        self, rules: Mapping[CameraKey, RetentionRule], longest_us: int, now_us: int
+    ) -> None:
+        """Delete what has expired; partitions are dropped after `longest_us`.
+
+        Raises:
+            DatabaseError: try again later.
+        """
+        swept_us: dict[tuple[CameraKey, _Expiry], int] = {}
+        groups = defaultdict[tuple[_Expiry, bool], list[CameraKey]](list)
+        for key, rule in rules.items():
+            # Key frames have no sound.
+            sound = _Expiry(is_sound=True, age_us=max(rule.keep_us, rule.events_us))
+            for expiry in (sound, _Expiry(is_sound=False, age_us=rule.longest_us)):
+                if expiry.age_us < min(max(longest_us, DAY_US), now_us):
+                    last_us = self._swept_us.get((key, expiry), 0)
+                    sweeps = abs(now_us - last_us) >= _SWEEP_EVERY_US
+                    swept_us[key, expiry] = now_us if sweeps else last_us
+                    groups[expiry, sweeps].append(key)
+        for location in await self._control.schema_locations() if groups else ():
+            for (expiry, sweeps), keys in groups.items():
+                before_us = now_us - expiry.age_us
+                recent = [(before_us - _RECENT_US, before_us)]
+                for span in await self._days(location, before_us) if sweeps else recent:
+                    await self._delete(location, keys, span, before_us, is_sound=expiry.is_sound)
+        self._swept_us = swept_us
+
+    async def _days(self, location: SchemaLocation, before_us: int) -> list[tuple[int, int]]:
+        """The stored days, as far as they are before a time."""
+        after = day_of(before_us + DAY_US).date().isoformat()
+        async with self._control.all_tenants(location) as transaction:
+            rows = await transaction.fetch(_EVENT_SQL["old_days"], ["event"], after)
+        starts = [day_start_us(date.fromisoformat(row["name"][-8:])) for row in rows]
+        return [(start_us, min(start_us + DAY_US, before_us)) for start_us in starts]
+
+    async def _delete(
+        self,
+        location: SchemaLocation,
+        keys: Sequence[CameraKey],
+        span: tuple[int, int],
+        before_us: int,
+        *,
+        is_sound: bool,
+    ) -> None:
+        for first in range(0, len(keys), _CAMERAS_AT_ONCE):
+            some = keys[first : first + _CAMERAS_AT_ONCE]
+            where = ([key.tenant for key in some], [key.camera for key in some], *span)
+            async with self._control.all_tenants(location) as transaction:
+                label = SPEECH if is_sound else TEXT
+                await transaction.execute(_SQL["delete_texts"], *where, before_us, label)
+                if not is_sound:
+                    await transaction.execute(_SQL["delete_captions"], *where)
+                    await transaction.execute(_SQL["delete_embeddings"], *where)

@@ -1,0 +1,25 @@
+-- name: delete_texts
+-- Deletes OCR text or transcripts ($6) of some cameras that began in [$3, $4) and ended before $5.
+with gone as (
+  delete from event using unnest($1::text[], $2::text[]) each (tenant, camera)
+  where event.tenant = each.tenant and event.camera = each.camera and class = $6
+    and start >= $3 and start < $4 and ends < $5
+  returning event.tenant, event.id
+)
+delete from contribution using gone
+where contribution.tenant = gone.tenant and event = gone.id
+  and start >= $3::timestamptz - interval '1 hour' and start <= $5;
+
+-- name: delete_captions
+-- Takes the captions from the events of some cameras that began in [$3, $4). This is no news, so
+-- their place in the order of changes stays.
+update event set description = '', described_by = '',
+  words = concat_ws(' ', nullif(colours, ''), class, event.camera, nullif(text, ''))
+from unnest($1::text[], $2::text[]) each (tenant, camera)
+where event.tenant = each.tenant and event.camera = each.camera and start >= $3 and start < $4
+  and description <> '';
+
+-- name: delete_embeddings
+-- Deletes the embeddings of some cameras' pictures of [$3, $4).
+delete from likeness using unnest($1::text[], $2::text[]) each (tenant, camera)
+where likeness.tenant = each.tenant and likeness.camera = each.camera and start >= $3 and start < $4;

@@ -1,0 +1,27 @@
+"""The clock in a camera's picture is no text."""
+
+import pytest
+
+from kilocam.analysis.ocr.camera_clock import remove_clock
+from kilocam.analysis.ocr.types import TextLine
+from kilocam.core import parse_time
+
+
+@pytest.mark.parametrize(
+    ("y", "texts", "kept"),
+    [
+        (0.02, ["2026-03-14 09:26:53"], []),
+        (0.02, ["03-14-2026 Sat 09:26:53 AM"], []),
+        (0.94, ["2026/03/1409:26.53"], []),
+        (0.94, ["14.03.2026 09:26:53 Front door"], ["Front door"]),
+        (0.02, ["2026年03月14日 星期六 09:26:53"], []),
+        (0.02, ["01/01/2000", "Sat", "00:04:10", "B 42"], ["B 42"]),
+        (0.02, ["15/03/2026"], []),
+        (0.02, ["Sale ends 30.04.2026", "Open Sat 08:00-18:00", "030.12.34.56"], None),
+        (0.5, ["2026-03-14 09:26:53"], None),
+    ],
+)
+def test_clock_at_the_edge_is_removed(y: float, texts: list[str], kept: list[str] | None) -> None:
+    lines = [TextLine(text=text, box=(0.1, y, 0.3, 0.04), score=0.9) for text in texts]
+    left = remove_clock(lines, parse_time("2026-03-14T09:26:53Z"))
+    assert [line.text for line in left] == (texts if kept is None else kept)
