@@ -8,7 +8,7 @@ from tests.fakes.postgres import PostgresServer
 from tests.fakes.question_gateway import YARD, question_gateway, store_two_minutes
 from tests.integration.events.sample_windows import T0, S, make_result, make_skipped_window
 
-from kilocam.events.ask.text_format import format_range
+from kilocam.events.ask.text_format import format_clock
 
 pytestmark = pytest.mark.asyncio
 
@@ -26,6 +26,7 @@ async def test_waiting_windows_are_named_until_they_are_analysed(
         await gateway.windows.skip([make_skipped_window(each, key=YARD) for each in waiting])
         after = await gateway.ask(question)
         beside_gaps = await gateway.ask("was there a bus at the gate in the last 2 minutes?")
-    assert f"{format_range(T0 + 34 * S, T0 + 72 * S)} is not analysed yet" in during["answer"]
+    start, end = (format_clock(T0 + second * S)[11:] for second in (34, 72))
+    assert re.search(f"{start} to .*{end} is not analysed yet", during["answer"])
     assert "not analysed" not in after["answer"]
     assert re.search("Nothing was recorded.* 1 short piece", beside_gaps["answer"])

@@ -48,6 +48,9 @@ def test_answer_about_words_says_that_speech_was_off(labels: list[str] | None) -
 async def test_enrichments_go_with_the_footage_of_their_camera(
     env: EventsFixture, tmp_path: Path
 ) -> None:
+    clock, rules = FakeClock(NOW_US), dict[CameraKey, RetentionRule]()
+    retention = EventRetention(env.control, [tmp_path], lambda: WEEK, clock, rules=lambda: rules)
+    await retention.run_once()
     for key in (GATE, YARD, DOOR):
         for number in (-9000, 0, 270):  # 5 hours, 10 minutes and a minute ago
             person = make_contribution(number, number, key=key)
@@ -66,13 +69,11 @@ async def test_enrichments_go_with_the_footage_of_their_camera(
             "insert into likeness select tenant, camera, start, id, class, 'm', start, '[1]'"
             " from event where class = 'person'"
         )
-    rules = {
+    rules |= {
         GATE: RetentionRule(keep_us=5 * MINUTE),
         YARD: RetentionRule(keep_us=5 * MINUTE, events_us=WEEK),
         DOOR: RetentionRule(keep_us=5 * MINUTE, key_frames_us=WEEK),
     }
-    clock = FakeClock(NOW_US)
-    retention = EventRetention(env.control, [tmp_path], lambda: WEEK, clock, rules=lambda: rules)
 
     async def left(key: CameraKey) -> tuple[int, ...]:
         sources = (
