@@ -24,6 +24,7 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.analysis.workers.worker_pool import PoolOptions, WorkerPool, worker_command
 from kilocam.cli.check_result import CheckResult
+from kilocam.cli.doctor_outputs import examine_outputs
 from kilocam.cli.startup import check_cameras, choose_address, listen_address
 from kilocam.core import ConfigError, url_scheme
 from kilocam.core.accelerators import Accelerator, with_accelerator
@@ -50,6 +51,7 @@ def run_checks(installation: Installation, http: str | None = None) -> Iterator[
     yield _clock()
     yield examine_cameras(installation.settings)
     yield examine_streams(installation.settings)
+    yield from examine_outputs(installation)
     marks = DiskIdentities(installation.data.storage_marks)
     for path in installation.footage:
         yield _disk(path, marks)

@@ -137,6 +137,7 @@ class Startup:
             marks = DiskIdentities(self._installation.data.storage_marks)
             prepare_paths(self._installation.footage, marks=marks)
             self._warn_about_lost_keys()
+            self._warn_about_unsent_outputs()
             if self._installation.is_shared:
                 prepare_to_join(self._installation)
             self._assign_declared_cameras()
@@ -264,6 +265,12 @@ class Startup:
         engines.append(engine.child())
         access = engine.access
         return {"url": access.url, "user": access.user, "password": access.password, "ours": True}
+
+    def _warn_about_unsent_outputs(self) -> None:
+        """Among several machines another one may send them, so the process `machine` looks."""
+        names = ", ".join(each.name for each in self._installation.settings.stream)
+        if names and "streams" not in self._roles and not self._installation.is_shared:
+            _log.warning("no process sends these outputs: %s; add streams to --roles", names)
 
     def _warn_about_lost_keys(self) -> None:
         """Log what is lost if the key file is missing; a new one is created."""

@@ -68,6 +68,8 @@ class MachineReport(SharedValue):
     """Its `storage.encrypt`; None from versions that do not report it."""
     uncopied: UncopiedFootage | None = None
     """The footage that only it has; None while that is unknown."""
+    outputs: tuple[str, ...] | None = None
+    """`tenant/name` of each output in its settings; None from versions that do not report it."""
     is_stopping: bool = False
     has_stopped: bool = False
 

@@ -165,11 +165,25 @@ def _common_problems(view: MachinesView, plan: PlacementPlan) -> Iterator[tuple[
             "no machine with the role control runs, so no camera can move: start one; recording "
             "continues"
         )  # fmt: skip
+    if unsent := _unsent_outputs(view):
+        yield "outputs", (
+            f"no machine sends these outputs: {', '.join(unsent)}; start one with the role streams "
+            "and their [[stream]] in its settings"
+        )  # fmt: skip
     if plan.unplaced:
         yield "unplaced", (
             f"{len(plan.unplaced)} cameras, such as {plan.unplaced[0]}, have no machine that may "
             "record them: start a machine with the role recorder and their labels"
         )  # fmt: skip
+
+
+def _unsent_outputs(view: MachinesView) -> list[str]:
+    reports = view.running().values()
+    sent = [each.outputs for each in reports if "streams" in each.roles]
+    if None in sent:
+        return []
+    wanted = {name for each in reports for name in each.outputs or ()}
+    return sorted(wanted.difference(*filter(None, sent)))
 
 
 def _numbers(version: str) -> tuple[int, ...]:

@@ -48,13 +48,15 @@ class NotificationSender:
             await asyncio.gather(*(self._attempt(tenant, each) for each in due))
 
     async def _attempt(self, tenant: str, notification: Notification) -> None:
-        sent = replace(notification, problem="")
+        sent, waits_s = replace(notification, problem=""), [backoff(notification.attempts, 10, 900)]
         for rule in await self.documents.list(tenant, NotificationRule, [notification.rule]):
             user = self.users.principal(tenant, rule.user)
             if user and user.sees(notification.camera):
                 sent = await self.send(user, rule, notification)
+                if sent.problem:
+                    waits_s += map(self.push.wait_s, await self.devices(user))
         again = sent.problem not in ("", GONE) and sent.attempts < _MAX_ATTEMPTS
-        await self.inbox.settle(tenant, sent, backoff(sent.attempts, 10, 900) if again else None)
+        await self.inbox.settle(tenant, sent, max(waits_s) if again else None)
 
     async def devices(self, user: Principal) -> list[PushDevice]:
         """The devices on which a user has turned push on."""

@@ -328,7 +328,7 @@ async def _operations(
         DigestOperations(DigestService(database, zone), fleet, cameras, zone_of=stores.users.zone),
         RuleOperations(fleet, hits, cameras),
         TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
-        OutputOperations(OutputStatusReader(database)),
+        OutputOperations(OutputStatusReader(database, settings.stream)),
         SiteOperations(
             SiteCameras(database, fleet),
             SiteEventStore(database, load_camera_rules),

@@ -143,6 +143,7 @@ class _Machine:
             gets_no_packets=self._state.gets_no_packets,
             unreachable=tuple(sorted(n for n, missed in self._missed_probes.items() if missed > 1)),
             encrypts=settings.storage.encrypt,
+            outputs=tuple(f"{each.tenant}/{each.name}" for each in settings.stream),
             uncopied=self._uncopied,
             is_stopping=self._is_stopping,
             has_stopped=has_stopped,
