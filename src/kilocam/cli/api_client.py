@@ -16,7 +16,11 @@ _TIMEOUT_S = 30.0
 
 
 class ServerError(KilocamError):
-    """The server refused, or could not be reached."""
+    """The server refused, or could not be reached; then `status` is 0."""
+
+    def __init__(self, text: str, status: int = 0) -> None:
+        super().__init__(text)
+        self.status = status
 
 
 def one_line(text: object) -> str:
@@ -100,7 +104,7 @@ class ApiClient:
             with self._opener.open(request, timeout=wait_s) as answer:
                 text = answer.read()
         except urllib.error.HTTPError as error:
-            raise ServerError(_detail(error)) from None
+            raise ServerError(_detail(error), error.code) from None
         except OSError as error:
             reason = getattr(error, "reason", error)
             raise ServerError(

@@ -34,6 +34,7 @@ from kilocam.core.camera_options import CameraOptions, Transport
 from kilocam.core.camera_url import is_loopback
 from kilocam.core.errors import ConfigError
 from kilocam.core.ids import check_id
+from kilocam.core.network_rule import check_network
 from kilocam.core.retention_rule import check_margin
 from kilocam.core.settings_file import SettingsFile
 from kilocam.core.store_url import parse_store_url
@@ -562,11 +563,18 @@ class PushSettings(_Section):
 
 
 class SecuritySettings(_Section):
-    """The keys of this installation."""
+    """The keys of this installation, and the networks of its tenants."""
 
     key_file: str = ""
     """File with the keys that encrypt the passwords of the cameras. Default: `keys.json` in the
     data directory."""
+    tenant_networks: dict[
+        Annotated[str, _checked("tenant")],
+        tuple[Annotated[str, AfterValidator(check_network)], ...],
+    ] = {}
+    """Networks in which a further tenant may add cameras and notification services:
+    `{ acme = ["public", "192.168.7.0/24"] }`. Default for each tenant: `["public"]`, the internet.
+    Set it on all machines."""
 
 
 class _CameraBasics(_Section):

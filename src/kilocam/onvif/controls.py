@@ -18,6 +18,7 @@ from kilocam.core.camera_options import Transport
 from kilocam.fleet import Assignment
 from kilocam.fleet.camera_logins import split_login, with_login
 from kilocam.ingest import CameraConnection, CertificatePins, TcpDialler, connect
+from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.onvif.device import OnvifDevice
 from kilocam.onvif.errors import OnvifError, OnvifUnsupportedError
 from kilocam.onvif.profiles import MediaProfile, read_profiles
@@ -56,6 +57,7 @@ class CameraControls:
         find_camera: the settings of a camera with its login; None if it is switched off.
         note_turn: tells camera health that a new picture is intended.
         pin_folder: has the pinned certificates of cameras.
+        networks: has the rules for restricted cameras.
 
     Attributes:
         share: passes a command on to `follow` of the other API servers.
@@ -66,6 +68,7 @@ class CameraControls:
         find_camera: Callable[[str, str], Awaitable[Assignment | None]],
         note_turn: Callable[[CameraKey], Awaitable[None]],
         pin_folder: Path | None = None,
+        networks: TenantNetworks | None = None,
     ) -> None:
         self.share: Callable[[tuple[CameraKey, float | None]], Awaitable[None]] | None = None
         self._find_camera = find_camera
@@ -74,7 +77,7 @@ class CameraControls:
         self._known: dict[CameraKey, _KnownCamera] = {}
         self._reads: dict[Assignment, asyncio.Task[_KnownCamera]] = {}
         self._notes: dict[CameraKey, asyncio.Task[None]] = {}
-        self._dialler = TcpDialler()
+        self._networks = networks or TenantNetworks({})
 
     async def describe(self, key: CameraKey) -> tuple[PtzAbilities, bool]:
         """What a camera can do, and whether it has a speaker."""
@@ -167,7 +170,8 @@ class CameraControls:
         if camera is not None and camera.settings == settings and not camera.is_older(max_age_s):
             return camera
         if settings not in self._reads:
-            self._reads[settings] = asyncio.create_task(self._read_device(settings))
+            with self._networks.limit(settings.tenant, restricted=settings.restricted):
+                self._reads[settings] = asyncio.create_task(self._read_device(settings))
             self._reads[settings].add_done_callback(lambda _: self._reads.pop(settings))
         return await asyncio.shield(self._reads[settings])
 
@@ -178,7 +182,7 @@ class CameraControls:
         profiles = own_profiles(settings, await read_profiles(device))
         driver = PtzDriver(settings.key, await open_head(device, profiles))
         addresses = [
-            partial(self._connect, each, settings.transport, pins)
+            partial(self._connect, each, TcpDialler.with_present_rule(), settings.transport, pins)
             for each in _speaker_urls(settings, profiles)
         ]
         earlier = self._known.get(settings.key)
@@ -191,10 +195,15 @@ class CameraControls:
         return camera
 
     async def _connect(
-        self, url: str, transport: Transport, pins: CertificatePins, request: SessionRequest
+        self,
+        url: str,
+        dialler: TcpDialler,
+        transport: Transport,
+        pins: CertificatePins,
+        request: SessionRequest,
     ) -> CameraConnection:
         return await connect(
-            url, self._dialler, within_s=_REQUEST_S, request=request, transport=transport, pins=pins
+            url, dialler, within_s=_REQUEST_S, request=request, transport=transport, pins=pins
         )
 
     async def _report_turn(self, camera: _KnownCamera, seconds: float | None) -> None:

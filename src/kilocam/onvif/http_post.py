@@ -41,7 +41,7 @@ class HttpPoster:
     def __init__(self, fingerprint: str, pins: CertificatePins | None) -> None:
         self._fingerprint = fingerprint
         self._pins = pins
-        self._dialler = TcpDialler()
+        self._dialler = TcpDialler.with_present_rule()
 
     async def post(
         self, url: SplitResult, headers: Sequence[tuple[str, str]], body: bytes

@@ -77,6 +77,7 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.storage_reports import StorageReports
 from kilocam.fleet.store_reports import StoreReports
+from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.machines import MachinesUnavailable
 from kilocam.notifications import (
     HealthMonitor,
@@ -85,6 +86,7 @@ from kilocam.notifications import (
     NotificationService,
     PushSender,
 )
+from kilocam.notifications.apprise_services import ServiceSender
 from kilocam.outputs import OutputStatusReader
 from kilocam.roles.api_server import ApiServer, open_clip_files, site_footage_receiver
 from kilocam.roles.api_stores import ApiStores
@@ -137,17 +139,19 @@ async def build_application(
     servers = ApiServerOperations(installation.machine_name, server.drain, peers)
     catalogue, identity, documents = services.catalogue, services.identity, stores.fleet.documents
     sign_in = _user_sign_in(installation, stores, identity, GuessLimit(peers=peers))
-    notifications = _notification_service(installation, stores)
+    allowed = installation.settings.security.tenant_networks
+    networks = TenantNetworks(allowed, stores.fleet.camera_hosts)
+    notifications = _notification_service(installation, stores, networks)
     stores.users.on_administrator = notifications.add_fault_rule
     health = CameraHealthMonitor(
         stores.database, stores.statuses, tenants=stores.fleet.tenant_ids,
         footage=stores.playback.footage, lease=notifications.checks_health,
     )  # fmt: skip
     clips = open_clip_files(installation, stores.database)
-    controls = open_camera_controls(installation, stores, peers, stack)
+    controls = open_camera_controls(installation, stores, peers, networks, stack)
     authors = LinkAuthors(documents, stores.users, stores.fleet.tokens)
     subjects: Sequence[_Operations] = (
-        *_camera_operations(installation, stores, health),
+        *_camera_operations(installation, stores, health, networks),
         *await _operations(installation, stores, services, server, stack),
         UserOperations(
             stores.users, sign_in.credentials, stores.audit_log, notifications.inbox, authors
@@ -219,7 +223,9 @@ def _user_sign_in(
     )
 
 
-def _notification_service(installation: Installation, stores: ApiStores) -> NotificationService:
+def _notification_service(
+    installation: Installation, stores: ApiStores, networks: TenantNetworks
+) -> NotificationService:
     async def visible(user: Principal, events: Sequence[Event]) -> Sequence[Event]:
         return await stores.cameras.redact_events(
             Caller(tenant=user.tenant, principal=user), events
@@ -234,6 +240,7 @@ def _notification_service(installation: Installation, stores: ApiStores) -> Noti
     sender = NotificationSender(
         documents=documents, users=stores.users, inbox=inbox, picture=picture,
         push=PushSender(keyring, settings.push), cipher=AddressCipher(keyring),
+        services=ServiceSender(networks.service_rule),
         public_url=settings.http.public_url,
     )  # fmt: skip
     return NotificationService(
@@ -257,17 +264,20 @@ async def _away_machines(installation: Installation) -> list[str]:
 
 
 def _camera_operations(
-    installation: Installation, stores: ApiStores, health: CameraHealthMonitor
+    installation: Installation,
+    stores: ApiStores,
+    health: CameraHealthMonitor,
+    networks: TenantNetworks,
 ) -> Sequence[_Operations]:
     fleet, storage = stores.fleet, installation.settings.storage
-    cameras = CameraOperations(fleet, health, stores.users)
+    cameras = CameraOperations(fleet, health, stores.users, networks)
     retention = RetentionOperations(
         fleet, storage, _storage_reports(installation, stores), _copies(installation, stores)
     )
     preview = RetentionPreview(fleet, retention, stores.playback, health)
     return (
         cameras,
-        CameraSetupOperations(fleet, PlayingProber(), storage, installation.footage),
+        CameraSetupOperations(fleet, PlayingProber(), storage, installation.footage, networks),
         CameraDiscoveryOperations(fleet, discover_cameras, own_networks),
         CameraCsvOperations(fleet, cameras, stores.users, preview),
         retention,

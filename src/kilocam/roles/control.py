@@ -287,6 +287,7 @@ class _ControlLoop:
                 tenant=a.tenant, camera=a.camera, url=a.url, declared=a.key in declared,
                 keep_us=a.keep_us or settings.storage.keep, own_keep=a.keep_us is not None,
                 detect_url=a.detect_url, transport=a.transport, options=a.options,
+                restricted=a.restricted,
             )
             for a in found.cameras
         ]  # fmt: skip

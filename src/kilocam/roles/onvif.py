@@ -10,6 +10,7 @@ from contextlib import AsyncExitStack, suppress
 from kilocam.core import Clock, KilocamError, SystemClock
 from kilocam.database import TenantDatabase
 from kilocam.events import CameraFaultStore, ReportedEventStore
+from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.roles.camera_event_writer import CameraEventWriter
 from kilocam.roles.card_filling import CardFilling
 from kilocam.roles.corrected_clock import ClockCorrection, CorrectedClock
@@ -49,7 +50,8 @@ async def main(child: RoleProcess) -> None:
             reports=DeviceReportSender(),
             report_clock_offset=CameraFaultStore(database).report_clock_offset,
         )
-        cameras = OnvifCameras(services, [CardFilling(services).fill_gaps])
+        networks = TenantNetworks(installation.settings.security.tenant_networks)
+        cameras = OnvifCameras(services, [CardFilling(services).fill_gaps], networks)
         _show_metrics(child, services)
         work += [
             services.events.run(),

@@ -13,6 +13,7 @@ from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay
 from kilocam.core.card_fills import CardReport
 from kilocam.core.device_reports import DeviceReport
 from kilocam.ingest import CertificatePins
+from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.onvif import (
     OnvifAnswerError,
     OnvifDevice,
@@ -26,7 +27,7 @@ from kilocam.onvif.subscription import PullPoint, SubscriptionBackoff
 from kilocam.roles.camera_event_writer import CameraEventWriter
 from kilocam.roles.device_report_exchange import DeviceReportSender
 from kilocam.roles.installation import Installation
-from kilocam.roles.recorder_assignment import AssignedCamera
+from kilocam.roles.recorder_assignment import AssignedCamera, share_places
 from kilocam.supervisor.role_process import RoleProcess
 
 CLOCK_EVERY_S = 60.0
@@ -215,13 +216,21 @@ CameraTask: TypeAlias = Callable[[OnvifCamera], Awaitable[None]]
 class OnvifCameras:
     """Runs the work of each camera that has `onvif_url` and is not recorded elsewhere."""
 
-    def __init__(self, services: OnvifServices, tasks: Sequence[CameraTask] = ()) -> None:
+    def __init__(
+        self,
+        services: OnvifServices,
+        tasks: Sequence[CameraTask] = (),
+        networks: TenantNetworks | None = None,
+    ) -> None:
+        self._networks = networks or TenantNetworks({})
         self._services = services
         self._tasks = tasks
         self._running: dict[CameraKey, tuple[AssignedCamera, asyncio.Task[None]]] = {}
 
     async def assign(self, cameras: Iterable[AssignedCamera]) -> None:
         """Replace the cameras; those that have not changed are not disturbed."""
+        cameras = list(cameras)
+        share_places(self._networks, cameras)
         wanted = {
             each.key: each for each in cameras if each.options.onvif_url and not each.elsewhere
         }
@@ -238,7 +247,8 @@ class OnvifCameras:
             self._services.reports.remove(key)
         for key in wanted.keys() - self._running.keys():
             work = self._serve(OnvifCamera(wanted[key], self._services))
-            self._running[key] = wanted[key], asyncio.create_task(work, name=f"onvif {key}")
+            with self._networks.limit(key.tenant, restricted=wanted[key].restricted):
+                self._running[key] = wanted[key], asyncio.create_task(work, name=f"onvif {key}")
 
     async def _serve(self, camera: OnvifCamera) -> None:
         async with asyncio.TaskGroup() as group:

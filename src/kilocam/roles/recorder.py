@@ -16,6 +16,7 @@ from kilocam.core import GapCause, GStreamerPipeline, KilocamError, RetryDelay, 
 from kilocam.fleet import AddressCipher, Keyring
 from kilocam.footage_server import FootageServer
 from kilocam.ingest import ConnectionManager, PipelineHandle, TcpDialler
+from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.record import Archive, BootTimeClock, DiskIdentities, LogOptions, LogWriter
 from kilocam.roles.camera_status_writer import WRITE_EVERY_S, CameraStatusWriter
 from kilocam.roles.corrected_clock import ClockCorrection, CorrectedClock
@@ -77,11 +78,13 @@ async def _record(
     correction: ClockCorrection | None,
 ) -> None:
     pipelines = _LazyGStreamer(installation.data.played_films)
+    networks = TenantNetworks(installation.settings.security.tenant_networks)
     ingest = ConnectionManager(
         sink=writer,
         clock=CorrectedClock(correction, SystemClock()) if correction else SystemClock(),
         random=Random(),  # noqa: S311 - jitter, not secrets
         dialler=TcpDialler(),
+        restricted_dialler=networks.dialler_for,
         runner=pipelines,
         pin_folder=installation.data.certificate_pins,
         epoch=writer.epoch,
@@ -91,7 +94,8 @@ async def _record(
     archive = Archive(installation.footage, cipher=installation.record_cipher)
     server = FootageServer(data.recorder_socket(child.name), writer, archive, ingest.watch)
     await server.start()
-    cameras = RecordedCameras(ingest, publisher.selector.problem if publisher else lambda _: "")
+    problem = publisher.selector.problem if publisher else lambda _: ""
+    cameras = RecordedCameras(ingest, problem, networks)
     show_recorder_metrics(child, cameras, writer)
     retention = RecorderRetention(installation, child.name, writer, ingest.status)
     retention.show_metrics(child)

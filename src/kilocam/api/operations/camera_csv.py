@@ -124,7 +124,9 @@ class CameraCsvOperations:
         losses = await self._preview.losses(caller.tenant, changes)
         for line, request in requests.items():
             try:
-                if not given.dry_run:
+                if given.dry_run:
+                    await self._cameras.check_reach(caller, request)
+                else:
                     await self._store(caller, request)
                 loss = losses[request.id].text if request.id in losses else ""
                 update = {"keep": request.keep or "", "loss": loss}

@@ -11,7 +11,6 @@ from kilocam.core import SITE_SCHEME, format_duration
 from kilocam.core.retention_rule import FOR_EVER_US, RetentionRule, check_margin
 from kilocam.core.settings import StorageSettings
 from kilocam.fleet import (
-    DEFAULT_TENANT,
     SYSTEM,
     CameraChange,
     CameraDetails,
@@ -90,7 +89,7 @@ class RetentionRuleList(ApiModel):
 
 
 class DiskForecastOut(ApiModel):
-    """The space for the footage of all tenants."""
+    """The space for the footage of all tenants. Further tenants get 0 for all but the days."""
 
     used_bytes: int
     capacity_bytes: Annotated[int, Field(description="`storage.max_size`, or less on small disks.")]
@@ -162,7 +161,7 @@ class RetentionOperations:
     async def forecast(self, caller: Caller, _given: Nothing) -> RetentionOut:
         """The reports of the recorders. Machines and the store are no concern of other tenants."""
         reports = await self._reports.current()
-        is_owner = caller.principal.tenant in (SYSTEM, DEFAULT_TENANT)
+        is_owner = caller.is_owner
         names = sorted({each.machine for each in reports} - {""}) if is_owner else []
         machines = [
             MachineForecastOut(
@@ -173,7 +172,7 @@ class RetentionOperations:
         total = _forecast(reports, with_names=is_owner)
         copies = await self._store.current() if self._store and is_owner else []
         return RetentionOut(
-            **dict(total if is_owner else total.model_copy(update={"problems": []})),
+            **dict(total if is_owner else _without_totals(total)),
             machines=machines,
             has_object_store=bool(self._storage.cold) or any(each.has_store for each in reports),
             object_store=store_summary(copies),
@@ -309,4 +308,12 @@ def _forecast(reports: Sequence[StorageReport], *, with_names: bool = False) -> 
         days_that_fit=None if fits_us is None else round(fits_us / _DAY_US, 4),
         warnings=[named(each, each.warning) for each in reports if each.warning],
         problems=[named(each, each.thinning_problem) for each in reports if each.thinning_problem],
+    )
+
+
+def _without_totals(total: DiskForecastOut) -> DiskForecastOut:
+    """For a further tenant: only how old its footage can get."""
+    warning = "the disks are short of space, so footage may go early: tell the operator"
+    return _forecast([]).model_copy(
+        update={"days_that_fit": total.days_that_fit, "warnings": [warning] * bool(total.warnings)}
     )

@@ -1,6 +1,7 @@
 """`kilocam camera …`: manages cameras."""
 
 import json
+from http import HTTPStatus
 from typing import Any
 from urllib.parse import unquote
 
@@ -129,8 +130,14 @@ def _find_streams(client: ApiClient, body: dict[str, object], tenant: str | None
 @click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
 @client_options
 def list_(*, as_json: bool, tenant: str | None, client: ApiClient) -> None:
-    """List all cameras with their state."""
-    cameras = list(client.pages("/v1/cameras", tenant=tenant))
+    """List all cameras with their state; without the database, those that are recorded."""
+    try:
+        cameras = list(client.pages("/v1/cameras", tenant=tenant))
+    except ServerError as error:
+        if error.status != HTTPStatus.SERVICE_UNAVAILABLE:
+            raise
+        cameras = list(client.pages("/v1/status", tenant=tenant))
+        click.echo(f"only the states of recorded cameras are listed: {error}", err=True)
     if as_json:
         click.echo(json.dumps(cameras))
         return

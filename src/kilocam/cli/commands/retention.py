@@ -113,6 +113,8 @@ def _describe(rule: dict[str, str]) -> str:
 
 
 def _space_line(space: dict[str, Any]) -> str:
+    if not space["capacity_bytes"] and space["days_that_fit"] is not None:  # a further tenant
+        return f"about {space['days_that_fit']:,.1f} days fit on the disks"
     if not space["capacity_bytes"]:
         return "no recorder has reported its disks yet"
     used = f"{space['used_bytes'] / 1e9:,.1f} of {space['capacity_bytes'] / 1e9:,.1f} GB are used"

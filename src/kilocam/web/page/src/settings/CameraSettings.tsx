@@ -56,7 +56,7 @@ export function CameraSettings() {
           onInput={(event) => setWanted(event.currentTarget.value)}
         />
       </div>
-      {storage && (
+      {storage && storage.max_bytes > 0 && (
         <small>
           {t(
             "These cameras record about {0} a day. {1} are free, and footage may take {2}.",

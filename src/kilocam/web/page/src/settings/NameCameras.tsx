@@ -116,7 +116,7 @@ export function NameCameras({ cameras, failures = [] }: { cameras: NewCamera[]; 
       <GroupsField />
       <KeepField
         hint={
-          bytesPerDay && storage
+          bytesPerDay && storage?.max_bytes
             ? t(
                 "A day takes about {0}; {1} are free. The default is {2}.",
                 formatBytes(bytesPerDay),

@@ -142,6 +142,9 @@ export function StorageSettings() {
 
 function Forecast({ space, hasStore }: { space: Space; hasStore: boolean }) {
   const { used_bytes, capacity_bytes, days_that_fit, promised_days } = space;
+  // Further tenants get no sizes.
+  if (!capacity_bytes && days_that_fit !== null)
+    return <p>{t("Room on the disks: about {0}", formatDays(days_that_fit))}</p>;
   if (!capacity_bytes) return <p class="dim">{t("No recorder has reported its disks yet.")}</p>;
   const isShort = !hasStore && days_that_fit !== null && days_that_fit < promised_days;
   return (
