@@ -4,7 +4,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from kilocam.accounts import UserDirectory
@@ -15,7 +15,7 @@ from kilocam.events import ChangeCursor, Event, EventQueries, SavedSearchStore
 from kilocam.fleet import Document, DocumentStore, InvalidFleetRequest, Principal
 from kilocam.notifications.health import HealthMonitor
 from kilocam.notifications.inbox import Inbox
-from kilocam.notifications.rules import NotificationRule, Occurrence, Presence
+from kilocam.notifications.rules import NotificationRule, Occurrence, Presence, is_parked
 from kilocam.notifications.sender import NotificationSender
 
 _BATCH = 500
@@ -106,6 +106,7 @@ class NotificationService:
             found = [*map(_occurrence, events), *(_occurrence(e.event, e.search) for e in alerts)]
             found += _faults(events)
             oldest_us = self.clock.wall_us() - _MAX_AGE_US
+            found += await self._arrivals(tenant, events, oldest_us)
             await self._apply(tenant, rules, [each for each in found if each.at_us > oldest_us])
             moved = _Cursor(
                 events=str(events[-1].changed) if events else cursor.events, alerts=last_alert
@@ -114,6 +115,17 @@ class NotificationService:
                 await self.documents.put(tenant, moved)
             if len(events) + len(alerts) < _BATCH:
                 return
+
+    async def _arrivals(
+        self, tenant: str, events: Sequence[Event], since_us: int
+    ) -> list[Occurrence]:
+        """Parked things as they were when they last moved, which these rules may have missed."""
+        parked = {each.id: each for each in events if is_parked(each)}
+        moved = await self.events.last_movements(tenant, list(parked), since_us) if parked else {}
+        return [
+            _occurrence(replace(parked[id_], still=False, end_us=at_us))
+            for id_, at_us in moved.items()
+        ]
 
     async def checks_health(self, tenant: str) -> bool:
         """Whether this API server is the one that looks for the faults of a tenant now."""

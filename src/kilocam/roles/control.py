@@ -135,7 +135,11 @@ class _ControlLoop:
         self._rules = RetentionRuleCopy(installation, control)
         elsewhere = partial(oldest_reported_footage, control)
         self._events = EventRetention(
-            control, installation.footage, lambda: self._keep_us, elsewhere=elsewhere
+            control,
+            installation.footage,
+            lambda: self._keep_us,
+            elsewhere=elsewhere,
+            rules=lambda: self._rules.cameras,
         )
 
     async def work(self) -> None:

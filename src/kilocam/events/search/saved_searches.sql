@@ -57,9 +57,10 @@ where class = 'bicycle'
 -- Applies all searches to the next changed events, stores alerts and the new position, and returns the
 -- number of events. Events that began over a day before the last search are not new. The time of the last
 -- search only changes when no events are left. $7 are the bicycles with a rider. Faults of cameras ($8)
--- are found only by words.
+-- are found only by words. A parked thing must have moved since the search was saved; a site's copy
+-- of a long event shows that only by its first and last box.
 with fresh as materialized (
-  select id, start, changed, camera, class, text, document, zones from event
+  select id, start, changed, camera, class, still, text, document, zones from event
   where tenant = $1 and (changed, id) > ($2::bigint, $3::text::uuid)
     and changed < $6::bigint and start > $4::timestamptz - interval '1 day'
   order by changed, id limit $5
@@ -74,6 +75,12 @@ with fresh as materialized (
     and (s.words = '' and f.class <> all($8::text[])
       or s.words <> '' and f.document @@ websearch_to_tsquery('english', s.words))
     and f.text ~* all(s.phrases)
+    and (not f.still or f.class = 'person' or f.class = any($8::text[]) or exists (
+      select from contribution c
+      where c.tenant = $1 and c.event = f.id and c.start >= f.start - interval '1 minute'
+        and c.last >= s.created and (not c.still or c.last - c.first > interval '10 s'
+          and abs((sights->0->2->>0)::float8 - (sights->-1->2->>0)::float8)
+            + abs((sights->0->2->>1)::float8 - (sights->-1->2->>1)::float8) > 0.1)))
   order by f.changed, f.id, s.name
   on conflict (tenant, search, event) do nothing
 )
