@@ -841,6 +841,10 @@ class StreamOut(TypedDict):
     delivered: int
     dead_letters: int
     updated: str
+    state: Literal["ok", "idle", "failing", "stopped"]
+    last_delivered: str | None
+    last_error: str
+    last_error_at: str | None
 
 
 class StreamList(TypedDict):
