@@ -12,7 +12,7 @@ from kilocam.supervisor.status import read_readiness, running_supervisor
 _REMEDIES = {
     "webhook": "start the receiver, or correct url",
     "mqtt": "start the broker, or correct url, user and secret",
-    "kafka": "start the brokers, or correct url, user and secret",
+    "kafka": "start the brokers, or correct url, user and secret; for TLS see also SSL_CERT_FILE",
     "parquet": "make the folder writable for Kilocam's user, or correct path",
 }
 _TRUST = (
