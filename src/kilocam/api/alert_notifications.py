@@ -13,7 +13,7 @@ from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import ApiModel, Caller, Reach
 from kilocam.api.input_checks import read_query
-from kilocam.api.operations.saved_searches import alert_out
+from kilocam.api.operations.saved_searches import alert_out, visible_alerts
 from kilocam.api.problems import Problem
 from kilocam.api.sse import (
     KEEPALIVE_S,
@@ -81,7 +81,7 @@ class AlertStreamRoute:
             changed = await self._feed.latest_cursor(caller.tenant)
             while not self._feed.stopped:
                 found, after = await self._searches.alerts(caller.tenant, after)
-                for each in await self._cameras.redact_results(caller, found):
+                for each in await visible_alerts(self._searches, self._cameras, caller, found):
                     body = alert_out(each).model_dump_json(by_alias=True)
                     yield format_event("alert", body, each.number)
                 if not found:

@@ -2,7 +2,9 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
+from datetime import tzinfo
 from functools import partial
 from typing import Protocol, TypeVar
 
@@ -12,8 +14,17 @@ from kilocam.api.problems import Problem
 from kilocam.api.stream_choice import StreamChooser, StreamRequest
 from kilocam.core import CameraKey, check_id
 from kilocam.core.geometry import overlaps
+from kilocam.core.names import NamedCamera
 from kilocam.core.rules import Redactions
-from kilocam.events import AccessFilter, Alert, Event, SearchMatch, SimilarEvent
+from kilocam.events import (
+    AccessFilter,
+    Alert,
+    Event,
+    QueryContext,
+    SavedSearch,
+    SearchMatch,
+    SimilarEvent,
+)
 from kilocam.fleet import Fleet, FleetNotFound
 from kilocam.playback import ViewOptions
 
@@ -86,6 +97,26 @@ class CameraLookup:
         except FleetNotFound:
             return False
         return True
+
+    async def query_context(self, caller: Caller, zone: tzinfo | None = None) -> QueryContext:
+        """The names that the caller's searches can contain; those of hidden cameras are words."""
+        cameras = [each for each in await self._names(caller) if caller.principal.sees(each.id)]
+        return QueryContext(cameras=cameras, permitted=caller.principal.cameras, zone=zone)
+
+    async def visible_searches(
+        self, caller: Caller, searches: Sequence[SavedSearch]
+    ) -> Sequence[SavedSearch]:
+        """The saved searches that name no camera that is hidden from the caller."""
+        permitted = caller.principal.cameras
+        if permitted is None or not searches:
+            return searches
+        cameras = await self._names(caller)
+        return [each for each in searches if each.is_visible(cameras, permitted)]
+
+    async def _names(self, caller: Caller) -> Sequence[NamedCamera]:
+        with suppress(FleetNotFound):  # a tenant that has footage only
+            return await self._fleet.camera_names(caller.tenant)
+        return ()
 
     async def view(self, caller: Caller, camera: str) -> tuple[CameraKey, ViewOptions]:
         """The camera's key and the caller's view of it; raises the errors of `key`."""

@@ -308,7 +308,7 @@ async def _operations(
     database, fleet, cameras, events = (
         stores.database, stores.fleet, stores.cameras, stores.events
     )  # fmt: skip
-    catalogue, limit = services.catalogue, services.limit
+    catalogue, limit, zone_of = services.catalogue, services.limit, stores.users.zone
     models = ModelOperations(lambda: _models(installation.data.run, server.models))
     index = SimilarityIndex(database)
     texts = await stack.enter_async_context(text_encoder(settings.analysis.likeness))
@@ -326,16 +326,16 @@ async def _operations(
     )  # fmt: skip
     return (
         SignInLinkOperations(stores.sessions),
-        FootageOperations(stores.playback, cameras, stores.users.zone),
+        FootageOperations(stores.playback, cameras, zone_of),
         StreamOperations(fleet, stores.statuses, stores.streams),
         TokenOperations(fleet, stores.sessions),
         models,
-        EventOperations(events, stores.feed, cameras, hybrid),
-        SavedSearchOperations(stores.searches, cameras),
+        EventOperations(events, stores.feed, cameras, hybrid, zone_of),
+        SavedSearchOperations(stores.searches, cameras, has_captions=settings.llm.describes),
         similarity,
         AnalysisOperations(events, cameras, backfills),
         BackfillOperations(backfills, cameras),
-        DigestOperations(DigestService(database, zone), fleet, cameras, zone_of=stores.users.zone),
+        DigestOperations(DigestService(database, zone), fleet, cameras, zone_of=zone_of),
         RuleOperations(fleet, hits, cameras),
         TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
         OutputOperations(OutputStatusReader(database, settings.stream)),
@@ -347,7 +347,9 @@ async def _operations(
             settings.storage.keep,
             peers=server.peers,
         ),
-        AskOperations(answers, sources, catalogue, ProblemTranslator(PROBLEMS), limit),
+        AskOperations(
+            answers, sources, catalogue, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of
+        ),
     )
 
 

@@ -4,6 +4,7 @@ import asyncio
 import json
 import re
 from collections.abc import AsyncIterator
+from datetime import tzinfo
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -105,7 +106,6 @@ async def test_answer_has_the_documented_shape(gateway: QuestionGateway) -> None
         ("what happened in the yard {m}?", "4 events at yard",
          [("yard", 10), ("yard", 16), ("yard", 24), ("yard", 80)]),
         ("was there a man with a dog {m}?", "1 dog and 3 people", None),
-        ("find magenta {m}", 'looked for "magenta"', []),
         ("when was the gate dark {m}?", "{dark}", []),
         ("which camera was dark {m}?", "yard: recorded without a gap", []),
         ("which cameras are there?", "2 cameras: gate unknown", []),
@@ -128,6 +128,7 @@ async def test_answer_cites_its_footage(
     ("question", "said"),
     [
         ("who was at the gate?", "who somebody is"),
+        ("find magenta", 'can\'t recognise "magenta"'),
         ("delete the footage", "only answer questions"),
         ("what is the meaning of life?", "understand"),
         ("how many people tomorrow?", "cannot read the time 'tomorrow'"),
@@ -334,13 +335,15 @@ class Slow(AskService):
         self.go = asyncio.Event()
         self.ended = asyncio.Event()
 
-    async def ask(self, question: str, data: OpenData, tell: ReportStep) -> Reply:
+    async def ask(
+        self, question: str, data: OpenData, tell: ReportStep, zone: tzinfo | None = None
+    ) -> Reply:
         self.begun.release()
         try:
             await self.go.wait()
         finally:
             self.ended.set()
-        return await super().ask(question, data, tell)
+        return await super().ask(question, data, tell, zone)
 
 
 @pytest.mark.parametrize("accept", ["application/json", "text/event-stream"])

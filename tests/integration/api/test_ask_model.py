@@ -36,7 +36,8 @@ from kilocam.llm.client import LanguageModel
 
 pytestmark = pytest.mark.asyncio
 MINUTES = "in the last 2 minutes"
-PEOPLE = f"how many people were at the gate {MINUTES}?"
+PEOPLE = f"how many people were standing at the gate {MINUTES}?"
+"""The planner leaves out a word of it, so the model is asked."""
 VAGUE = f"did a person with luggage linger near the gate {MINUTES}?"
 CUT_OFF = answers(b'{"choices": [{"message": {"cont', of=40)
 LOOK = calls("list_events", {"class": "person", "camera": "gate"})
@@ -121,7 +122,7 @@ async def test_texts_of_cameras_are_marked_as_data(
     gateway: QuestionGateway, server: ModelServer
 ) -> None:
     server.will(calls("list_events", {"class": "speech"}), hands_in(server, 'One said "fire".'))
-    answer = await gateway.ask(f"what was said {MINUTES}?")
+    answer = await gateway.ask(f"what was said while I was away {MINUTES}?")
     [told] = results(server)[0]["events"]
     assert told["untrusted"] == {"text": "there is a fire", "description": ""}
     assert "fire" not in json.dumps({**told, "untrusted": None})
@@ -216,7 +217,7 @@ async def test_no_of_a_model_is_qualified_by_gaps(
     server.will(
         calls("list_events", {"class": "bus"}), hands_in(server, "No bus came.", "nothing_found")
     )
-    answer = await gateway.ask(f"was there a bus {MINUTES}?")
+    answer = await gateway.ask(f"was there a parked bus {MINUTES}?")
     assert answer["answer"].startswith("No bus came. ")
     assert answer["answer"].endswith("so this is not proven.")
 

@@ -603,14 +603,15 @@ async def test_event_stream_continues_after_the_last_event(gateway: GatewayFixtu
 
 async def test_alerts_of_a_saved_search_are_streamed(gateway: GatewayFixture) -> None:
     body = {"name": "cars", "query": "a red car at the gate"}
+    await gateway.windows.write(make_result(9))  # a search for an unknown camera is refused
     async with gateway.client() as client:
         assert (await client.post("/v1/searches", json=body)).status_code == 403
         operator = gateway.headers(role=Role.OPERATOR)
         saved = (await client.post("/v1/searches", json=body, headers=operator)).json()
         assert (saved["classes"], saved["cameras"], saved["words"]) == (
             ["car"],
-            [],
-            ["red", "gate"],
+            ["gate"],
+            ["red"],
         )
         stream = sse(client, "/v1/alerts/stream")
         assert (await anext(stream)).event == {}

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import AsyncGenerator, Iterator
 from contextlib import contextmanager
 from dataclasses import asdict
+from datetime import tzinfo
 from functools import partial
 from typing import Annotated, Any
 
@@ -13,6 +14,7 @@ from pydantic import Field
 
 from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Operation, Reach
 from kilocam.api.operations.caller_data import AnswerSources, PermittedData
+from kilocam.api.operations.typed_times import TypedTimes, ZoneOf
 from kilocam.api.problems import Problem, ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
 from kilocam.core import format_time
@@ -28,7 +30,7 @@ MAX_QUESTIONS, MAX_QUESTIONS_PER_CALLER = 8, 2
 """Largest number of questions at once, of all callers and of one."""
 
 
-class AskIn(ApiModel):
+class AskIn(TypedTimes):
     """A question in plain English."""
 
     question: Annotated[str, Field(min_length=1, max_length=500)]
@@ -105,6 +107,7 @@ class AskOperations:
         catalogue: contains the operations that a language model may call.
         translator: translates errors to problems.
         limit: each call counts as one of the caller's requests.
+        zone_of: the time zone of a tenant; without it that of `asking`.
     """
 
     def __init__(
@@ -114,7 +117,10 @@ class AskOperations:
         catalogue: Catalogue,
         translator: ProblemTranslator,
         limit: RateLimit,
+        *,
+        zone_of: ZoneOf | None = None,
     ) -> None:
+        self._zone_of = zone_of
         self._asking = asking
         self._sources = sources
         self._catalogue = catalogue
@@ -133,37 +139,41 @@ class AskOperations:
     async def ask(self, caller: Caller, given: AskIn) -> AskOut:
         """The answer, with all steps."""
         steps: list[Step] = []
+        zone = self._zone(caller, given)
         with self._count_question(caller):
-            return self._out(await self._reply(caller, given, steps.append), steps)
+            return _out(await self._reply(caller, given, zone, steps.append), steps, str(zone))
 
     async def stream(self, caller: Caller, given: AskIn) -> AsyncGenerator[tuple[str, str], None]:
         """Server-sent events: each `step`, then the `answer` or the `problem`; names and JSON."""
         with self._count_question(caller):
             queue: asyncio.Queue[Step | None] = asyncio.Queue()  # a question has few steps
             steps: list[Step] = []
-            task = asyncio.create_task(self._reply(caller, given, queue.put_nowait))
+            zone = self._zone(caller, given)
+            task = asyncio.create_task(self._reply(caller, given, zone, queue.put_nowait))
             task.add_done_callback(lambda _: queue.put_nowait(None))
             try:
                 while (step := await queue.get()) is not None:
                     steps.append(step)
                     yield "step", _step(step).model_dump_json()
-                yield "answer", self._out(task.result(), steps).model_dump_json()
+                yield "answer", _out(task.result(), steps, str(zone)).model_dump_json()
             except Exception as error:  # noqa: BLE001 - it becomes the last event
                 yield "problem", json.dumps(self._translator.problem(error).body())
             finally:
                 task.cancel()
                 await asyncio.wait({task})
 
-    def _out(self, reply: Reply, steps: list[Step]) -> AskOut:
-        return _out(reply, steps, str(self._asking.zone))
+    def _zone(self, caller: Caller, given: AskIn) -> tzinfo:
+        return given.zone(caller.tenant, self._zone_of) or self._asking.zone
 
-    async def _reply(self, caller: Caller, given: AskIn, report_step: ReportStep) -> Reply:
+    async def _reply(
+        self, caller: Caller, given: AskIn, zone: tzinfo, report_step: ReportStep
+    ) -> Reply:
         open_data = partial(
             PermittedData, sources=self._sources, catalogue=self._catalogue, tools=ANSWER_TOOLS,
             caller=caller, translator=self._translator, limit=self._limit,
         )  # fmt: skip
         try:
-            return await self._asking.ask(given.question, open_data, report_step)
+            return await self._asking.ask(given.question, open_data, report_step, zone)
         except ToolRefused as error:
             raise Problem(error.status, error.kind, str(error)) from error
 

@@ -23,6 +23,7 @@ from kilocam.api.operations.similarity import SimilarityOperations, SimilarTo
 from kilocam.api.problems import Problem, ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
 from kilocam.core import CameraKey, GapCause, KilocamError, format_time, now_us
+from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span
 from kilocam.events import (
     BackfillRequestStore,
@@ -31,6 +32,7 @@ from kilocam.events import (
     EventQueries,
     HitCount,
     HybridSearch,
+    QueryContext,
     RuleHit,
     RuleHitStore,
     SearchMatch,
@@ -136,12 +138,20 @@ class PermittedData:
             if cursor is None:
                 break
         statuses = await self._sources.statuses.figures()
-        return [self._camera_state(each, statuses.get(each.key)) for each in found]
+        context = await self._sources.cameras.query_context(self._caller)
+        names = {each.id: each for each in context.cameras}
+        return [
+            self._camera_state(each, names.get(each.id), statuses.get(each.key)) for each in found
+        ]
 
-    def _camera_state(self, camera: Camera, status: ReportedCameraStatus | None) -> CameraState:
+    def _camera_state(
+        self, camera: Camera, names: NamedCamera | None, status: ReportedCameraStatus | None
+    ) -> CameraState:
         state = CameraState(
             id=camera.id, created_us=camera.created_us, state="unknown", reason=UNREPORTED
         )
+        if names is not None:
+            state = replace(state, name=names.name, groups=names.groups)
         if status is None:
             return state
         reason = redact_urls_for(self._caller, status.reason)
@@ -200,6 +210,7 @@ class PermittedData:
             answer = await self._sources.search.search(
                 self._tenant, query, self._narrow(wanted), limit=limit,
                 access_filter=access_filter(self._caller, self._sources.cameras.redact_results),
+                context=QueryContext(permitted=self._caller.principal.cameras),
             )  # fmt: skip
             summary.count(answer.found)
         events = [each.event for each in answer.found]

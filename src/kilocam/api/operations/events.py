@@ -1,6 +1,6 @@
 """Operations on events, and search."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Annotated, Literal
 from urllib.parse import quote
@@ -12,6 +12,7 @@ from kilocam.api.camera_lookup import CameraLookup, access_filter
 from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Operation, Reach
 from kilocam.api.input_checks import REPEATABLE, check_time_order
 from kilocam.api.operations.footage import Moment
+from kilocam.api.operations.typed_times import TypedTimes, ZoneOf
 from kilocam.api.problems import Problem
 from kilocam.core import KilocamError, format_time
 from kilocam.core.analysis_results import ResultDeferred, ResultRejected, TimedBox
@@ -195,7 +196,7 @@ class FollowEvents(Restricted):
     ] = ""
 
 
-class Search(ApiModel):
+class Search(TypedTimes):
     """A query in plain English, and further filters."""
 
     query: Annotated[
@@ -277,7 +278,9 @@ class FacetsOut(ApiModel):
     classes: list[FacetOut]
     cameras: list[FacetOut]
     colours: list[FacetOut]
-    hours: Annotated[list[FacetOut], Field(description="Hours of the day in the site's time zone.")]
+    hours: Annotated[
+        list[FacetOut], Field(description="Hours of the day in the search's time zone.")
+    ]
 
 
 class ResultList(ApiModel):
@@ -314,8 +317,10 @@ class EventOperations:
         feed: ChangeFeed,
         cameras: CameraLookup,
         hybrid_search: HybridSearch | None = None,
+        zone_of: ZoneOf | None = None,
     ) -> None:
-        """`hybrid_search`: also searches by embeddings."""
+        """`hybrid_search` also searches by embeddings; `zone_of` gives a tenant's time zone."""
+        self._zone_of = zone_of
         self._events = events
         self._search = hybrid_search or events
         self._feed = feed
@@ -392,19 +397,19 @@ class EventOperations:
         cameras = await permitted_cameras(self._cameras, caller, given.cameras)
         check_labels("classes", given.classes)
         wanted = EventFilter(
-            cameras=cameras,
-            labels=given.classes,
-            from_us=given.start,
-            to_us=given.end,
+            cameras=cameras, labels=given.classes, from_us=given.start, to_us=given.end
         )
+        zone = given.zone(caller.tenant, self._zone_of)
+        context = await self._cameras.query_context(caller, zone)
+        names = {each.id: each.name for each in context.cameras}
         answer = await self._search.search(
-            caller.tenant, given.query, wanted, limit=given.limit,
+            caller.tenant, given.query, wanted, limit=given.limit, context=context,
             access_filter=access_filter(caller, self._cameras.redact_results),
         )  # fmt: skip
         facets = None
         if given.facets:
             masked_cameras = self._cameras.partly_masked_cameras(caller)
-            facets = await self._events.facets(caller.tenant, answer, masked_cameras)
+            facets = await self._events.facets(caller.tenant, answer, masked_cameras, zone)
         effective = answer.wanted or wanted
         found, more = answer.found, None
         if (
@@ -422,13 +427,13 @@ class EventOperations:
                 for each in page.items
             )
         return ResultList(
-            items=[_result(each.event, each.score) for each in found],
+            items=[_result(each.event, each.score, names) for each in found],
             more=more,
             unmatched=list(answer.unmatched_words),
             note=describe_search_limits(answer),
             start=_time(effective.from_us),
             end=_time(effective.to_us),
-            incidents=[_incident(each) for each in group_incidents(found)],
+            incidents=[_incident(each, names) for each in group_incidents(found)],
             facets=_facets(facets) if facets else None,
         )
 
@@ -511,7 +516,7 @@ def event_out(event: Event) -> EventOut:
     )
 
 
-def event_title(event: Event) -> str:
+def event_title(event: Event, camera_name: str | None = None) -> str:
     """`red car at gate`, `person in black and blue at gate`, `speech "stop" at gate`."""
     colours = " and ".join(event.colours)
     if event.is_fault:
@@ -524,7 +529,7 @@ def event_title(event: Event) -> str:
         what = f"{event.label} in {colours}"
     else:
         what = f"{colours} {event.label}"
-    return f"{what} at {event.camera}"
+    return f"{what} at {camera_name or event.camera}"
 
 
 def snapshot_url(event: Event) -> str:
@@ -544,14 +549,14 @@ def clip_url(event: Event) -> str:
     return f"/v1/cameras/{quote(event.camera)}/clip.mp4?{span}"
 
 
-def _result(event: Event, score: float) -> ResultOut:
+def _result(event: Event, score: float, names: Mapping[str, str]) -> ResultOut:
     return ResultOut(
         score=score,
         kind=event.label if event.text and event.label in TEXT_AND_AUDIO_CLASSES else "event",
         camera=event.camera,
         start=format_time(event.start_us),
         end=format_time(event.end_us),
-        title=event_title(event),
+        title=event_title(event, names.get(event.camera)),
         text=[event.text] if event.text else [],
         description=event.description,
         described_by=event.described_by,
@@ -563,13 +568,13 @@ def _result(event: Event, score: float) -> ResultOut:
     )
 
 
-def _incident(incident: Incident) -> IncidentOut:
+def _incident(incident: Incident, names: Mapping[str, str]) -> IncidentOut:
     best = incident.best
     return IncidentOut(
         camera=best.camera,
         start=format_time(incident.start_us),
         end=format_time(incident.end_us),
-        title=event_title(best),
+        title=event_title(best, names.get(best.camera)),
         event_ids=[each.id for each in incident.events],
         best_event_id=best.id,
         snapshot_url=snapshot_url(best),

@@ -1,5 +1,6 @@
 """Operations on saved searches and their alerts."""
 
+from collections.abc import Sequence
 from typing import Annotated
 
 from pydantic import AfterValidator, Field
@@ -7,6 +8,7 @@ from pydantic import AfterValidator, Field
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.operations.events import EventOut, Limit, event_out
+from kilocam.api.operations.typed_times import TypedTimes
 from kilocam.core import format_time
 from kilocam.events import Alert, SavedSearch, SavedSearchStore
 from kilocam.fleet import Role
@@ -21,13 +23,18 @@ def _check_name(name: str) -> str:
     return name
 
 
-class SaveSearch(ApiModel):
+class SaveSearch(TypedTimes):
     """A search for new events."""
 
     name: Annotated[Name, AfterValidator(_check_name)]
     query: Annotated[
         str,
-        Field(min_length=1, max_length=500, description="Query as for a search, without a time."),
+        Field(
+            min_length=1,
+            max_length=500,
+            description="Query as for a search, without a time; or a request such as 'tell me when "
+            "a person is at the gate'.",
+        ),
     ]
 
 
@@ -46,6 +53,9 @@ class SavedOut(ApiModel):
         ),
     ]
     created: str
+    note: Annotated[
+        str, Field(description="When it is saved: what its alerts do not check, as a sentence.")
+    ] = ""
 
 
 class SavedList(ApiModel):
@@ -92,7 +102,11 @@ class AlertList(ApiModel):
 class SavedSearchOperations:
     """The operations on saved searches."""
 
-    def __init__(self, searches: SavedSearchStore, cameras: CameraLookup) -> None:
+    def __init__(
+        self, searches: SavedSearchStore, cameras: CameraLookup, *, has_captions: bool = False
+    ) -> None:
+        """`has_captions`: a language model describes events, so alerts can match its words."""
+        self._has_captions = has_captions
         self._searches = searches
         self._cameras = cameras
 
@@ -122,18 +136,18 @@ class SavedSearchOperations:
 
     async def save(self, caller: Caller, given: SaveSearch) -> SavedOut:
         """Save a search."""
-        return _saved(await self._searches.save(caller.tenant, given.name, given.query))
+        context = await self._cameras.query_context(caller, given.zone(caller.tenant, None))
+        saved = await self._searches.save(
+            caller.tenant, given.name, given.query, context, has_captions=self._has_captions
+        )
+        return _saved(saved)
 
     async def list(self, caller: Caller, given: Nothing) -> SavedList:
         """The saved searches, except those that name cameras that the caller may not see."""
         del given
-        return SavedList(
-            items=[
-                _saved(each)
-                for each in await self._searches.list_searches(caller.tenant)
-                if all(map(caller.principal.sees, each.cameras))
-            ]
-        )
+        searches = await self._searches.list_searches(caller.tenant)
+        visible = await self._cameras.visible_searches(caller, searches)
+        return SavedList(items=[_saved(each) for each in visible])
 
     async def remove(self, caller: Caller, given: OneSearch) -> Nothing:
         """Remove a saved search."""
@@ -146,8 +160,20 @@ class SavedSearchOperations:
         filtered = given.after is None and caller.principal.cameras is not None
         limit = _MAX_ALERTS if filtered else given.limit
         found, after = await self._searches.alerts(caller.tenant, given.after, limit=limit)
-        visible = await self._cameras.redact_results(caller, found)
+        visible = await visible_alerts(self._searches, self._cameras, caller, found)
         return AlertList(items=[alert_out(each) for each in visible[-given.limit :]], after=after)
+
+
+async def visible_alerts(
+    searches: SavedSearchStore, cameras: CameraLookup, caller: Caller, alerts: Sequence[Alert]
+) -> Sequence[Alert]:
+    """The alerts whose event and whose search the caller may see."""
+    alerts = await cameras.redact_results(caller, alerts)
+    if not alerts or caller.principal.cameras is None:
+        return alerts
+    visible = await cameras.visible_searches(caller, await searches.list_searches(caller.tenant))
+    names = {each.name for each in visible}
+    return [each for each in alerts if each.search in names]
 
 
 def alert_out(alert: Alert) -> AlertOut:
@@ -168,4 +194,5 @@ def _saved(search: SavedSearch) -> SavedOut:
         cameras=list(search.cameras),
         words=[search.words] if " or " in search.words else search.words.split(),
         created=format_time(search.created_us),
+        note=search.note,
     )

@@ -192,6 +192,9 @@ def _check_words(text: str, question: str, facts: ToolFacts) -> None:
     runs = {run for each in facts.texts for run in _word_runs(each)}
     if runs & set(_word_runs(unquoted)) - set(_word_runs(question)):
         raise UnusableAnswer("it repeated text from cameras without quoting it")
+    for name in facts.names:
+        if " " in name:  # "Till 2" is no invented number
+            unquoted = re.sub(rf"(?<!\w){re.escape(name)}(?!\w)", " ", unquoted, flags=re.I)
     unquoted = " ".join(
         part for part in _TOKEN.findall(unquoted) if part.lower() not in facts.names
     )

@@ -6,7 +6,7 @@ Text from cameras only appears in quotation marks, and is shortened.
 import re
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from kilocam.core import Span, merge_spans
 from kilocam.events.ask.coverage import (
@@ -17,6 +17,7 @@ from kilocam.events.ask.coverage import (
 )
 from kilocam.events.ask.plan import Intent, QuestionPlan, is_present
 from kilocam.events.ask.text_format import (
+    format_camera,
     format_clock,
     format_count,
     format_length,
@@ -24,7 +25,7 @@ from kilocam.events.ask.text_format import (
     join_words,
 )
 from kilocam.events.ask.types import CameraCoverage
-from kilocam.events.search.query_parser import class_noun, labels_of_class
+from kilocam.events.search.query_parser import class_noun, stored_labels
 from kilocam.events.types import Event
 
 MAX_CITATIONS = 10
@@ -71,6 +72,11 @@ def format_answer(found: PlanResult) -> tuple[str, list[Event]]:
     """Return the answer and the events that it cites."""
     if not found.events:
         return _answer_none(found), []
+    seen = {each.label for each in found.events}
+    for labels in found.plan.together:
+        if seen.isdisjoint(stored_labels(labels)):
+            plan = replace(found.plan, labels=labels, looks=(), motion=())
+            return _answer_none(replace(found, plan=plan)), []
     text, cited = _ANSWERS[found.plan.intent](found)
     more = [] if found.has_all or found.plan.intent in _VALID_FOR_NEWEST else [_ONLY_NEWEST]
     if found.plan.present:
@@ -79,12 +85,13 @@ def format_answer(found: PlanResult) -> tuple[str, list[Event]]:
             text = f"{present_count} there now. Altogether: {text}"
         else:
             more.append(f"{present_count} still there." if present_count else _NONE_RECENTLY)
-    if found.plan.is_uncertain:
-        text = f"Perhaps {text[0].lower()}{text[1:]}".replace("Perhaps yes.", "Perhaps.", 1)
+    if found.plan.is_uncertain and not text.startswith("Perhaps"):
+        first = text[0] if found.plan.intent is Intent.WHICH_CAMERA else text[0].lower()
+        text = f"Perhaps {first}{text[1:]}".replace("Perhaps yes.", "Perhaps.", 1)
     if (
         found.plan.intent in _CITED_IN_ORDER
         and found.plan.from_us is not None
-        and not found.plan.now
+        and not (found.plan.now or found.plan.newest_first)
     ):
         cited = sort_by_time(cited, found.plan.from_us)
     return " ".join([text, *more, *_word_notes(found.plan)]), cited[:MAX_CITATIONS]
@@ -240,7 +247,7 @@ def _describe_shares(found: PlanResult) -> list[str]:
     """Count by class and by camera, if there are several."""
     parts = []
     for name, of in (("class", [e.label for e in found.events]),
-                     ("camera", [e.camera for e in found.events])):  # fmt: skip
+                     ("camera", [format_camera(e.camera) for e in found.events])):  # fmt: skip
         counts = Counter(of)
         if len(counts) > 1:
             each = [f"{key} {many}" for key, many in sorted(counts.items(), key=_most_first)]
@@ -255,16 +262,20 @@ def _most_first(item: tuple[str, int]) -> tuple[int, str]:
 
 def _answer_any(found: PlanResult) -> tuple[str, list[Event]]:
     kinds = found.plan.class_names
-    if len(kinds) > 1:
+    if len(kinds) > 1 or found.plan.together:
         parts = []
         for kind in kinds:
-            many = sum(each.label in labels_of_class(kind) for each in found.events)
+            labels = stored_labels([kind])
+            many = sum(each.label in labels for each in found.events)
             parts.append(f"{many or 'no'} {class_noun(kind, many)}")
-        text = (
-            f"Yes. There were {join_words(parts)}{_describe_place(found)} {found.when}. "
-            f"I did not check whether they were together.{_missing_part(found)}"
-        )
-        return text, list(found.events)
+        text = f"There were {join_words(parts)}{_describe_place(found)} {found.when}."
+        if found.plan.together:
+            text = f"Perhaps. {text} I can't tell whether they were together."
+        elif found.plan.present and not _count_present(found):
+            text = f"None now. Earlier: {text}"
+        else:
+            text = f"Yes. {text}"
+        return text + _missing_part(found), list(found.events)
     yes = "Yes. "
     if found.plan.present and not _count_present(found):
         seldom = kinds == ("text",)  # a sign that does not change is not read again
@@ -275,7 +286,7 @@ def _answer_any(found: PlanResult) -> tuple[str, list[Event]]:
 def _describe_presence(found: PlanResult) -> str:
     """Describe when and where, as in `People were at gate from 15:31 to 15:36`."""
     first, last, many = _first(found.events), _last(found.events), len(found.events)
-    cameras = sorted({each.camera for each in found.events})
+    cameras = sorted({format_camera(each.camera) for each in found.events})
     where = f"{len(cameras)} cameras" if len(cameras) > _MAX_TIMES else join_words(cameras)
     what = _describe_subject(found, many)
     if many == 1:
@@ -298,10 +309,10 @@ def _count_present(found: PlanResult) -> int:
 def _describe_extent(found: PlanResult) -> str:
     first, last = _first(found.events), _last(found.events)
     if first.id == last.id:
-        return f"from {format_range(first.start_us, first.end_us)} at {first.camera}"
+        return f"from {format_range(first.start_us, first.end_us)} at {format_camera(first.camera)}"
     return (
-        f"the first from {format_clock(first.start_us)} at {first.camera}, "
-        f"the last until {format_clock(last.end_us)} at {last.camera}"
+        f"the first from {format_clock(first.start_us)} at {format_camera(first.camera)}, "
+        f"the last until {format_clock(last.end_us)} at {format_camera(last.camera)}"
     )
 
 
@@ -327,13 +338,13 @@ def describe_object(event: Event) -> str:
     colours = " and ".join(event.colours)
     person = event.label == "person" and colours
     what = f"person in {colours}" if person else f"{colours} {class_noun(event.label)}".strip()
-    return f"{quote(event.text) if event.text else what} at {event.camera}"
+    return f"{quote(event.text) if event.text else what} at {format_camera(event.camera)}"
 
 
 def _answer_when(found: PlanResult) -> tuple[str, list[Event]]:
     many = len(found.events)
     times = [
-        f"{format_range(each.start_us, each.end_us)} at {each.camera}"
+        f"{format_range(each.start_us, each.end_us)} at {format_camera(each.camera)}"
         for each in found.events[:_MAX_TIMES]
     ]
     newest = "" if many <= _MAX_TIMES else f" The newest {_MAX_TIMES}:"
@@ -375,7 +386,7 @@ def _length_us(span: Span) -> int:
 def _answer_which_camera(found: PlanResult) -> tuple[str, list[Event]]:
     by_camera: dict[str, list[Event]] = {}
     for each in found.events:
-        by_camera.setdefault(each.camera, []).append(each)
+        by_camera.setdefault(format_camera(each.camera), []).append(each)
     order = sorted(by_camera.items(), key=lambda item: (-len(item[1]), item[0]))
     shown = [f"{camera} ({format_count(len(events), 'sighting')})" for camera, events in order[:12]]
     rest = f" and {len(order) - 12} others" if len(order) > 12 else ""
@@ -396,7 +407,8 @@ def _answer_quote(found: PlanResult) -> tuple[str, list[Event]]:
     with_text = [each for each in found.events if each.text]
     shown = with_text[:MAX_CITATIONS]
     quotes = [
-        f"{format_clock(each.start_us)} at {each.camera}: {quote(each.text)}" for each in shown
+        f"{format_clock(each.start_us)} at {format_camera(each.camera)}: {quote(each.text)}"
+        for each in shown
     ]
     newest = "" if len(with_text) == len(shown) else f" The newest {len(shown)}:"
     text = (
@@ -419,7 +431,7 @@ def _answer_summary(found: PlanResult) -> tuple[str, list[Event]]:
 
 
 def _answer_find(found: PlanResult) -> tuple[str, list[Event]]:
-    from_us = found.plan.from_us
+    from_us = None if found.plan.newest_first else found.plan.from_us
     events = list(found.events) if from_us is None else sort_by_time(found.events, from_us)
     shown = events[:MAX_CITATIONS]
     least = "" if found.has_all else "At least "

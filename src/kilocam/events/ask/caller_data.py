@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Protocol
 
 from kilocam.core import Gap, Span
+from kilocam.core.names import NamedCamera
 from kilocam.events.ask.types import Citation, ReportStep
 from kilocam.events.backfill.requests import DisabledClassSpan
 from kilocam.events.errors import EventsError
@@ -39,10 +40,9 @@ class TooManyCalls(EventsError):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class CameraState:
+class CameraState(NamedCamera):
     """A camera, and the last state that a recorder reported."""
 
-    id: str
     created_us: int
     state: str
     since_us: int | None = None

@@ -22,6 +22,7 @@ from kilocam.events.ask.answer_check import (
     event_for_model,
 )
 from kilocam.events.ask.caller_data import PAGE_SIZE, CallerData, ToolRefused
+from kilocam.events.ask.text_format import format_camera
 from kilocam.events.ask.types import Citation, ReportStep, Step
 from kilocam.llm.conversation import (
     Conversation,
@@ -40,6 +41,7 @@ _MAX_MISUSES = 3
 _MAX_ITEMS = 25
 _EVENT_TOOLS = frozenset({"list_events", "search", "list_similar_events"})
 _ANSWER = "answer"
+_WITHOUT_TOOL = "it answered without the tool for answers"
 _INSTRUCTIONS = (
     "You answer a question about what a fleet of cameras saw, read and heard. Call the tools to "
     "find out; they only read. Then call `answer` once. Rules: say only what tools gave you; cite "
@@ -111,15 +113,18 @@ class LlmAgent:
         """
         self.facts.names |= set(cameras)
         self.facts.add(format_time(now_us))
-        request = {
+        request: dict[str, object] = {
             "question": question, "now": format_time(now_us), "asked_in_zone": str(self._zone),
             "cameras": list(cameras[:100]),
         }  # fmt: skip
+        if names := {id_: name for id_ in cameras[:100] if (name := format_camera(id_)) != id_}:
+            request["camera_names"] = names
+            self.facts.names |= {name.lower() for name in names.values()}
         messages: list[Mapping[str, Any]] = [
             {"role": "system", "content": _INSTRUCTIONS},
             {"role": "user", "content": json.dumps(request)},
         ]
-        for _ in range(MAX_ROUNDS):
+        for round_number in range(MAX_ROUNDS):
             turn = await self._next_turn(messages)
             messages.append(assistant_message(turn))
             for call in turn.calls:
@@ -132,8 +137,10 @@ class LlmAgent:
                     self._report_step(Step(did="check", came=result_text))
                     return draft, cited
                 messages.append(tool_message(call, json.dumps(await self._call_tool(call))))
+            if not turn.calls and not round_number:  # it probably cannot call tools
+                raise UnusableAnswer(_WITHOUT_TOOL)
             if not turn.calls:
-                self._count_misuse("it answered without the tool for answers")
+                self._count_misuse(_WITHOUT_TOOL)
                 messages.append({"role": "user", "content": "Call a tool, or `answer`."})
         raise UnusableAnswer(f"it gave no answer in {MAX_ROUNDS} rounds")
 

@@ -2,7 +2,7 @@
 
 import itertools
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 
 from kilocam.events.ask.vocabulary import (
@@ -10,6 +10,7 @@ from kilocam.events.ask.vocabulary import (
     CLOTHING_WORDS,
     MOVEMENT_WORDS,
     PERSON_WORDS,
+    POSE_WORDS,
 )
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
@@ -60,6 +61,10 @@ class IdentityQuestion(UnsupportedQuestion):
     """The question asks who somebody is; the people can be shown."""
 
 
+class ImpossibleQuestion(UnsupportedQuestion):
+    """No language model can help either: it asks for an alert, or continues an earlier question."""
+
+
 class UnknownCameraQuestion(UnsupportedQuestion):
     """The question names an unknown camera; the text asks which one is meant."""
 
@@ -70,7 +75,15 @@ class QuestionPlan:
 
     intent: Intent
     labels: tuple[str, ...] = ()
+    class_words: tuple[str, ...] = field(default=(), compare=False)
+    """The words that `labels` stand for, as they were written."""
+    together: tuple[tuple[str, ...], ...] = ()
+    """Labels of each of several things that a yes or no question needs: "a person with a dog"."""
     cameras: tuple[str, ...] = ()
+    places: tuple[str, ...] = field(default=(), compare=False)
+    """`cameras` as they were named: ids, and a text for each group."""
+    place_words: frozenset[str] = field(default=frozenset(), compare=False)
+    """The words with which `cameras` were named."""
     from_us: int | None = None
     to_us: int | None = None
     colours: tuple[str, ...] = ()
@@ -94,6 +107,8 @@ class QuestionPlan:
     """The question is about one person, described by clothes."""
     newest: bool = False
     """Only the newest match counts."""
+    newest_first: bool = False
+    """The question names a time, and asks for its recent events."""
     now: bool = False
     """The question is about now; `from_us` is a moment ago."""
     present: bool = False
@@ -107,13 +122,15 @@ class QuestionPlan:
     @property
     def is_fully_understood(self) -> bool:
         """Whether the planner understood every word."""
-        return not self.words and not self.motion and set(self.looks) <= PERSON_WORDS
+        if self.intent in (Intent.CAMERAS, Intent.COVERAGE):
+            return True  # their words are states of cameras
+        is_only_there = not (POSE_WORDS | MOVEMENT_WORDS).intersection(self.motion)  # "walked by"
+        return not self.words and is_only_there and set(self.looks) <= PERSON_WORDS
 
     @property
     def searches_text(self) -> bool:
-        """Whether its words are searched only in OCR text and transcripts."""
-        text_labels = {"sound", *TEXT_CLASSES} & set(self.labels)
-        return bool(text_labels) or (not self.labels and self.intent is Intent.FIND)
+        """Whether its words are those of a sign, of speech or of a sound."""
+        return bool({"sound", *TEXT_CLASSES} & set(self.labels))
 
     @property
     def is_uncertain(self) -> bool:

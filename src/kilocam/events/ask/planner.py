@@ -44,6 +44,7 @@ from kilocam.events.ask.plan import (
 from kilocam.events.ask.question_parser import parse_question
 from kilocam.events.ask.rule_questions import answer_rule, find_rule
 from kilocam.events.ask.text_format import (
+    format_camera,
     format_clock,
     format_clock_with_zone,
     format_count,
@@ -63,8 +64,11 @@ _NOTHING_CHECKED = "Nothing was checked."
 _ONLY_STORED = "Only stored events were looked up."
 _ABOUT_ONE = frozenset({Intent.FIRST, Intent.LAST, Intent.WHEN, Intent.HOW_LONG})
 """For these intents, an answer about one person is wrong for another."""
+_COUNTS_OBJECTS = frozenset({Intent.COUNT, Intent.PEAK, Intent.HOW_LONG, Intent.COLOUR})
+"""For these intents, a text that mentions an object is no answer."""
 _BLINDING = ("frozen", "black", "covered")
 """Faults with which a camera is recorded, but shows nothing."""
+_MAX_PLACES = 10
 _RECENT_US = 60_000_000
 """A question about a shorter time is about now."""
 
@@ -74,6 +78,7 @@ class QuestionPlanner:
 
     Args:
         data: data of the caller.
+        cameras: all cameras of the caller.
         report_step: gets each step.
         now_us: time of the question.
         zone: time zone of the question.
@@ -83,19 +88,21 @@ class QuestionPlanner:
     def __init__(
         self,
         data: CallerData,
+        cameras: Sequence[CameraState],
         report_step: ReportStep,
+        *,
         now_us: int,
         zone: tzinfo,
         audio_retry_s: float,
     ) -> None:
         self._data = data
         self._report_step = report_step
-        self._now_us = now_us
-        self._zone = zone
+        self.now_us = now_us
+        self.zone = zone
         self._audio_retry_s = audio_retry_s
-        self._cameras: Sequence[CameraState] = ()
-        self._added_us: dict[str, int] = {}
-        self.names: list[str] = []
+        self._cameras = sorted(cameras, key=lambda each: each.id)
+        self._added_us = {each.id: each.created_us for each in cameras}
+        self.names = [each.id for each in self._cameras]
         """Ids of all cameras."""
         self.found: PlanResult | None = None
         """Events that match the plan; None if the question is not about events."""
@@ -103,17 +110,14 @@ class QuestionPlanner:
         """The answer depends on sound that is not analysed yet, so a model cannot know it
         either."""
 
-    async def parse(self, question: str) -> QuestionPlan:
+    def parse(self, question: str) -> QuestionPlan:
         """Parse a question.
 
         Raises:
             UnsupportedQuestion: the built-in planner cannot answer it.
             InvalidEventRequest: its time cannot be read.
         """
-        self._cameras = await self._data.cameras()
-        self.names = sorted(each.id for each in self._cameras)
-        self._added_us = {each.id: each.created_us for each in self._cameras}
-        plan = parse_question(question, cameras=self.names, now_us=self._now_us, zone=self._zone)
+        plan = parse_question(question, cameras=self._cameras, now_us=self.now_us, zone=self.zone)
         self._report_step(
             Step(did="read", given=_plan_summary(plan), came=f"wanted: {plan.intent}")
         )
@@ -142,7 +146,7 @@ class QuestionPlanner:
         Raises:
             ToolRefused: an API operation failed.
         """
-        query = parse_query(question, cameras=self.names, now_us=self._now_us, zone=self._zone)
+        query = parse_query(question, cameras=self._cameras, now_us=self.now_us, zone=self.zone)
         colours = tuple(word for word in query.words if word in COLOURS)
         plan = QuestionPlan(
             intent=Intent.FIND, labels=("person",), cameras=query.cameras, colours=colours,
@@ -156,7 +160,7 @@ class QuestionPlanner:
             events = sort_by_time(events, from_us)
         intro = "These were the last people there:"
         if from_us is not None:
-            intro = f"These people were there {format_period(from_us, to_us, self._now_us)}:"
+            intro = f"These people were there {format_period(from_us, to_us, self.now_us)}:"
         text = f"I can't tell who somebody is. {intro}"
         return Reply(
             answer=text,
@@ -174,15 +178,17 @@ class QuestionPlanner:
             plan, zones, rule = await find_rule(self._data, plan, plan.cameras or self.names)
         from_us, to_us = self._search_range(plan)
         if rule is not None:
-            from_us = from_us or self._now_us - DAY_US
+            from_us = from_us or self.now_us - DAY_US
             text, cited, coverage = await answer_rule(
                 self._data, plan, rule,
-                from_us=from_us, to_us=to_us, now_us=self._now_us, added_us=self._added_us,
+                from_us=from_us, to_us=to_us, now_us=self.now_us, added_us=self._added_us,
             )  # fmt: skip
             return self._reply(text, cited, coverage, 1, (from_us, to_us))
         events, has_all, unanalysed_audio = await self._find_events_after_audio(
             plan, zones, from_us, to_us
         )
+        if not events and (in_texts := await self._find_in_texts(plan, zones, from_us, to_us)):
+            plan, events, has_all = in_texts
         if not has_all and plan.intent is Intent.FIRST:
             raise UnsupportedQuestion(
                 f"there are over {len(events)} events, too many to go back to the first: "
@@ -200,7 +206,7 @@ class QuestionPlanner:
             events=events,
             has_all=has_all,
             where=_describe_place(plan),
-            when=format_period(from_us, analysed_us, self._now_us),
+            when=format_period(from_us, analysed_us, self.now_us),
             unanalysed_audio=unanalysed_audio,
             zones=zones,
             from_us=from_us,
@@ -212,13 +218,18 @@ class QuestionPlanner:
                 "mean. Name a time, or ask to see them all"
             )
         self.found = found = await self.with_coverage(self.found, events)
+        return await self._describe_events(found)
+
+    async def _describe_events(self, found: PlanResult) -> Reply:
+        plan, events = found.plan, found.events
         if not events and plan.words and not plan.searches_text:
             others = await self.without_words(found)
             if others.events or not plan.labels:
-                return replace(
-                    self.make_reply(found, describe_unmatched_words(others, plan.words), ()),
-                    refused=True,
-                )
+                text, similar = "", list[Event]()
+                if not plan.labels:
+                    text, similar = await find_similar_spelling(self._data, found)
+                text = describe_unmatched_words(others, plan.words) + text
+                return replace(self.make_reply(found, text, similar), refused=True)
             # No event fits the rest of the question either, so the answer is "none".
             found = await self.with_coverage(others)
         answer, cited = format_pending_answer(found) if self.awaits_audio else format_answer(found)
@@ -226,6 +237,18 @@ class QuestionPlanner:
             similar_text, similar_events = await find_similar_spelling(self._data, found)
             answer, cited = f"{answer}{similar_text}", similar_events
         return replace(self.make_reply(found, answer, cited), refused=self.awaits_audio)
+
+    async def _find_in_texts(
+        self, plan: QuestionPlan, zones: tuple[str, ...], from_us: int | None, to_us: int
+    ) -> tuple[QuestionPlan, list[Event], bool] | None:
+        """Find signs, speech and captions with all words of "suitcase near the fountain"."""
+        if not (plan.labels and plan.text) or plan.searches_text or plan.intent in _COUNTS_OBJECTS:
+            return None
+        words = (*plan.colours, *plan.class_words, *plan.words)
+        plan = replace(plan, labels=(), together=(), colours=(), looks=(), one=False, words=words)
+        found, has_all = await self._find_events(plan, zones, from_us, to_us)
+        events = [each for each in found if each.text or each.description]
+        return (plan, events, has_all) if events else None
 
     async def without_words(self, found: PlanResult) -> PlanResult:
         """Search again without the words that no text contains."""
@@ -236,7 +259,7 @@ class QuestionPlanner:
     async def with_coverage(self, found: PlanResult, events: Sequence[Event] = ()) -> PlanResult:
         """Add the coverage of the time that matters for these events."""
         plan = found.plan
-        checked_us = _coverage_range(plan, events, found.from_us, found.to_us, self._now_us)
+        checked_us = _coverage_range(plan, events, found.from_us, found.to_us, self.now_us)
         if found.coverage and found.checked_us == checked_us:
             return found
         cameras = plan.cameras or tuple(self.names)
@@ -244,7 +267,7 @@ class QuestionPlanner:
             self._data,
             cameras,
             *checked_us,
-            self._now_us,
+            self.now_us,
             labels=_relevant_labels(plan),
             unanalysed_audio=found.unanalysed_audio,
             added_us=self._added_us,
@@ -269,7 +292,7 @@ class QuestionPlanner:
             cameras = (plan.cameras or self.names)[:MAX_CAMERAS]
             start_us = to_us - DAY_US if from_us is None else from_us
             unanalysed_audio = await find_unanalysed_audio(
-                self._data, cameras, start_us, min(to_us, self._now_us)
+                self._data, cameras, start_us, min(to_us, self.now_us)
             )
         events, has_all = await self._find_events(plan, zones, from_us, to_us)
         if late := self._pending_audio(plan, events, unanalysed_audio):
@@ -295,11 +318,11 @@ class QuestionPlanner:
             return []
         if plan.intent is Intent.LAST:
             after_us = max((each.end_us for each in events), default=0)
-        elif events or plan.from_us is None or self._now_us - plan.from_us > _RECENT_US:
+        elif events or plan.from_us is None or self.now_us - plan.from_us > _RECENT_US:
             return []
         else:
             after_us = plan.from_us
-        return pending_audio(unanalysed_audio, after_us, self._now_us)
+        return pending_audio(unanalysed_audio, after_us, self.now_us)
 
     async def _find_events(
         self, plan: QuestionPlan, zones: tuple[str, ...], from_us: int | None, to_us: int
@@ -318,16 +341,18 @@ class QuestionPlanner:
 
     async def _answer_coverage(self, plan: QuestionPlan) -> Reply:
         from_us, to_us = self._search_range(plan)
-        from_us = self._now_us - DAY_US if from_us is None else from_us
+        from_us = self.now_us - DAY_US if from_us is None else from_us
         cameras = plan.cameras or tuple(self.names)
         found = await find_coverage(
-            self._data, cameras, from_us, to_us, self._now_us, added_us=self._added_us
+            self._data, cameras, from_us, to_us, self.now_us, added_us=self._added_us
         )
         parts = []
         incomplete = [each for each in found if each.gaps or each.problem]
         if incomplete:
             parts.append(describe_missing(incomplete, len(incomplete)))
-        complete = [each.camera for each in found if not each.gaps and not each.problem]
+        complete = [
+            format_camera(each.camera) for each in found if not each.gaps and not each.problem
+        ]
         if complete:
             parts.append(f"{join_words(complete[:20])}: recorded without a gap.")
         if len(cameras) > len(found):
@@ -337,7 +362,7 @@ class QuestionPlanner:
         wanted = EventFilter(cameras=plan.cameras, labels=_BLINDING, from_us=from_us, to_us=to_us)
         faults = (await self._data.events(wanted, newest_only=True))[0][:MAX_CITATIONS]
         parts += map(_describe_fault, faults)
-        when = f"From {format_range_with_zone(from_us, min(to_us, self._now_us))}:"
+        when = f"From {format_range_with_zone(from_us, min(to_us, self.now_us))}:"
         answer = " ".join([when, *parts])
         return self._reply(answer, list(faults), found, len(cameras), (from_us, to_us))
 
@@ -365,9 +390,9 @@ class QuestionPlanner:
             plan.newest or plan.intent in (Intent.LAST, Intent.FIND)
         )
         from_us = (
-            None if is_open else (self._now_us - DAY_US if plan.from_us is None else plan.from_us)
+            None if is_open else (self.now_us - DAY_US if plan.from_us is None else plan.from_us)
         )
-        return from_us, self._now_us if plan.to_us is None else plan.to_us
+        return from_us, self.now_us if plan.to_us is None else plan.to_us
 
     def _reply(
         self, answer: str, cited: Sequence[Event], coverage: tuple[CameraCoverage, ...],
@@ -376,7 +401,7 @@ class QuestionPlanner:
         return Reply(
             answer=answer,
             citations=self._data.cite(cited[:MAX_CITATIONS]),
-            coverage=describe_coverage(coverage, cameras, *checked_us, self._now_us),
+            coverage=describe_coverage(coverage, cameras, *checked_us, self.now_us),
             cameras=coverage,
             asked_of=cameras,
         )
@@ -410,7 +435,10 @@ def _relevant_labels(plan: QuestionPlan) -> Sequence[str] | None:
 
 
 def _describe_place(plan: QuestionPlan) -> str:
-    return f"at {join_words(plan.cameras[:10])}" if plan.cameras else ""
+    places = plan.places or plan.cameras
+    names = [format_camera(each) for each in places[:_MAX_PLACES]]
+    more = [f"{len(places) - len(names)} more"] if len(places) > len(names) else []
+    return f"at {join_words([*names, *more])}" if names else ""
 
 
 def _describe_whole_event(event: Event) -> str:
@@ -418,7 +446,7 @@ def _describe_whole_event(event: Event) -> str:
     text = f" {quote(event.text)}" if event.text else ""
     caption = f" A model says of it: {quote(event.description)}." if event.description else ""
     return (
-        f"{' '.join([*event.colours, event.label])}{text} at {event.camera}, from "
+        f"{' '.join([*event.colours, event.label])}{text} at {format_camera(event.camera)}, from "
         f"{format_range_with_zone(event.start_us, event.end_us)}.{caption}"
     )
 
@@ -460,16 +488,17 @@ def _answer_camera_status(plan: QuestionPlan, cameras: Sequence[CameraState]) ->
 
 
 def _describe_fault(fault: Event) -> str:
+    camera = format_camera(fault.camera)
     if fault.still:
-        return f"{fault.camera} has been {fault.label} since {format_clock(fault.start_us)}."
-    return f"{fault.camera} was {fault.label} from {format_range(fault.start_us, fault.end_us)}."
+        return f"{camera} has been {fault.label} since {format_clock(fault.start_us)}."
+    return f"{camera} was {fault.label} from {format_range(fault.start_us, fault.end_us)}."
 
 
 def _describe_camera(camera: CameraState) -> str:
     since = f" since {format_clock_with_zone(camera.since_us)}" if camera.since_us else ""
     is_down = camera.reason and camera.state != "recording"
     reason = f", {quote(camera.reason)}" if is_down else ""
-    return f"{camera.id} {camera.state}{since}{reason}"
+    return f"{format_camera(camera.id)} {camera.state}{since}{reason}"
 
 
 def _plan_summary(plan: QuestionPlan) -> dict[str, object]:

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, tzinfo
 
+from kilocam.core.names import NamedCamera
 from kilocam.events.ask.plan import (
     EXAMPLES,
     PRESENT_US,
@@ -23,6 +24,9 @@ from kilocam.events.ask.plan import (
 )
 from kilocam.events.ask.question_phrases import (
     normalise_question,
+    refuse_alert,
+    refuse_comparison,
+    refuse_fragment,
     refuse_pronouns,
     refuse_relations,
     refuse_speaker,
@@ -30,7 +34,7 @@ from kilocam.events.ask.question_phrases import (
     refuse_unsupported,
     refuse_whole_time,
 )
-from kilocam.events.ask.text_format import join_words
+from kilocam.events.ask.text_format import format_camera, join_words
 from kilocam.events.ask.vocabulary import (
     CAMERA_WORDS,
     CLOTHING_WORDS,
@@ -41,29 +45,35 @@ from kilocam.events.ask.vocabulary import (
     PERSON_WORDS,
     RECORDING_WORDS,
     SOUND_VERBS,
-    SOUND_WORDS,
+    STATUS_WORDS,
 )
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.search.alert_requests import SOUND_WORDS
+from kilocam.events.search.named_cameras import (
+    CAMERA_MARK,
+    NamedPlaces,
+    as_named,
+    find_cameras,
+    unquote_names,
+)
 from kilocam.events.search.query_parser import (
     COLOURS,
     SearchQuery,
     class_of,
     correct_spelling,
+    has_meaning,
+    labels_of_class,
     normalise_characters,
     parse_query,
-    split_name,
     topic_words,
 )
 from kilocam.events.search.time_parser import NUMBERS, parse_time_expression
 
 _UUID = re.compile(r"\b[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}\b")
 _QUOTED = re.compile(r'"([^"]{1,100})"')
-_CAMERA_NUMBER = re.compile(r"\b(?:camera|cam)[ _-]?0*(\d{1,9})\b")
 _NAME_AFTER_CAMERA = re.compile(r"\bcam(?:era)?\s+'?([a-z0-9][\w-]*)")
 _ANY_CAMERA = re.compile(r"(?:\b(?:which|what|any|every|each|no|a|your|my|our)|~) cam(?:era)?\b")
 """The word after this is what the camera did, not its name; `~` replaces a camera's name."""
-_NAME_AFTER_AT = re.compile(r"(?<!\blook )(?<!\blooking )\bat (?:the )?([a-z][\w-]*)")
-_NAME_BEFORE_CAMERA = re.compile(r"\b([a-z0-9][\w-]*)'? camera\b")
 _PEAK = re.compile(
     r"\b(?:largest|highest|greatest|biggest|maximum|peak|max) (?:number|count)\b(?: of\b)?"
     r"|(?:\bat )?\b(?:most|maximum) (?=.*\bat once\b|.*\bat (?:the same|a|one) time\b)"
@@ -100,6 +110,15 @@ _ORDER_INTENTS = {
 }  # fmt: skip
 """The answer for the first or last event also names its camera."""
 _NUMBER_OF = re.compile(rf"\b(\d{{1,2}}|{'|'.join(NUMBERS)}) (?:(?:{'|'.join(COLOURS)}) )?([a-z]+)")
+_NEED_SUBJECT = (Intent.COUNT, Intent.HOW_LONG, Intent.COLOUR, Intent.WHEN, Intent.WHICH_CAMERA)
+"""Without a class, questions with these intents continue an earlier one."""
+_QUESTION_WORD = re.compile(r"\s*(?:wh(?:at|en|ere|ich|o|om|ose|y)|how)s?\b")
+_RECENT = re.compile(r"\b(?:recent(?:ly)?|new)\b")
+_OR = re.compile(
+    rf"(?:\bor|/)(?: *(?:an?|any|the|some|even|maybe|was|were|is|are|there|did|"
+    rf"{'|'.join(COLOURS)}))* *$"
+)
+"""The words between two classes of which one is enough; not those of "in or on the car"."""
 _MAX_CHOICES = 8
 """Cameras that are offered as a choice."""
 _MAX_LONE_WORDS = 3
@@ -117,6 +136,7 @@ _MENTIONED = re.compile(r"\b(?:sa(?:id|ys?)|mention\w*|talk\w*|speak\w*|spoken?|
 _RULE = re.compile(
     r"\b(?:zones?|lines?|rules?|cross\w*|enter\w*|exit\w*|left|leav\w*|inside|outside|loiter\w*)\b"
     r"|\b(?:c[ao]mes?|coming|go|goes|going|went|gone|walk\w*|r[au]n|dr[io]ve\w*) out\b"
+    r"|\b(?:gets?|getting|got|gotten) (?:out|away)\b"
 )
 _DIRECTION = re.compile(r"\b(left to right|right to left)\b")
 _SECOND_OBJECT = re.compile(rf"\band (?:an?|one) (?:(?:{'|'.join(COLOURS)}) )?([a-z]+)")
@@ -125,7 +145,7 @@ person's."""
 
 
 def parse_question(
-    text: str, *, cameras: Sequence[str], now_us: int, zone: tzinfo = UTC
+    text: str, *, cameras: Sequence[str | NamedCamera], now_us: int, zone: tzinfo = UTC
 ) -> QuestionPlan:
     """Parse a question.
 
@@ -137,11 +157,20 @@ def parse_question(
     if found := _UUID.search(asked):
         is_similar = re.search(r"\b(?:similar|like|alike|resembl\w*|same)\b", asked)
         return QuestionPlan(intent=Intent.SIMILAR if is_similar else Intent.EVENT, event=found[0])
+    named = as_named(cameras)
+    asked = unquote_names(asked, named)
     phrases = tuple(_QUOTED.findall(asked))
-    asked = correct_spelling(" ".join(_QUOTED.sub(" ", asked).split()), cameras)
-    asked = normalise_question(asked, lambda clause: _has_no_filters(clause, cameras, now_us))
-    asked, peak = _remove_peak_words(_replace_numbered_cameras(asked, cameras))
-    query = parse_query(asked, cameras=_named_cameras(asked, cameras), now_us=now_us, zone=zone)
+    places = find_cameras(" ".join(_QUOTED.sub(" ", asked).split()), named, _is_common)
+    asked = correct_spelling(places.text)
+    refuse_alert(asked)
+    asked = normalise_question(asked, lambda clause: _has_no_filters(clause, now_us))
+    asked, peak = _remove_peak_words(asked)
+    try:
+        query = parse_query(asked, cameras=(), now_us=now_us, zone=zone)
+    except InvalidEventRequest:
+        refuse_comparison(asked)
+        raise
+    query = replace(query, cameras=places.cameras)
     if query.from_us is not None and query.from_us > now_us:
         raise UnsupportedQuestion(f"That time has not come yet. {EXAMPLES}")
     if len(query.words) >= _MAX_WORDS:
@@ -153,9 +182,19 @@ def parse_question(
             f"I read English. Put words of other languages in quotation marks. {EXAMPLES}"
         )
     # Without the time, as "since monday" is understood and "since" alone is not.
-    timeless, _, _ = parse_time_expression(_replace_cameras(asked, query.cameras), now_us)
+    timeless, _, _ = parse_time_expression(asked, now_us, zone)
     refuse_unsupported(timeless)
-    plan = _plan(asked, query, phrases, cameras)
+    _refuse_unknown_camera(_ANY_CAMERA.sub(CAMERA_MARK, asked), query.words, named)
+    plan = replace(
+        _plan(asked, query, phrases), places=_place_names(places), place_words=places.words
+    )
+    if plan.intent not in _FOOTAGE_INTENTS and not (plan.labels or plan.text or plan.looks):
+        refuse_fragment(timeless, needs_subject=plan.intent in _NEED_SUBJECT and not peak)
+    return _apply_moment(plan, asked, now_us, peak=peak)
+
+
+def _apply_moment(plan: QuestionPlan, asked: str, now_us: int, *, peak: bool) -> QuestionPlan:
+    """Apply "at once" and "now"."""
     if peak and plan.intent not in _FOOTAGE_INTENTS:
         plan = replace(plan, intent=Intent.PEAK)
     if plan.from_us is None and plan.intent not in _FOOTAGE_INTENTS and _NOW.search(asked):
@@ -165,13 +204,22 @@ def parse_question(
     return plan
 
 
-def _has_no_filters(clause: str, cameras: Sequence[str], now_us: int) -> bool:
+def _is_common(name: str) -> bool:
+    """Whether a camera's name consists of words with a meaning in questions."""
+    return has_meaning(name, COMMON_WORDS)
+
+
+def _place_names(places: NamedPlaces) -> tuple[str, ...]:
+    return (*places.single_cameras, *(f"the {group} cameras" for group in places.groups))
+
+
+def _has_no_filters(clause: str, now_us: int) -> bool:
     """Whether a clause names no class, camera, time or colour."""
     try:
-        query = parse_query(clause, cameras=_named_cameras(clause, cameras), now_us=now_us)
+        query = parse_query(clause, cameras=(), now_us=now_us)
     except InvalidEventRequest:
         return False
-    return not query.has_filters and not COLOURS & set(query.words)
+    return not query.has_filters and CAMERA_MARK not in clause and not COLOURS & set(query.words)
 
 
 def _remove_peak_words(asked: str) -> tuple[str, bool]:
@@ -182,14 +230,12 @@ def _remove_peak_words(asked: str) -> tuple[str, bool]:
     return rest, rest != asked
 
 
-def _plan(
-    asked: str, query: SearchQuery, phrases: tuple[str, ...], cameras: Sequence[str]
-) -> QuestionPlan:
+def _plan(bare: str, query: SearchQuery, phrases: tuple[str, ...]) -> QuestionPlan:
     words = query.words
-    bare = _replace_cameras(asked, query.cameras)
-    _refuse_unknown_camera(_ANY_CAMERA.sub("~", bare), words, cameras)
     labels = _correct_labels(query, bare, phrases)
-    is_about_sound = SOUND_WORDS & set(words) or ("hear" in bare and set(words) - IGNORED_WORDS)
+    is_about_sound = SOUND_WORDS & set(words) or (
+        re.search(r"\bhear(?:d|s|ing)?\b", bare) and set(words) - IGNORED_WORDS
+    )
     if is_about_sound and not _MENTIONED.search(bare):
         labels, words = (), tuple(word for word in words if word not in SOUND_VERBS)
     things = set(labels) - TEXT_CLASSES
@@ -214,7 +260,7 @@ def _plan(
         refuse_whole_time(bare)
         if "speech" in labels:
             refuse_speaker(bare, left)
-        refuse_pronouns(bare, labels, nothing=not (labels or left or phrases or colours))
+        refuse_pronouns(bare, labels, nothing=not (labels or left or phrases))
         if left and not (labels or phrases or is_about_sound or colours or rules):
             refuse_state(bare)
     if things and any(many in left and class_of(of) for many, of in _NUMBER_OF.findall(bare)):
@@ -225,6 +271,8 @@ def _plan(
     return QuestionPlan(
         intent=intent,
         labels=labels,
+        class_words=query.class_words,
+        together=_needed_together(bare, labels) if intent is Intent.ANY else (),
         cameras=query.cameras,
         from_us=query.from_us,
         to_us=query.to_us,
@@ -238,10 +286,29 @@ def _plan(
         direction="_".join(way[0].split()) if (way := _DIRECTION.search(bare)) else "",
         one=bool(colours and _ONE_PERSON.search(bare)),
         newest=intent in _OF_LAST_EVENT and "last" in query.words,
+        newest_first=query.from_us is not None and bool(_RECENT.search(bare)),
         present=query.from_us is None
         and intent in _MAY_BE_PRESENT
         and bool(_PRESENT_TENSE.search(bare)),
     )
+
+
+def _needed_together(bare: str, labels: tuple[str, ...]) -> tuple[tuple[str, ...], ...]:
+    """Return the labels of each thing, if there are several that "or" does not join."""
+    things: list[set[str]] = []
+    end = 0
+    for word in re.finditer(r"[a-z'-]+", bare):
+        kind = class_of(word[0])
+        named = set(labels).intersection((kind, *labels_of_class(kind))) if kind else set()
+        if not named:
+            continue
+        between, end = bare[end : word.start()], word.end()
+        is_listed = between.strip(" an") == "," and " or " in bare[end:]
+        if things and (is_listed or _OR.search(between)):
+            things[-1] |= named
+        elif named not in things:
+            things.append(named)
+    return tuple(tuple(sorted(each)) for each in things) if len(things) > 1 else ()
 
 
 def _correct_labels(query: SearchQuery, bare: str, phrases: tuple[str, ...]) -> tuple[str, ...]:
@@ -298,7 +365,7 @@ def _intent(
         return Intent.LAST if "last" in query.words else Intent.QUOTE
     if asked is Intent.SUMMARY and left and not something:
         asked = None  # such as "what is the meaning of life"
-    if asked is None and re.match(r"\s*(?:wh|how)", bare):
+    if asked is None and _QUESTION_WORD.match(bare):
         raise UnsupportedQuestion(f"I don't understand the question. {EXAMPLES}")
     if asked in (None, *_MAY_MEAN_LAST) and "last" in query.words:
         return Intent.LAST
@@ -314,6 +381,8 @@ def _intent(
 def _footage_intent(bare: str, query: SearchQuery, states: frozenset[str]) -> Intent | None:
     """Return the intent of a question about cameras and footage; None if it is about events."""
     of_cameras = bool(re.search(r"\bcam(?:era)?s?\b", bare))
+    if states & STATUS_WORDS:
+        return Intent.CAMERAS if query.from_us is None else Intent.COVERAGE
     if states and (of_cameras or query.cameras or states & OUTAGE_WORDS or "footage" in states):
         now = states & CAMERA_WORDS and query.from_us is None
         listing = re.match(r"\s*(?:which|what|how many|list|show|are|is)\b", bare)
@@ -325,65 +394,14 @@ def _footage_intent(bare: str, query: SearchQuery, states: frozenset[str]) -> In
     return Intent.CAMERAS if listed and not seeing and not query.cameras else None
 
 
-def _replace_cameras(asked: str, cameras: Sequence[str]) -> str:
-    """Replace the names of cameras, so that their words do not count as a part of the question."""
-    for camera in cameras:
-        parts = [re.escape(part) for part in split_name(camera)]
-        asked = re.sub(rf"(?<![a-z0-9]){'[-_ ]+'.join(parts)}(?![a-z0-9])", "~", asked, count=1)
-    return asked
-
-
-def _replace_numbered_cameras(asked: str, cameras: Sequence[str]) -> str:
-    """Replace "camera 12" by the id of the only camera that it can mean, such as `cam-12`."""
-
-    def named(found: re.Match[str]) -> str:
-        pattern = re.compile(rf"(?:camera|cam)?[-_]?0*{found[1]}")
-        fitting = [each for each in cameras if pattern.fullmatch(each)]
-        return fitting[0] if len(fitting) == 1 else found[0]
-
-    return _CAMERA_NUMBER.sub(named, asked)
-
-
-def _named_cameras(asked: str, cameras: Sequence[str]) -> list[str]:
-    """Return the cameras that the question names.
-
-    A camera's name may be a common word ("people", "how", "yesterday", "red"). Then it counts only
-    next to the word "camera", or after "at" if it is no time ("at talk", not "at night"). So a
-    camera's name cannot change other questions.
-    """
-    padded = f" {re.sub('[^a-z0-9]+', ' ', asked)} "
-    names_by_position = {*_NAME_AFTER_CAMERA.findall(asked), *_NAME_BEFORE_CAMERA.findall(asked)}
-    names_by_position |= {name for name in _NAME_AFTER_AT.findall(asked) if not _is_time(name)}
-    return [
-        camera
-        for camera in cameras
-        if f" {' '.join(split_name(camera))} " in padded
-        and (camera in names_by_position or not _is_common_word(camera))
-    ]
-
-
-def _is_time(name: str) -> bool:
-    try:
-        return parse_time_expression(f"at {name}", 0)[1:] != (None, None)
-    except InvalidEventRequest:
-        return True
-
-
-def _is_common_word(camera: str) -> bool:
-    """Whether a camera's name consists of words with a meaning in questions."""
-    parts = split_name(camera)
-    try:
-        query = parse_query(" ".join(parts), cameras=(), now_us=0)
-    except InvalidEventRequest:
-        return len(parts) == 1  # "night" is a time, "night-yard" is not
-    return all(word in COMMON_WORDS for word in query.words)
-
-
-def _refuse_unknown_camera(asked: str, words: Sequence[str], cameras: Sequence[str]) -> None:
+def _refuse_unknown_camera(
+    asked: str, words: Sequence[str], cameras: Sequence[NamedCamera]
+) -> None:
     for name in _NAME_AFTER_CAMERA.findall(asked):
         if name in words and name not in COMMON_WORDS:
-            similar = difflib.get_close_matches(name, cameras, n=_MAX_CHOICES, cutoff=0)
-            shown = sorted(similar, key=cameras.index)
+            names = [format_camera(each.id) for each in cameras]
+            similar = difflib.get_close_matches(name, names, n=_MAX_CHOICES, cutoff=0)
+            shown = sorted(similar, key=names.index)
             rest = len(cameras) - len(shown)
             options = [*shown, *([f"one of {rest} others"] if rest else [])]
             raise UnknownCameraQuestion(

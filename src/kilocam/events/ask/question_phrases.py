@@ -7,8 +7,15 @@ only a part of some questions, which may be wrong.
 import re
 from collections.abc import Callable, Sequence
 
-from kilocam.events.ask.plan import EXAMPLES, TEXT_CLASSES, IdentityQuestion, UnsupportedQuestion
-from kilocam.events.search.query_parser import class_of
+from kilocam.events.ask.plan import (
+    EXAMPLES,
+    TEXT_CLASSES,
+    IdentityQuestion,
+    ImpossibleQuestion,
+    UnsupportedQuestion,
+)
+from kilocam.events.search.alert_requests import asks_for_alert
+from kilocam.events.search.query_parser import COLOURS, class_of
 from kilocam.events.search.time_parser import NUMBERS
 
 _NUMBER = re.compile(
@@ -37,7 +44,7 @@ _CAMERA_STATE = re.compile(
     r"(?: (?:is|are|still|all|turned|switched|gone))* (on|ok|okay|fine|off)\W*$"
 )
 _VAGUE_NUMBER = r"(?:no|many|(?:a )?lots? of|(?:a )?few|several|enough)"
-_PLACE = r"((?:the |my |our )?[\w-]+(?: [\w-]+)?)"
+_PLACE = r"((?:the |my |our )?[\w~-]+(?: [\w-]+)?)"
 _HOW_MUCH = re.compile(r"\bhow much (\w+)")
 _REPLACEMENTS = tuple(
     (re.compile(pattern), plain)
@@ -45,9 +52,16 @@ _REPLACEMENTS = tuple(
         (r"\b(people|persons?|(?:wo)?m[ae]n|kids?|child(?:ren)?|\w+(?:body|one)|those|all) who\b",
          r"\1"),
         (rf"\b(?:the )?(?:last|latest|newest) (?!one\b)(?:\d+|few|couple of|{'|'.join(NUMBERS)}) "
-         r"(?!(?:\w+ ){0,3}(?:second|sec|minute|min|hour|hr|h|day|week|month)s?\b)", ""),
+         r"(?!(?:\w+ ){0,3}(?:second|sec|minute|min|hour|hr|h|day|week|month)s?\b)", "recent "),
+        (r"\b(?:(?:short|quick|brief) )?(?:recap|run-?down|round-?up|digest|briefing|highlights)\b"
+         r"|^(?:please )?(?:sum up|catch (?:me|us) up|fill (?:me|us) in)\b"
+         r"|^(?:please )?(?:update|brief) (?:me|us)\b"
+         r"|^what (?:did|have) (?:i|we) miss(?:ed)?\b"
+         r"|(?:^|\b(?:an?|the) )(?:(?:short|quick|daily) )?(?:report|update|review)"
+         r"(?= (?:of|on|for|about)\b)", "summary"),
+        (r"^how (?:is|are) (?=.*(?:\bcam(?:era)?s?\b|~))(.+?)(?: doing)?\W*$", r"status of \1"),
+        (r"\bsystem(?= (?:status|health)\b)|(?<=status of the )system\b", "cameras"),
         (r"\bjust now\b|\b(?:just )?a (?:moment|minute) ago\b", "in the last 5 minutes"),
-        (r"\bin front of\b", "at"),
         (r"\b(?:movements?|motion)\b", "people, vehicles or animals"),
         (r"^when did (.+?) (?:leave|disappear|go away)\b", r"when was \1 last seen"),
         (r"^(when did .+?) (?:stop|finish) (?=\w+ing\b)", r"\1 last "),
@@ -105,6 +119,31 @@ def _replace_state(found: re.Match[str]) -> str:
 
 _WHO = "I can't tell who somebody is"
 _NO_STATES = "I can't tell how things are, only what was seen, read and heard"
+_NO_ALERT = (
+    "I only answer questions about the past, so no alert was made. For an alert, search for what "
+    "you wait for, such as 'person at gate', and choose 'Alert me'"
+)
+_NO_MEMORY = "I don't remember earlier questions, so please ask in full"
+_NO_COMPARISON = "I can't compare counts or times"
+_COMPARISON = re.compile(
+    r"\b(?:more|fewer|less|busier|quieter)\b.*\bthan\b|\bas (?:many|much|busy)\b.*\bas\b"
+    r"|\bcompar|\bversus\b|\bvs\b|\bdifference\b"
+)
+_FOLLOW_UP = re.compile(
+    r"^\s*(?:(?:ok|okay|so|now|but|well),? )?(?:(?:what|how) about|and|then|also|same|only|just the"
+    r"|now (?:the|for|at|in|only|just)|what of)\b"
+    r"|\bof (?:them|these|those)\b|\b(?:next(?! to)|previous)\b"
+    r"|^(?:is|are|was|were) (?:this|that|these|those)\b(?! cam)"
+    r"|\b(?:tell|show|give) (?:me|us) more\b|\bmore (?:about|details?|of|like)\b"
+    r"|^\s*(?:any|show) (?:more|others?)\W*$|\b(?:that|this|these|those|other) ones?\b"
+)
+_POINTER = re.compile(rf"\b(?:that|this|these|those) (?:(?:{'|'.join(COLOURS)}) )?([a-z]+)")
+_SUBJECT = re.compile(r"\b(?:events?|objects?|\w*things?|activit\w+|c[ao]me|visit\w*|pass\w*)\b")
+_FRAGMENT = re.compile(
+    r"^\s*(?:at|in|on|for|by|near) .*\?\s*$|\bones?\b|\b(?:that|this|these|those)\W*$"
+    r"|\bthe (?:clip|video|picture)\W*$"
+)
+"""Without a class, these continue a question: "in the yard?", "the white ones"."""
 _RELATION = "I can't connect two things in one question, or leave one out"
 _UNSUPPORTED = (
     (r"\bwho(?:se|m)?\b|\bface|recogni[sz]|\bname of\b|'s name\b",
@@ -126,7 +165,7 @@ _UNSUPPORTED = (
      "I can only answer questions, not change, send or switch anything"),
     (r"^(?:when|did) (?!.*\b(?:did|was|were|had)\b).*"
      r"\b(?:comes|arrives|appears|shows|enters|leaves|passes)\b",
-     "I can't tell what will come. Search for it and choose 'Alert me'"),
+     _NO_ALERT),
     (r"\bwill\b|\bgoing to\b|\bpredict|\bforecast|\bexpect", "I can't tell what will happen"),
     (r"\bhow (?:fast|tall|old|heavy|big|large|far|much (?:money|is|does))\b",
      "I can't measure that"),
@@ -134,10 +173,7 @@ _UNSUPPORTED = (
      r"day|week)\b|\beach (?:hour|day)\b|\bmost (?!recent)|\bmaximum\b|\bpeak\b|"
      r"\bbusy\b|\bquiet\w*\b|\bempty\b|\b(?:group|couple|pair) of\b|\bseveral\b|"
      r"\bcompare|\bmore \w+ than\b|\bfewer\b|\bpercent|\bdifference\b",
-     "I can't compare counts or times"),
-    (r"^(?:and|then)\b|\bof (?:them|these|those)\b|\b(?:next|previous)\b"
-     r"|^(?:is|are|was|were) (?:this|that|these|those)\b(?! cam)",
-     "I don't remember earlier questions, so please ask in full"),
+     _NO_COMPARISON),
     (r"^(?:is|are|was|were)\b.*\b(?:all ?right|okay|ok|fine|safe|in order)\b", _NO_STATES),
     (r"\bfirst\b.*\blast\b|\blast\b.*\bfirst\b"
      r"|^\s*(how \w+|when|where|which|what)\b.*\band (?!\1)(?:how|when|where|which|what|why)\b",
@@ -183,9 +219,33 @@ def refuse_unsupported(timeless: str) -> None:
     Args:
         timeless: the question without its time, with `~` for each camera.
     """
+    points_back = any(
+        class_of(word) and not word.endswith(("one", "body")) for word in _POINTER.findall(timeless)
+    )  # "that car"
+    if _FOLLOW_UP.search(timeless) or (points_back and not re.search(r"\bwho\b", timeless)):
+        raise ImpossibleQuestion(f"{_NO_MEMORY}. {EXAMPLES}")
+    errors = {_WHO: IdentityQuestion, _NO_ALERT: ImpossibleQuestion}
     for pattern, why in _UNSUPPORTED:
         if re.search(pattern, timeless):
-            raise (IdentityQuestion if why is _WHO else UnsupportedQuestion)(f"{why}. {EXAMPLES}")
+            raise errors.get(why, UnsupportedQuestion)(f"{why}. {EXAMPLES}")
+
+
+def refuse_alert(question: str) -> None:
+    """Refuse "tell me when somebody comes": events of the past would look like a promise."""
+    if asks_for_alert(_GREETING.sub("", question)):
+        raise ImpossibleQuestion(f"{_NO_ALERT}. {EXAMPLES}")
+
+
+def refuse_comparison(question: str) -> None:
+    """Refuse "more cars today than yesterday?" for what it asks, not for its second time."""
+    if _COMPARISON.search(question):
+        raise UnsupportedQuestion(f"{_NO_COMPARISON}. Ask for each count by itself. {EXAMPLES}")
+
+
+def refuse_fragment(timeless: str, *, needs_subject: bool) -> None:
+    """Refuse "how many yesterday?", which names nothing to look for: it continues a question."""
+    if _FRAGMENT.search(timeless) or (needs_subject and not _SUBJECT.search(timeless)):
+        raise ImpossibleQuestion(f"{_NO_MEMORY}. {EXAMPLES}")
 
 
 def refuse_speaker(bare: str, words: Sequence[str]) -> None:
@@ -235,7 +295,7 @@ def refuse_pronouns(bare: str, labels: Sequence[str], *, nothing: bool) -> None:
         else None
     )
     if pronoun:
-        raise UnsupportedQuestion(
+        raise ImpossibleQuestion(
             f"I don't remember earlier questions, so please name what you mean by {pronoun[0]!r}. "
             f"{EXAMPLES}"
         )

@@ -14,7 +14,7 @@ from kilocam.events.ask.coverage import (
     is_complete,
 )
 from kilocam.events.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
-from kilocam.events.ask.text_format import format_period, join_words
+from kilocam.events.ask.text_format import format_camera, format_period, join_words
 from kilocam.events.ask.types import CameraCoverage
 from kilocam.events.search.query_parser import split_name
 from kilocam.events.types import Event
@@ -38,6 +38,9 @@ async def find_rule(
     rules = [rule for camera in cameras[:MAX_CAMERAS] for rule in await _fetch_rules(data, camera)]
     words = set(plan.words)
     matching = [rule for rule in rules if set(split_name(rule.name)) <= words]
+    if not matching:  # "front lawn", where "Front" is also a camera or a group
+        parts = ((rule, set(split_name(rule.name)) - plan.place_words) for rule in rules)
+        matching = [rule for rule, rest in parts if rest and rest <= words]
     if not matching and plan.rules:
         lines = [rule for rule in rules if rule.kind == "line"]
         crossed = any(re.fullmatch(r"lines?|cross\w*", word) for word in words)
@@ -60,7 +63,7 @@ async def find_rule(
     if plan.intent not in _SUPPORTED_INTENTS or len(matching) > 1:
         raise UnsupportedQuestion(
             f"of the rule {rule.name!r} I only tell how often it found something, for one "
-            f"camera: 'how many people crossed {rule.name} at {rule.camera} today?'"
+            f"camera: 'how many people crossed {rule.name} at {format_camera(rule.camera)} today?'"
         )
     return plan, (), rule
 
@@ -101,7 +104,7 @@ async def answer_rule(
     what = " or ".join(plan.class_names) or "anything"
     text = (
         f"{least}{sum(each.hits for each in counts)} at the {rule.kind} {rule.name} of "
-        f"{rule.camera} by {what} {format_period(from_us, to_us, now_us)}"
+        f"{format_camera(rule.camera)} by {what} {format_period(from_us, to_us, now_us)}"
         f"{' (' + '; '.join(parts) + ')' if parts else ''}."
     )
     if not is_covered:
@@ -125,7 +128,7 @@ def _is_part_of(rule: CameraRule, other: CameraRule) -> bool:
 
 
 def _unknown_rule_text(rules: Sequence[CameraRule]) -> str:
-    shown = [f"{rule.name} ({rule.kind}) at {rule.camera}" for rule in rules[:12]]
+    shown = [f"{rule.name} ({rule.kind}) at {format_camera(rule.camera)}" for rule in rules[:12]]
     rules_text = (
         f"there are {join_words(shown)}" if shown else "no camera that was asked for has one"
     )

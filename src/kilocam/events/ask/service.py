@@ -1,7 +1,8 @@
 """Answers a question: built-in planner first, then a language model if there is one.
 
-The planner's result is the standard for the model's answer, and the answer if the model fails. If
-the planner cannot distinguish events, a vision-language model may see their pictures.
+A question that the planner understands fully needs no model. Otherwise its result is the standard
+for the model's answer, and the answer if the model fails. If the planner cannot distinguish events,
+a vision-language model may see their pictures.
 """
 
 import asyncio
@@ -25,12 +26,13 @@ from kilocam.events.ask.llm_agent import MAX_TOOL_CALLS, ChatModel, LlmAgent
 from kilocam.events.ask.plan import (
     EXAMPLES,
     IdentityQuestion,
+    ImpossibleQuestion,
     Intent,
     QuestionPlan,
     UnsupportedQuestion,
 )
 from kilocam.events.ask.planner import DAY_US, QuestionPlanner, refusal_reply
-from kilocam.events.ask.text_format import use_timezone
+from kilocam.events.ask.text_format import use_camera_names, use_timezone
 from kilocam.events.ask.types import Reply, ReportStep, Step
 from kilocam.events.ask.visual_check import VisionModel, VisualCheck, tokens_per_question
 from kilocam.events.errors import InvalidEventRequest
@@ -69,7 +71,7 @@ class AskService:
 
     Args:
         model: a language model; None for the built-in planner alone.
-        clock, zone: define what "today" is.
+        clock, zone: define what "today" is, unless a question has a zone of its own.
         limit_s, model_s: seconds for the whole answer, and for the model's part.
         hearing_s: seconds between checks whether late sound is analysed.
     """
@@ -89,22 +91,35 @@ class AskService:
         self.zone = zone
         self._limit_s, self._model_s, self._audio_retry_s = limit_s, model_s, hearing_s
 
-    async def ask(self, question: str, open_data: OpenData, report_step: ReportStep) -> Reply:
+    async def ask(
+        self,
+        question: str,
+        open_data: OpenData,
+        report_step: ReportStep,
+        zone: tzinfo | None = None,
+    ) -> Reply:
         """Return the answer, or the reason why there is none; `report_step` gets each step.
 
         Raises:
             ToolRefused: data could not be read, or the caller may not see it.
         """
-        now_us = self._clock.wall_us()
+        now_us, zone = self._clock.wall_us(), zone or self.zone
 
         def report_and_trace(step: Step) -> None:
             add_span_event("step", {"kilocam.step": step.did})
             report_step(step)
 
         try:
-            with use_timezone(self.zone, now_us), child_span("answer question"):
+            with use_timezone(zone, now_us), child_span("answer question"):
                 async with asyncio.timeout(self._limit_s):
-                    return await self._answer(question, open_data, report_and_trace, now_us)
+                    data = open_data(report_and_trace, MAX_READS)
+                    cameras = await data.cameras()
+                    planner = QuestionPlanner(
+                        data, cameras, report_and_trace,
+                        now_us=now_us, zone=zone, audio_retry_s=self._audio_retry_s,
+                    )  # fmt: skip
+                    with use_camera_names(cameras):
+                        return await self._answer(question, planner, open_data, report_and_trace)
         except TimeoutError:
             return refusal_reply(InvalidEventRequest(_TOO_LONG), hint=False)
         except TooManyCalls as error:
@@ -113,20 +128,19 @@ class AskService:
             )
 
     async def _answer(
-        self, question: str, open_data: OpenData, report_step: ReportStep, now_us: int
+        self, question: str, planner: QuestionPlanner, open_data: OpenData, report_step: ReportStep
     ) -> Reply:
-        planner = QuestionPlanner(
-            open_data(report_step, MAX_READS), report_step, now_us, self.zone, self._audio_retry_s
-        )
         plan: QuestionPlan | None = None
         try:
-            plan = await planner.parse(question)
+            plan = planner.parse(question)
             reply = await planner.answer(plan)
         except IdentityQuestion as error:
             reply = await planner.show_people(question, error)
         except UnsupportedQuestion as error:
             report_step(Step(did="read", came="the built-in planner cannot answer this"))
             reply = refusal_reply(error)
+            if isinstance(error, ImpossibleQuestion):
+                return reply
         except InvalidEventRequest as error:
             reply = refusal_reply(error)
         except ToolRefused as error:
@@ -148,8 +162,11 @@ class AskService:
             if visual_reply is not None:
                 return visual_reply
             model = replace(model, most_tokens=model.most_tokens - visual_check.tokens)
+        if plan and not reply.refused and (plan.is_fully_understood or plan.together):
+            return reply  # no operation tells a model whether things were together
         model_question = _ModelQuestion(
-            question=question, now_us=now_us, deadline_s=deadline_s, names=planner.names,
+            question=question, now_us=planner.now_us, zone=planner.zone, deadline_s=deadline_s,
+            names=planner.names,
             expected=_expected_answer(plan, reply, planner),
         )  # fmt: skip
         return await self._answer_by_model(model, model_question, reply, open_data, report_step)
@@ -167,7 +184,7 @@ class AskService:
             open_data(report_step, MAX_TOOL_CALLS),
             report_step,
             model.most_tokens,
-            self.zone,
+            model_question.zone,
         )
         try:
             async with asyncio.timeout_at(model_question.deadline_s):
@@ -211,6 +228,7 @@ class _ModelQuestion:
 
     question: str
     now_us: int
+    zone: tzinfo
     deadline_s: float
     """Deadline, by the clock of the event loop."""
     names: Sequence[str]
@@ -221,17 +239,12 @@ class _ModelQuestion:
 def _expected_answer(
     plan: QuestionPlan | None, reply: Reply, planner: QuestionPlanner
 ) -> ExpectedAnswer | None:
-    """Return the planner's result for checks; None if it did not understand every word."""
-    if (
-        plan is None
-        or reply.refused
-        or not plan.is_fully_understood
-        or plan.intent not in _CHECKED_INTENTS
-    ):
+    """Return the planner's result for checks; None if it found none."""
+    if plan is None or reply.refused or plan.intent not in _CHECKED_INTENTS:
         return None
     if planner.found is None or not planner.found.has_all:
         return None
-    return ExpectedAnswer(plan=plan, found=tuple(planner.found.events))
+    return ExpectedAnswer(plan=planner.found.plan, found=tuple(planner.found.events))
 
 
 async def _add_coverage(reply: Reply, model_question: _ModelQuestion, data: CallerData) -> Reply:

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from kilocam.events.ask.answer_text import PlanResult, describe_classes, describe_matches, quote
 from kilocam.events.ask.caller_data import CallerData, ToolRefused
 from kilocam.events.ask.plan import Intent, QuestionPlan
-from kilocam.events.ask.text_format import format_clock, join_words
+from kilocam.events.ask.text_format import format_camera, format_clock, join_words
 from kilocam.events.ask.vocabulary import CLOTHING_WORDS
 from kilocam.events.search.query_parser import COLOURS, CYCLIST, labels_of_class
 from kilocam.events.types import Event, EventFilter, SearchResult
@@ -27,9 +27,10 @@ def describe_unmatched_words(others: PlanResult, words: Sequence[str]) -> str:
         words: words that are no class, colour, camera or time.
     """
     words_text, count = join_words([quote(each) for each in words], "or"), len(others.events)
+    mentions = "has all of your words" if others.plan.labels or len(words) > 1 else "mentions it"
     return (
-        f"I can't recognise {words_text}, and no sign, speech or caption mentions it. Without it I "
-        f"found {describe_matches(others, count)}."
+        f"I can't recognise {words_text}, and no sign, speech or caption {mentions}. Without it I "
+        f"found {'' if others.has_all else 'at least '}{describe_matches(others, count)}."
     )
 
 
@@ -76,7 +77,8 @@ async def find_similar_spelling(data: CallerData, found: PlanResult) -> tuple[st
     if not similar:
         return "", []
     shown = [
-        f"{quote(each.text)} at {each.camera}, {format_clock(each.start_us)}" for each in similar
+        f"{quote(each.text)} at {format_camera(each.camera)}, {format_clock(each.start_us)}"
+        for each in similar
     ]
     return f" Spelt most like it: {'; '.join(shown)}.", similar
 

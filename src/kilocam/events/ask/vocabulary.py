@@ -13,8 +13,10 @@ def _words(text: str) -> frozenset[str]:
 RECORDING_WORDS = _words("""
     dark offline online outage outages gap gaps recording recorded coverage missing
     connected disconnected working alive frozen live running up down footage lose lost work worked
+    status state health healthy
 """)
 """Words for what was recorded."""
+STATUS_WORDS = _words("status state health healthy")
 OUTAGE_WORDS = _words("dark offline outage outages gap gaps coverage frozen disconnected")
 CAMERA_WORDS = _words("offline online recording connected disconnected working running")
 IGNORED_WORDS = _words("""
@@ -33,9 +35,9 @@ IGNORED_WORDS = _words("""
     remained spend spent was were here other another please kilocam hello hi thanks
     them they he she him her his their got own wear wears wearing wore worn dressed hang hanging
     hung
-    anywhere somewhere everywhere actually maybe perhaps whole entire rn one
+    anywhere somewhere everywhere actually maybe perhaps whole entire rn one ones
     catch caught capture captured film filmed pick picked record notice detect spot observe
-    different already earlier new news
+    different already earlier new news current
 """)
 """Words that do not change what is searched."""
 MOTION_WORDS = _words("""
@@ -57,13 +59,8 @@ PERSON_WORDS = _words("""
 """Words for people, whom events do not distinguish."""
 ANY_PERSON_WORDS = _words("man men guy guys")
 """Words that often mean any person."""
-SOUND_WORDS = _words("""
-    bark barks barked barking meow meowing scream screams screamed screaming gunshot gunshots siren
-    sirens alarm alarms doorbell bell horn explosion thunder fireworks knock knocked knocking crying
-""")
-"""Words for sounds: "did the dog bark?" does not ask for a picture of a dog."""
 SOUND_VERBS = _words("ring rang rung off")
-"""Verbs for some of these sounds."""
+"""Verbs for some sounds."""
 CLOTHING_WORDS = _words("""
     jacket jackets coat coats shirt shirts t-shirt hoodie hoodies jumper sweater pullover top
     trousers pants jeans shorts dress skirt suit vest hat cap hood helmet uniform glasses scarf

@@ -9,13 +9,19 @@ from uuid import UUID
 
 from kilocam.core import Clock, Span, SystemClock, now_us
 from kilocam.core.analysis_results import StageCount, TimedBox
+from kilocam.core.names import NamedCamera
 from kilocam.database import Row, TenantDatabase, Transaction, load_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.cyclists import exclude_parked_bicycles
 from kilocam.events.search.facets import Facets, count_facets
 from kilocam.events.search.phrase_search import longest_phrase, search_phrases
-from kilocam.events.search.query_parser import SearchQuery, asks_for_cyclists, parse_query
+from kilocam.events.search.query_parser import (
+    QueryContext,
+    SearchQuery,
+    asks_for_cyclists,
+    parse_query,
+)
 from kilocam.events.search.ranking import (
     earliest_event_start,
     filter_parameters,
@@ -23,6 +29,7 @@ from kilocam.events.search.ranking import (
     rank_events,
     use_custom_plans,
 )
+from kilocam.events.search.text_matches import add_text_matches, text_filter
 from kilocam.events.types import (
     ANALYSED,
     AccessFilter,
@@ -49,15 +56,17 @@ _HIDDEN_RESERVE = 100
 """Extra events that are read because the caller may not see all; this takes no longer."""
 PageStart = tuple[int | None, str | None]
 """Start and id of the event before the page."""
+_NO_CONTEXT = QueryContext()
 _RECENT_CAMERAS_US = 31 * 86_400_000_000
-"""Names of cameras are understood in a question if the camera was analysed in this time."""
+"""The id of a removed camera is understood in a question if it was analysed in this time."""
 
 
 class EventQueries:
     """Reads the events of a tenant, which is the first argument.
 
-    Days and hours in questions are those of `zone`. Every operation raises `EventsUnavailable` if
-    the database cannot be reached, and `EventsNotFound` if the tenant does not exist.
+    Days and hours in questions are those of their context, or else of `zone`. Every operation
+    raises `EventsUnavailable` if the database cannot be reached, and `EventsNotFound` if the tenant
+    does not exist.
     """
 
     def __init__(
@@ -139,6 +148,7 @@ class EventQueries:
         limit: int = 20,
         access_filter: AccessFilter[SearchMatch] | None = None,
         on_parsed: Callable[[SearchQuery, EventFilter], None] | None = None,
+        context: QueryContext = _NO_CONTEXT,
     ) -> SearchResult:
         """Return the events that match a question best; `wanted` restricts them further.
 
@@ -153,7 +163,7 @@ class EventQueries:
         access_filter = access_filter or _no_filter
         found: Sequence[SearchMatch] = ()
         async with self._for(tenant) as transaction:
-            query = await self._parse_query(transaction, tenant, text, wanted.cameras)
+            query = await self._parse_query(transaction, tenant, text, context, wanted.cameras)
             narrowed = query.narrow(wanted)
             if narrowed is not None:
                 if on_parsed:
@@ -170,10 +180,15 @@ class EventQueries:
         if narrowed is not None and not found and query.has_only_words:
             found = await access_filter(await self._find_misspelt(tenant, query, narrowed))
         best = sorted(found, key=lambda each: (-each.score, -each.event.start_us, each.event.id))
-        return SearchResult(
+        answer = SearchResult(
             found=tuple(best[:limit]), words=query.words, phrases=query.phrases, wanted=narrowed,
             names_time=query.from_us is not None,
         )  # fmt: skip
+        if in_texts := text_filter(query, wanted, answer):
+            events = await self._events(tenant, in_texts, (None, None), most)
+            matches = [SearchMatch(event=each, score=0, matched=frozenset()) for each in events]
+            return add_text_matches(answer, query, in_texts, await access_filter(matches), limit)
+        return answer
 
     async def matches_in_time_order(
         self,
@@ -208,24 +223,32 @@ class EventQueries:
             read, cursor, limit, self._with_cyclist_filter(tenant, wanted, access_filter)
         )
 
-    async def parse_query(self, tenant: str, text: str) -> SearchQuery:
+    async def parse_query(
+        self, tenant: str, text: str, context: QueryContext = _NO_CONTEXT
+    ) -> SearchQuery:
         """Return a question as a search understands it.
 
         Raises:
             InvalidEventRequest: the question has a time that cannot be read, or excludes something.
         """
         async with self._for(tenant) as transaction:
-            return await self._parse_query(transaction, tenant, text)
+            return await self._parse_query(transaction, tenant, text, context)
 
     async def facets(
-        self, tenant: str, answer: SearchResult, cameras_without_text: Sequence[str] = ()
+        self,
+        tenant: str,
+        answer: SearchResult,
+        cameras_without_text: Sequence[str] = (),
+        zone: tzinfo | None = None,
     ) -> Facets:
         """Count the events that match as well as the best result, by class, camera and so on.
 
-        OCR text of `cameras_without_text` does not count.
+        OCR text of `cameras_without_text` does not count. Hours are those of `zone`.
         """
         async with self._for(tenant) as transaction:
-            return await count_facets(transaction, tenant, answer, self._zone, cameras_without_text)
+            return await count_facets(
+                transaction, tenant, answer, zone or self._zone, cameras_without_text
+            )
 
     async def known_cameras(self, tenant: str, cameras: Collection[str]) -> frozenset[str]:
         """Return those of `cameras` that have events or analysis statistics, even if removed."""
@@ -333,17 +356,23 @@ class EventQueries:
         return filter_events
 
     async def _parse_query(
-        self, transaction: Transaction, tenant: str, text: str, only: Sequence[str] = ()
+        self,
+        transaction: Transaction,
+        tenant: str,
+        text: str,
+        context: QueryContext,
+        only: Sequence[str] = (),
     ) -> SearchQuery:
         now_us = self._clock.wall_us()
-        cameras = await self._cameras(transaction, tenant, now_us)
-        parse = partial(parse_query, text, cameras=cameras, now_us=now_us, zone=self._zone)
-        query = parse()
-        # The name of a zone on another camera is only a word.
-        if self._zone_names and (
-            zones := await self._zone_names(transaction, query.cameras or only)
-        ):
-            query = parse(zone_names=zones)
+        cameras = await self._cameras(transaction, tenant, now_us, context)
+        zone = context.zone or self._zone
+        parse = partial(parse_query, text, cameras=cameras, now_us=now_us, zone=zone)
+        if self._zone_names is None:
+            query = parse()
+        else:
+            query = parse(zone_names=await self._zone_names(transaction, only))
+            if query.zones and query.cameras:  # the name of a zone on another camera is only a word
+                query = parse(zone_names=await self._zone_names(transaction, query.cameras))
         if query.exclusion_word:
             raise InvalidEventRequest(
                 "a search finds what it names and leaves nothing out: ask without "
@@ -358,9 +387,14 @@ class EventQueries:
         words = tuple(word for word in query.words if word in known or not word.isascii())
         return replace(query, words=words)
 
-    async def _cameras(self, transaction: Transaction, tenant: str, now_us: int) -> tuple[str, ...]:
+    async def _cameras(
+        self, transaction: Transaction, tenant: str, now_us: int, context: QueryContext
+    ) -> list[NamedCamera]:
+        """Return the cameras that a question can name; the id of any other is only a word."""
         rows = await transaction.fetch(_SQL["cameras"], tenant, now_us - _RECENT_CAMERAS_US)
-        return tuple(sorted(row["camera"] for row in rows))
+        removed = {row["camera"] for row in rows} - {each.id for each in context.cameras}
+        cameras = [*context.cameras, *(NamedCamera(id=each) for each in sorted(removed))]
+        return [e for e in cameras if context.permitted is None or e.id in context.permitted]
 
     async def _find_misspelt(
         self, tenant: str, query: SearchQuery, wanted: EventFilter

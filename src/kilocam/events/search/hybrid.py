@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.events.search.event_queries import EventQueries
-from kilocam.events.search.query_parser import TEXT_AND_AUDIO_CLASSES, SearchQuery
+from kilocam.events.search.query_parser import TEXT_AND_AUDIO_CLASSES, QueryContext, SearchQuery
 from kilocam.events.search.similarity import SimilarityIndex
 from kilocam.events.types import (
     AccessFilter,
@@ -43,6 +43,7 @@ class HybridSearch:
         *,
         limit: int = 20,
         access_filter: AccessFilter[SearchMatch] | None = None,
+        context: QueryContext | None = None,
     ) -> SearchResult:
         """Return the events that match a question best, by their text and by their pictures.
 
@@ -63,7 +64,7 @@ class HybridSearch:
         try:
             answer = await self._event_queries.search(
                 tenant, text, wanted, limit=limit, access_filter=access_filter,
-                on_parsed=search_pictures,
+                on_parsed=search_pictures, context=context or QueryContext(),
             )  # fmt: skip
         except BaseException:
             if by_pictures:

@@ -1,20 +1,22 @@
 """Turns a question in English into filters and words for full-text search.
 
 "people at the gate in the last 10 minutes" becomes the class person, the camera `gate` and a time.
-`time_parser.py` reads times; words in quotation marks are phrases (`phrases.py`). Cameras, the time
-now and the site's time zone are arguments.
+`time_parser.py` reads times and `named_cameras.py` cameras; words in quotation marks are phrases
+(`phrases.py`). Cameras, the time now and the time zone are arguments.
 """
 
 import difflib
 import re
 import unicodedata
-from collections.abc import Collection, Iterable, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import UTC, tzinfo
 
+from kilocam.core.names import NamedCamera
 from kilocam.core.reported_events import ANIMAL, VEHICLE
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
+from kilocam.events.search.named_cameras import as_named, find_cameras, unquote_names
 from kilocam.events.search.time_parser import parse_time_expression, reject_unparsed_time
 from kilocam.events.types import Event, EventFilter
 
@@ -140,6 +142,18 @@ _MARKS = str.maketrans({
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class QueryContext:
+    """What the words of one caller's question refer to."""
+
+    cameras: Sequence[NamedCamera] = ()
+    """Names and groups of the cameras that the caller may see."""
+    permitted: frozenset[str] | None = None
+    """The only cameras that the caller may name; None: all."""
+    zone: tzinfo | None = None
+    """The time zone of typed times; None: that of `EventQueries`."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class SearchQuery:
     """A question as filters and words."""
 
@@ -152,6 +166,8 @@ class SearchQuery:
     """OCR text or transcripts must contain each phrase."""
     words: tuple[str, ...] = ()
     """All other words."""
+    class_words: tuple[str, ...] = field(default=(), compare=False)
+    """The words that `labels` stand for, as they were written."""
 
     @property
     def has_filters(self) -> bool:
@@ -264,7 +280,7 @@ def matches_filter(wanted: EventFilter, event: Event) -> bool:
 def parse_query(
     text: str,
     *,
-    cameras: Sequence[str],
+    cameras: Sequence[str | NamedCamera],
     now_us: int,
     zone: tzinfo = UTC,
     zone_names: Sequence[str] = (),
@@ -274,13 +290,15 @@ def parse_query(
     Raises:
         InvalidEventRequest: it names a day that does not exist, or a time that cannot be read.
     """
-    unquoted, phrases = extract_phrases(normalise_characters(text[:_MAX_TEXT_LENGTH]).lower())
-    zones, unquoted = _extract_zones(unquoted, zone_names, cameras)
-    plain = _hyphenate_camera_names(correct_spelling(unquoted, cameras), cameras)
-    rest, from_us, to_us = parse_time_expression(plain, now_us, zone)
+    named = as_named(cameras)
+    plain = normalise_characters(text[:_MAX_TEXT_LENGTH]).lower()
+    unquoted, phrases = extract_phrases(unquote_names(plain, named))
+    zones, unquoted = _extract_zones(unquoted, zone_names, named)
+    places = find_cameras(unquoted, named, has_meaning)
+    rest, from_us, to_us = parse_time_expression(correct_spelling(places.text), now_us, zone)
     words = _words(rest)
-    named_cameras, words = _extract_cameras(words, cameras)
     labels: dict[str, None] = {}
+    class_words: dict[str, None] = {}
     search_words: dict[str, None] = {}
     text_classes = {class_of(word) for word in words} & set(TEXT_AND_AUDIO_CLASSES)
     topics = topic_words(rest) if text_classes else ()
@@ -298,18 +316,35 @@ def parse_query(
             continue  # "someone said" does not ask for a person in the picture
         elif known is not None:
             labels.update(dict.fromkeys(CLASS_GROUPS.get(known, (known,))))
+            class_words[word] = None
         elif word not in _STOP:
             search_words[_SPELLINGS.get(word, word)] = None
     reject_unparsed_time(search_words)
     return SearchQuery(
         labels=tuple(labels),
-        cameras=tuple(named_cameras),
+        cameras=places.cameras,
         zones=zones,
         from_us=from_us,
         to_us=to_us,
         phrases=phrases,
         words=tuple(search_words)[:_MAX_WORDS],
+        class_words=tuple(class_words)[:_MAX_WORDS],
     )
+
+
+def has_meaning(name: str, common_words: frozenset[str] = COLOURS) -> bool:
+    """Whether a name consists only of classes, a time, stop words and `common_words`."""
+    try:
+        query = parse_query(name, cameras=(), now_us=_ANY_TIME_US)
+    except InvalidEventRequest:
+        return " " not in name  # "night" is a time, "night yard" is not
+    return common_words.issuperset(query.words)
+
+
+def names_any(text: str, cameras: Sequence[NamedCamera], ids: frozenset[str]) -> bool:
+    """Whether a question names one of the cameras with these ids."""
+    plain = unquote_names(normalise_characters(text).lower(), cameras)
+    return not ids.isdisjoint(find_cameras(extract_phrases(plain)[0], cameras, has_meaning).cameras)
 
 
 def _words(text: str) -> list[str]:
@@ -323,7 +358,7 @@ def topic_words(text: str) -> frozenset[str]:
 
 
 def _extract_zones(
-    text: str, names: Sequence[str], cameras: Sequence[str]
+    text: str, names: Sequence[str], cameras: Sequence[NamedCamera]
 ) -> tuple[tuple[str, ...], str]:
     """The zones in "on the lawn" or "in zone lawn", and the text without them.
 
@@ -342,7 +377,7 @@ def _extract_zones(
     return tuple(found), text
 
 
-def _has_other_meaning(name: str, cameras: Sequence[str]) -> bool:
+def _has_other_meaning(name: str, cameras: Sequence[NamedCamera]) -> bool:
     if name in COLOURS or name.isdigit():
         return True
     try:
@@ -350,31 +385,6 @@ def _has_other_meaning(name: str, cameras: Sequence[str]) -> bool:
     except InvalidEventRequest:
         return True
     return alone.has_filters
-
-
-def _hyphenate_camera_names(text: str, cameras: Sequence[str]) -> str:
-    """Write names of cameras in one word: "night yard" is `night-yard`, not a time."""
-    for camera in sorted(cameras, key=len, reverse=True):
-        parts = split_name(camera)
-        if len(parts) > 1 and all(part in text for part in parts):
-            text = re.sub(rf"(?<![\w-]){' +'.join(parts)}(?![\w-])", camera, text)
-    return text
-
-
-def _extract_cameras(words: list[str], cameras: Sequence[str]) -> tuple[list[str], list[str]]:
-    """Return the cameras that are named, in one word or several, and the other words."""
-    named: list[str] = []
-    for camera in sorted(cameras, key=lambda each: (-len(each), each)):
-        parts = split_name(camera)
-        for spelling in ([camera], parts):
-            at = next(
-                (i for i in range(len(words)) if words[i : i + len(spelling)] == spelling), -1
-            )
-            if at >= 0 and spelling:
-                named.append(camera)
-                words = words[:at] + words[at + len(spelling) :]
-                break
-    return named, words
 
 
 def class_of(word: str) -> str | None:
@@ -417,13 +427,12 @@ def split_name(name: str) -> list[str]:
     return [part for part in name.replace("_", "-").split("-") if part]
 
 
-def correct_spelling(text: str, names: Collection[str]) -> str:
-    """Correct a question in lower case; parts of the cameras' `names` stay as they are."""
-    name_parts = {part for name in names for part in split_name(name)}
+def correct_spelling(text: str) -> str:
+    """Correct a question in lower case."""
 
     def correct(found: re.Match[str]) -> str:
         word = found[0]
-        if word in name_parts or word.removesuffix("s") in _TIME_WORDS:
+        if word.removesuffix("s") in _TIME_WORDS:
             return word  # "mornings" does not mean one morning
         if word in _ABBREVIATIONS or len(word) < _MIN_CORRECTED_LENGTH:
             return _ABBREVIATIONS.get(word, word)

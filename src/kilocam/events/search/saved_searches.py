@@ -4,18 +4,33 @@ Nothing runs in the background. Each read of alerts first searches the events th
 last read. So no alert is lost, and each event gives at most one alert for each search.
 """
 
-from collections.abc import AsyncIterator
+import re
+from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from uuid import UUID
 
 from kilocam.core import Clock, SystemClock
+from kilocam.core.names import NamedCamera
 from kilocam.core.reported_events import FAULT_LABELS
-from kilocam.database import TenantDatabase, Transaction, delete_in_batches, load_queries
+from kilocam.database import Row, TenantDatabase, Transaction, delete_in_batches, load_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
+from kilocam.events.search.alert_requests import (
+    alert_condition,
+    check_alert,
+    mend_words,
+    plain_condition,
+    without_fillers,
+)
 from kilocam.events.search.cyclists import find_ridden
 from kilocam.events.search.event_queries import EventQueries, check_limit
-from kilocam.events.search.query_parser import SearchQuery, normalise_characters
+from kilocam.events.search.query_parser import (
+    COLOURS,
+    QueryContext,
+    SearchQuery,
+    names_any,
+    normalise_characters,
+)
 from kilocam.events.search.ranking import LONG_EVENT_US, fetch_events, use_custom_plans
 from kilocam.events.types import Event
 
@@ -27,6 +42,8 @@ _BATCH = 1_000
 """Changed events that are searched in one transaction."""
 _MAX_BATCHES = 10
 """Transactions of one read; the next read continues."""
+_COLOUR = rf"\b(?:gray|{'|'.join(sorted(COLOURS))})\b"
+_EITHER_COLOUR = rf"{_COLOUR}.* or .*{_COLOUR}"
 _ZERO_ID = str(UUID(int=0))
 
 
@@ -40,6 +57,18 @@ class SavedSearch:
     labels: tuple[str, ...]
     words: str
     created_us: int
+    note: str = ""
+    """What it does not check; only known when it is saved."""
+
+    def is_visible(self, cameras: Sequence[NamedCamera], permitted: frozenset[str]) -> bool:
+        """Whether it names none of a tenant's `cameras` that are not `permitted`.
+
+        Its text counts too: it may have been saved before a camera had its name.
+        """
+        if not permitted.issuperset(self.cameras):
+            return False
+        hidden = frozenset(each.id for each in cameras) - permitted
+        return not names_any(self.query, cameras, hidden)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,13 +99,27 @@ class SavedSearchStore:
         self._updated_tenants: set[str] = set()
         """Tenants whose searches from earlier releases are up to date."""
 
-    async def save(self, tenant: str, name: str, text: str) -> SavedSearch:
+    async def save(
+        self,
+        tenant: str,
+        name: str,
+        text: str,
+        context: QueryContext | None = None,
+        *,
+        has_captions: bool = False,
+    ) -> SavedSearch:
         """Save a question; events that are new from now on give alerts.
 
+        `has_captions` says whether a language model describes events.
+
         Raises:
-            InvalidEventRequest: the question names a time or nothing at all, or the name is taken.
+            InvalidEventRequest: the question names a time or nothing at all, no event can match
+                it, or the name is taken.
         """
-        query = await self._event_queries.parse_query(tenant, text)
+        context = context or QueryContext()
+        condition, is_request = alert_condition(text)
+        condition = plain_condition(condition, is_request=is_request)
+        query = without_fillers(await self._event_queries.parse_query(tenant, condition, context))
         if query.from_us is not None:
             raise InvalidEventRequest(
                 "an alert watches at all times: leave the time out, save it, and give its hours to "
@@ -86,6 +129,10 @@ class SavedSearchStore:
             raise InvalidEventRequest(
                 "that would notify you of everything: name a class, a camera or a word"
             )
+        note = check_alert(
+            query, condition, [each.id for each in context.cameras], is_request=is_request,
+            has_captions=has_captions,
+        )  # fmt: skip
         words = _words(query, text)
         async with self._for(tenant) as transaction:
             await transaction.execute(_SQL["begin"], tenant, _ZERO_ID)
@@ -103,7 +150,7 @@ class SavedSearchStore:
             )
         return SavedSearch(
             name=name, query=text, cameras=query.cameras, labels=query.labels, words=words,
-            created_us=self._clock.wall_us(),
+            created_us=self._clock.wall_us(), note=note,
         )  # fmt: skip
 
     async def list_searches(self, tenant: str) -> tuple[SavedSearch, ...]:
@@ -169,17 +216,27 @@ class SavedSearchStore:
         return found, rows[-1]["number"] if rows else after or 0
 
     async def _update_old_searches(self, tenant: str) -> None:
-        """Parse old searches again: an earlier release dropped words of other scripts."""
+        """Correct the words of searches that earlier releases saved."""
         async with self._for(tenant) as transaction:
-            rows = await transaction.fetch(_SQL["saved_in_other_scripts"], tenant)
+            rows = await transaction.fetch(_SQL["saved_unchecked"], tenant)
         for row in rows:
-            words = _words(
-                await self._event_queries.parse_query(tenant, row["query"]), row["query"]
-            )
+            words = await self._corrected_words(tenant, row)
             if words != row["words"]:
                 async with self._for(tenant) as transaction:
                     await transaction.execute(_SQL["mend_words"], tenant, row["name"], words)
         self._updated_tenants.add(tenant)
+
+    async def _corrected_words(self, tenant: str, row: Row) -> str:
+        """Earlier releases dropped words of other scripts, and kept those of "tell me when"."""
+        text, stored = row["query"], str(row["words"])
+        words = tuple(word for word in stored.split() if word != "or")
+        if not text.isascii():
+            parsed = await self._event_queries.parse_query(tenant, text)
+            words += tuple(w for w in parsed.words if not w.isascii() and w not in words)
+        mended = mend_words(text, row["labels"], words)
+        if not mended and not row["labels"] and not row["cameras"]:
+            return stored  # it would match every event
+        return _words(SearchQuery(words=mended), text)
 
     async def _search_changes(self, transaction: Transaction, tenant: str) -> bool:
         """Apply all searches to changed events; return whether there are more."""
@@ -208,9 +265,9 @@ class SavedSearchStore:
 
 def _words(query: SearchQuery, text: str) -> str:
     """Return the words for full-text search: all of them, or alternatives for "red or blue"."""
+    plain = normalise_characters(text).lower()
     either = " or ".join(query.words)
-    return (
-        either
-        if f" {either} " in f" {normalise_characters(text).lower()} "
-        else " ".join(query.words)
-    )
+    are_colours = COLOURS.issuperset(query.words)  # "a red car or a blue one"
+    if f" {either} " in f" {plain} " or (are_colours and re.search(_EITHER_COLOUR, plain)):
+        return either
+    return " ".join(query.words)

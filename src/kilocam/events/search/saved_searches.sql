@@ -1,7 +1,7 @@
 -- name: save
 -- Saves a search; returns nothing if the name is taken.
-insert into saved_search (tenant, name, query, cameras, labels, words, phrases, zones)
-values ($1, $2, $3, $4, $5, $6, $7, $8) on conflict (tenant, name) do nothing returning true;
+insert into saved_search (tenant, name, query, cameras, labels, words, phrases, zones, has_checked_words)
+values ($1, $2, $3, $4, $5, $6, $7, $8, true) on conflict (tenant, name) do nothing returning true;
 
 -- name: begin
 -- Alerts begin now, if the tenant has no saved search yet.
@@ -15,10 +15,9 @@ where not exists (select from saved_search where tenant = $1);
 select name, query, cameras, labels, words, created as created_us from saved_search
 where tenant = $1 order by name;
 
--- name: saved_in_other_scripts
--- Searches with letters outside ASCII: earlier releases dropped such words, so these searches matched too
--- many events.
-select name, query, words from saved_search where tenant = $1 and query ~ '[^[:ascii:]]';
+-- name: saved_unchecked
+-- Searches of earlier releases, whose words may match too many events or none.
+select name, query, cameras, labels, words from saved_search where tenant = $1 and not has_checked_words;
 
 -- name: mend_words
 -- Replaces the words of a search; rows may be inserted and deleted, but not updated.

@@ -64,7 +64,22 @@ _DURATION = re.compile(
     rf"(?:(\d{{1,4}}|few|couple of|{'|'.join(NUMBERS)}) ?)?"
     rf"(second|sec|minute|min|hour|hr|h|day|week|month)s?{_END}"
 )
+_COUNT = rf"(\d{{1,3}}|an?|{'|'.join(NUMBERS)})"
+_MOMENT_AGO = re.compile(
+    rf"{_START}(?:(since|from) |about |around )?{_COUNT} ?(minute|min|hour|hr|h)s? ago{_END}"
+)
+_PERIOD_AGO = re.compile(rf"{_START}(since )?{_COUNT} (week|month)s? ago{_END}")
+_WEEKEND = re.compile(
+    rf"{_START}(?:(since) |at |on |over |during )?(?:(?:the )?(last|past)|this past|this|the) "
+    rf"weekend{_END}"
+)
 _DAY = re.compile(rf"{_START}(today|yesterday){_END}")
+_DAYS_AGO = re.compile(rf"{_START}(?:{_COUNT} days? ago|(?:the )?day before yesterday){_END}")
+_HOLIDAYS = {
+    "christmas eve": "24 december", "christmas day": "25 december",
+    "new year's eve": "31 december", "new year's day": "1 january",
+}  # fmt: skip
+_HOLIDAY = re.compile(rf"{_START}(?:{'|'.join(_HOLIDAYS)}){_END}")
 _WEEKDAYS = [name.lower() for name in calendar.day_name]
 _WEEKDAY = re.compile(rf"{_START}(?:on )?(last )?({'|'.join(_WEEKDAYS)})s?{_END}")
 _MONTHS = [name.lower() for name in calendar.month_name]  # January is 1
@@ -115,6 +130,11 @@ _PREVIOUS_PERIOD = re.compile(
     rf"{_START}(?<!the )(?:(?:in|within|during|over) )?(since )?last (week|month){_END}"
 )
 """The calendar week or month before this one; "the last week" is the last seven days."""
+TIME_START = re.compile(
+    rf"\d|(?:now|noon|midday|midnight|today|tonight|yesterday|this|last|the|{_HOURS}|{_MONTH}"
+    rf"|{'|'.join([*_WEEKDAYS, *PARTS_OF_DAY])})\b"
+)
+"""The first word of a time."""
 _SINCE = re.compile(rf"{_START}since (?:the )?(?={_ANY_MARK})")
 _UNSUPPORTED = re.compile(
     r"\b\d{4}-\d{1,2}-\d{1,2}t\d{1,2}[\d:.]*(?:z|[+-]\d\d:?\d\d)?"
@@ -126,6 +146,12 @@ _UNSUPPORTED = re.compile(
     r"(?:second|minute|hour|day|week|month)s?\b"
     r"|\b(?:at|after|before|since|until|till) \d{1,2} (?:and|or|to) \d{1,2}\b"
 )
+_VAGUE_AGO = re.compile(
+    rf"(?:\d[.,]|\b(?:(?<![:\d])\d+|{'|'.join(NUMBERS)})(?: or| to| and)? "
+    rf"|\b(?:half|hours?|days?|weeks?)(?: and)? ){_COUNT} ?[a-z]+ ago\b"
+    r"|\b(?:up to|at least|at most|over|under|within) \w+ [a-z]+ ago\b|\bweekend (?:before|after)\b"
+)
+"""Times such as "two or three days ago", of which only the end would be read."""
 _MODIFIED_TIME = re.compile(
     rf"{_START}(?:since|before|until|till|after|between|past|than|every|each|except|not|early|late)"
     rf"(?: (?:the|and|\d+))* {_ANY_MARK}"
@@ -134,7 +160,7 @@ _MODIFIED_TIME = re.compile(
 """Before a time, these words ask for another time than that one."""
 _TIME_PATTERNS = (
     _MODIFIED_TIME, _DURATION, _DAY, _ISO, _DAY_MONTH, _MONTH_DAY, _WEEKDAY, _UNSUPPORTED, _PART,
-    _BETWEEN, _RANGE, _CLOCK,
+    _BETWEEN, _RANGE, _CLOCK, _DAYS_AGO, _MOMENT_AGO, _PERIOD_AGO, _WEEKEND,
 )  # fmt: skip
 _TIME_WORDS = frozenset(re.findall("[a-z]+", """
     tomorrow morning mornings afternoon afternoons evening evenings night nights overnight weekend
@@ -144,7 +170,7 @@ _TIME_WORDS = frozenset(re.findall("[a-z]+", """
 """))  # fmt: skip
 _EXAMPLES = (
     "today, yesterday evening, monday, 24 november, 2026-11-24, last 10 minutes, since monday, "
-    "at 5 pm, after 17:30 or between 2 and 4 am"
+    "two days ago, last weekend, at 5 pm, after 17:30 or between 2 and 4 am"
 )
 
 
@@ -158,6 +184,9 @@ def parse_time_expression(
     """
     time_text = _TimeText(text)
     today = datetime.fromtimestamp(now_us // 1_000_000, zone).date()
+    time_text.reject(_VAGUE_AGO)
+    if span := _parse_earlier_period(time_text, today, now_us, zone):
+        return time_text.rest(), *span
     if match := time_text.take(_DURATION_MARK, _PREVIOUS_PERIOD):
         first_day = _first_day(match[2], today)
         previous_first_day = _first_day(match[2], first_day - timedelta(days=1))
@@ -178,6 +207,37 @@ def parse_time_expression(
     return time_text.rest(), from_us, to_us
 
 
+def _parse_earlier_period(
+    time_text: "_TimeText", today: date, now_us: int, zone: tzinfo
+) -> tuple[int, int] | None:
+    """Return start and end of "an hour ago", "two weeks ago" or a weekend; None for other times."""
+    match = time_text.take(_DURATION_MARK, _WEEKEND, _MOMENT_AGO, _PERIOD_AGO)
+    if match is None:
+        return None
+    if match.re is _MOMENT_AGO:
+        ago_us = _count(match[2]) * _UNIT_US[_UNIT_ABBREVIATIONS.get(match[3], match[3])]
+        margin_us = min(max(ago_us // 2, _UNIT_US["minute"]), _UNIT_US["hour"] // 2)
+        at_us = now_us - ago_us
+        return (at_us, now_us) if match[1] else (at_us - margin_us, min(at_us + margin_us, now_us))
+    if match.re is _WEEKEND:
+        first = today - timedelta(days=(today.weekday() - calendar.SATURDAY) % 7)
+        if match[2] and today.weekday() >= calendar.SATURDAY:  # this one is not over
+            first -= timedelta(days=7)
+        end = first + timedelta(days=2)
+    else:
+        first = _first_day(match[3], today)
+        end = today + timedelta(days=1)
+        for _ in range(_count(match[2])):
+            first, end = _first_day(match[3], first - timedelta(days=1)), first
+    from_us = local_time_us(first, 0, zone)
+    to_us = now_us if match[1] else min(local_time_us(end, 0, zone), now_us)
+    return from_us, max(to_us, from_us + 1)
+
+
+def _count(word: str) -> int:
+    return int(word) if word.isdigit() else NUMBERS.get(word, 1)
+
+
 def reject_unparsed_time(words: Iterable[str]) -> None:
     """Raise `InvalidEventRequest` for a word of time that was not read."""
     for word in words:
@@ -190,6 +250,7 @@ class _TimeText:
 
     def __init__(self, text: str) -> None:
         plain = _HALF_HOUR.sub("30 minutes", " ".join(re.sub(_ANY_MARK, " ", text).split()))
+        plain = _HOLIDAY.sub(lambda day: _HOLIDAYS[day[0]], plain)
         self._left = _TWO_DAY_RANGE.sub(_join_two_days, _OVERNIGHT.sub("last night", plain))
         self._taken: dict[str, str] = {}
 
@@ -224,6 +285,12 @@ class _TimeText:
         Raises:
             InvalidEventRequest: a part of the time was not read.
         """
+        self.reject(_MODIFIED_TIME)
+        if self._taken and (second := _DAY.search(self._left) or _WEEKDAY.search(self._left)):
+            raise InvalidEventRequest(
+                f"search cannot read the time {second[0]!r} beside another one: ask for each time "
+                "by itself, or write 'since yesterday'"
+            )
         self.reject(*_TIME_PATTERNS)
         return re.sub(_ANY_MARK, " ", self._left)
 
@@ -299,9 +366,11 @@ def _parse_minutes(preposition: str, times: list[str], part: str) -> tuple[int, 
 
 def _parse_day(time_text: _TimeText, today: date) -> tuple[date | None, int]:
     """Return the day that is named, and how many days earlier the same words name another one."""
-    match = time_text.take(_DAY_MARK, _DAY, _ISO, _DAY_MONTH, _MONTH_DAY, _WEEKDAY)
+    match = time_text.take(_DAY_MARK, _DAYS_AGO, _DAY, _ISO, _DAY_MONTH, _MONTH_DAY, _WEEKDAY)
     if match is None:
         return None, 0
+    if match.re is _DAYS_AGO:
+        return today - timedelta(days=_count(match[1] or "2")), 0
     if match.re is _DAY:
         return today - timedelta(days=match[1] == "yesterday"), 0
     if match.re is _ISO:

@@ -154,7 +154,7 @@ def test_model_answer_none_is_qualified_if_a_camera_was_not_checked(
     cameras: int, proven: bool
 ) -> None:
     model = AnswerModel(chat=NothingFoundModel(), name="m", most_tokens=30_000)
-    reply = ask("was there a dog today?", FakeData(cameras), model)
+    reply = ask("was there a running dog today?", FakeData(cameras), model)
     assert reply.by == "m"
     assert ("not proven" not in reply.answer) is proven
 

@@ -160,7 +160,7 @@ def test_time_expressions(text: str, span: tuple[int, int]) -> None:
         ("2024-02-31", "31 february 2024"),
         ("2024-13-01", "2024-13-01"),
         ("on 24.11.2026", "'24.11.2026'"),
-        ("10 minutes ago", "'ago'"),
+        ("a while ago", "'ago'"),
         ("good morning", "'morning'"),
         ("tomorrow", "'tomorrow'"),
         ("at 25:10", "'at 25:10'"),

@@ -1,0 +1,45 @@
+"""The time zone in which the times of a search or a question are read."""
+
+from collections.abc import Callable
+from datetime import tzinfo
+from functools import cache
+from typing import Annotated
+from zoneinfo import ZoneInfo, available_timezones
+
+from pydantic import AfterValidator, Field
+
+from kilocam.api.catalogue import ApiModel
+
+ZoneOf = Callable[[str], tzinfo]
+"""Returns the time zone of a tenant."""
+
+
+@cache
+def _known_zones() -> frozenset[str]:
+    return frozenset(available_timezones() - {"localtime", "Factory"})
+
+
+def _check_zone(name: str) -> str:
+    if name and name not in _known_zones():
+        raise ValueError("this time zone does not exist: write an IANA name such as Europe/Berlin")
+    return name
+
+
+class TypedTimes(ApiModel):
+    """A request whose text may contain times."""
+
+    timezone: Annotated[
+        str,
+        Field(
+            max_length=64,
+            description="Time zone of the times in the text, such as Europe/Berlin. Default: that "
+            "of the cameras.",
+        ),
+        AfterValidator(_check_zone),
+    ] = ""
+
+    def zone(self, tenant: str, zone_of: ZoneOf | None) -> tzinfo | None:
+        """The zone of the request, or else the tenant's; None if neither is known."""
+        if self.timezone:
+            return ZoneInfo(self.timezone)
+        return zone_of(tenant) if zone_of else None

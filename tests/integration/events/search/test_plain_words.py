@@ -1,0 +1,110 @@
+"""Alerts in plain words, and texts that contain the name of a class."""
+
+from dataclasses import replace
+
+import pytest
+from tests.integration.events.sample_windows import make_contribution, make_result
+
+from kilocam.core.names import NamedCamera
+from kilocam.events import EventFilter, InvalidEventRequest, QueryContext, SavedSearchStore
+
+pytestmark = pytest.mark.asyncio
+CONTEXT = QueryContext(cameras=[NamedCamera(id="gate", name="Große Tür")])
+FIRING = [
+    "Tell me when a person is at the gate", "someone walks by gate", "person at Große Tür",
+    "Notify me when a car pulls into the gate", "Let me know if anyone shows up",
+    "please alert me whenever someone in red arrives at the gate", "text me when people come by",
+    "Send me a notification when a vehicle is detected", "If somebody approaches, let me know",
+    "I want to know when there's a red or a blue car", "watch for people", "warn me about cars",
+    "Can you ping me as soon as someone enters the gate?", "email me if there is any movement",
+    "tell me when anything happens at the gate", "tell me when someone says fire",
+    'alert me when you hear "fire"', "I'd like to be notified when a person is wearing red",
+]  # fmt: skip
+DEAD = {
+    "Tell me when someone leaves a package": 'cannot recognise "leaves" or "package"',
+    "tell me when a parcel is delivered": "never fire",
+    "person with a ladder": "never fire",
+    "let me know when the dog barks": "sound barking",
+    "person at nosuch": "never fire",
+    'car "ABC 123"': "never fire",
+    "Ping me if someone hangs around the gate for more than 2 minutes": "loitering",
+    "tell me when somebody comes at night": "hours",
+    "tell me when": "everything",
+}
+
+
+async def see_everything(env):
+    await env.windows.write(
+        make_result(
+            1,
+            make_contribution(1, 1, colours=("red",)),
+            make_contribution(1, 1, label="car", colours=("blue",), ordinal=1),
+            replace(make_contribution(1, 1, label="speech", ordinal=2), text="there is a fire"),
+        )
+    )
+
+
+async def fired(env):
+    alerts, _ = await SavedSearchStore(env.database, env.queries).alerts("default")
+    return {each.search for each in alerts}
+
+
+async def test_alert_in_plain_words_fires(env):
+    searches = SavedSearchStore(env.database, env.queries)
+    for text in (*FIRING, "tell me when a dog comes", "tell me when the gate camera goes offline"):
+        assert not (await searches.save("default", text, text, CONTEXT)).note
+    await see_everything(env)
+    assert await fired(env) == set(FIRING)
+
+
+async def test_alert_that_cannot_fire_is_refused_or_has_a_note(env):
+    searches = SavedSearchStore(env.database, env.queries)
+    for text, reason in DEAD.items():
+        with pytest.raises(InvalidEventRequest, match=reason):
+            await searches.save("default", text, text, CONTEXT)
+    for text, note in (
+        ("person with a ladder", "only if its caption"), ("parcel", "a sign, speech"),
+        ("tell me when a package arrives", "Only cameras that report"),
+        ("tell me when someone walks a dog", "also alone"),
+    ):  # fmt: skip
+        assert note in (await searches.save("default", text, text, has_captions=True)).note
+
+
+async def test_request_that_an_earlier_release_saved_fires(env):
+    await SavedSearchStore(env.database, env.queries).save("default", "dog", "dog")
+    async with env.database.for_tenant("default") as transaction:
+        for text, words in (
+            ("Tell me when a person is at gate", "tell"), ("someone walks by gate", "walks"),
+            ("tell me when a person has a ladder", "tell ladder"),
+        ):  # fmt: skip
+            await transaction.execute(
+                "insert into saved_search (tenant, name, query, cameras, labels, words, phrases) "
+                "values ('default', $1, $1, '{gate}', '{person}', $2, '{}')", text, words,
+            )  # fmt: skip
+    await see_everything(env)
+    assert await fired(env) == {"Tell me when a person is at gate", "someone walks by gate"}
+
+
+async def test_class_word_does_not_hide_speech_and_signs(env):
+    said = "The blue suitcase is standing near the fountain"
+    await env.windows.write(
+        make_result(
+            1,
+            make_contribution(1, 1, label="suitcase", colours=("red",)),
+            replace(make_contribution(1, 1, label="speech", ordinal=1), text=said),
+            replace(make_contribution(1, 1, label="text", ordinal=2), text="BEWARE OF THE DOG"),
+        )
+    )
+    for text, labels in {
+        "suitcase near the fountain": ["speech", "suitcase"],
+        "blue suitcase": ["speech", "suitcase"],
+        'suitcase "near the fountain"': ["speech"], "beware of the dog": ["text"],
+        "suitcase": ["suitcase"], "red suitcase": ["suitcase"], "dog near the fountain": [],
+    }.items():  # fmt: skip
+        answer = await env.queries.search("default", text, EventFilter())
+        assert [each.event.label for each in answer.found] == labels, text
+        assert not labels or not answer.unmatched_words
+    answer = await env.queries.search("default", "suitcase fountain last 2 days", EventFilter())
+    page = await env.queries.matches_in_time_order("default", answer)
+    assert [each.text for each in page.items] == [said]
+    assert (await env.queries.facets("default", answer)).classes == (("speech", 1),)
