@@ -67,13 +67,17 @@ class PieceFlag(IntFlag):
     """A still of a camera that sent sound. Players get silence, as they stop if a track ends."""
 
 
+MAX_PAUSE_US = 30_000_000
+"""The longest time between two pictures of a slow camera that counts as footage."""
+
+
 class Piece(NamedTuple):
     """Bytes of one camera accepted in one read: whole packets, at most 0.5 s.
 
     `payload` is framed as in RFC 2326 section 10.12. The reference track is the video, else the
     first track. Its first packet in `payload` has the extended RTP timestamp `media_ts`, which
     never wraps, and was recorded at `wall_us`. A piece without such a packet repeats both values of
-    the previous piece.
+    the previous piece. One without any packet lasts until a slow camera's next picture.
 
     `complexity` is measured on `sampled` frames between key frames. It is the geometric mean of
     size x 2^(QP/6), times the number of those frames.

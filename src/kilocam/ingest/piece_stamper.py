@@ -7,15 +7,17 @@ from collections.abc import Callable
 
 from kilocam.core import CameraSession, Gap, GapCause, Piece, PieceFlag
 from kilocam.core.compiled import shared_with
+from kilocam.core.footage_types import MAX_PAUSE_US
 from kilocam.ingest.compiled_loop import compiled_stamps
 from kilocam.ingest.media_clock import ArrivalClock, MediaClock
 from kilocam.ingest.packet_scanner import ScannedPiece
 from kilocam.ingest.piece_sink import PieceSink
 
 MIN_GAP_US = 1_000_000
-_MAX_PAUSE_US = 30_000_000
 _PAUSE_FACTOR = 2.5
 """A pause of up to this many usual distances of frames belongs to the camera's frame rate."""
+_MAX_DELAY_US = 2_000_000
+"""A frame that arrives within this time of its timestamp shows that media time has continued."""
 _MAX_CLOCK_RATE = 1 << 62
 """A camera may state any number, but those of C are limited."""
 _KEY, _DISCONTINUITY = PieceFlag.KEY, PieceFlag.DISCONTINUITY
@@ -89,6 +91,15 @@ class PieceStamper(StamperState):
         """Wall time of the last key frame; 0 without one."""
         return self._key_us
 
+    @property
+    def max_pause_us(self) -> int:
+        """The longest time after the newest frame that fits the frame rate; 0 without a frame."""
+        since_us, frames_before, usual_us = self._pause
+        if (frames := self.frames - frames_before) > 1:
+            usual_us = max(1, (self.end_us - since_us) // (frames - 1))
+        max_us = min(MAX_PAUSE_US, int(_PAUSE_FACTOR * usual_us) or MAX_PAUSE_US)
+        return max_us if self.end_us else 0
+
     def note_arrival(self, now_us: int) -> int:
         """Note that packets have arrived at this monotonic time; returns the wall time."""
         self.last_packet_us = arrival_us = self._arrival_clock.at(now_us)
@@ -103,6 +114,8 @@ class PieceStamper(StamperState):
             if stamp_usual and (piece := stamp_usual(Piece, self, scanned, arrival_us)):
                 self._sink.append(piece)
                 continue
+            if scanned.flags > _KEY and self._is_slow_frame(scanned, arrival_us):
+                scanned = scanned._replace(flags=scanned.flags & _KEY)  # noqa: PLW2901
             stepped = self.observe(scanned, arrival_us)
             if self._was_clock_set and scanned.media:
                 stepped, self._was_clock_set = True, False
@@ -110,10 +123,19 @@ class PieceStamper(StamperState):
                 scanned, scanned.flags | _DISCONTINUITY if stepped else scanned.flags, now_us
             )
 
+    def _is_slow_frame(self, scanned: ScannedPiece, arrival_us: int) -> bool:
+        """Whether a jump of media time is only the distance of a very slow camera's frames."""
+        if not (scanned.media and self.end_us and scanned.flags & ~_KEY == _DISCONTINUITY):
+            return False
+        wall_us = self._media_clock.wall_us(scanned.first_ts * 1_000_000 // self._rate)
+        is_on_time = abs(arrival_us - wall_us) <= _MAX_DELAY_US
+        return is_on_time and MIN_GAP_US <= wall_us - self.end_us <= self.max_pause_us
+
     def release(self, pieces: list[ScannedPiece], now_us: int) -> None:
         """Pass on pieces that were held back after `observe`, or that have no media."""
         if not self._frame_ts:
-            self._frame_ts = _spacing(pieces)
+            spacing = _spacing(pieces)
+            self._frame_ts = spacing if spacing < self._rate else 0  # else `_fill_pause` covers it
         for scanned in pieces:
             self._emit(scanned, scanned.flags, now_us)
 
@@ -136,10 +158,10 @@ class PieceStamper(StamperState):
         duration_us = key_us = 0
         if media:
             rate, wall_of = self._rate, self._media_clock.wall_us
-            self._wall_us = wall_us = wall_of(first_ts * 1_000_000 // rate)
+            wall_us = wall_of(first_ts * 1_000_000 // rate)
             if wall_us - self.end_us >= MIN_GAP_US:
-                self._fill_pause(flags, now_us)
-            self._media_ts = first_ts
+                self._fill_pause(wall_us, flags, now_us)
+            self._wall_us, self._media_ts = wall_us, first_ts
             self.has_media_arrived = True
             span_ts = last_ts - first_ts if last_ts > first_ts else 0
             if span_ts and frames > 1:
@@ -166,38 +188,39 @@ class PieceStamper(StamperState):
         ))  # fmt: skip
         self._sink.append(piece)
 
-    def _fill_pause(self, flags: PieceFlag, now_us: int) -> None:
-        """Store the time without frames before `_wall_us`: as footage of a slow camera, or a gap.
+    def _fill_pause(self, until_us: int, flags: PieceFlag, now_us: int) -> None:
+        """Store the time without frames before `until_us`: as footage of a slow camera, or a gap.
 
         A piece is stored before the next frame tells how long its picture stays. So a piece without
         packets follows it.
         """
-        pause_us = self._wall_us - self.end_us if self.end_us else 0
-        since_us, frames_before, usual_us = self._pause
-        self._pause = self._wall_us, self.frames, pause_us
-        if (frames := self.frames - frames_before) > 1:
-            usual_us = max(1, (self.end_us - since_us) // (frames - 1))
-        max_us = min(_MAX_PAUSE_US, _PAUSE_FACTOR * usual_us or _MAX_PAUSE_US)
+        pause_us, max_us = until_us - self.end_us if self.end_us else 0, self.max_pause_us
+        self._pause = until_us, self.frames, pause_us
         if not 0 < pause_us <= max_us or flags & (PieceFlag.LOST | PieceFlag.DAMAGED):
-            self._write_gap(now_us)
+            self._write_gap(until_us, now_us)
             return
+        # With a duration, the newest picture is a part of the footage before the next one arrives.
+        self._frame_ts = self._frame_ts or self._rate // 1000
+        # Readers take the time of a picture from both values, so they repeat the previous piece's.
+        # Before a discontinuity the clock may have been set.
+        start_us = self.end_us if flags & _DISCONTINUITY else self._wall_us
         piece = Piece(
-            tenant=self._tenant, camera=self._camera, session=self._number, wall_us=self.end_us,
-            duration_us=pause_us, media_ts=self._media_ts, key_offset=-1, key_us=0,
+            tenant=self._tenant, camera=self._camera, session=self._number, wall_us=start_us,
+            duration_us=until_us - start_us, media_ts=self._media_ts, key_offset=-1, key_us=0,
             flags=PieceFlag.NONE, packets=0, frames=0, complexity=0.0, sampled=0, payload=b"",
         )  # fmt: skip
         self._sink.append(piece)
 
-    def _write_gap(self, now_us: int) -> None:
+    def _write_gap(self, until_us: int, now_us: int) -> None:
         """Store a gap within a session: media time continued without packets."""
         start_us = self.end_us or self._started_us
-        if self._wall_us - start_us < MIN_GAP_US:
+        if until_us - start_us < MIN_GAP_US:
             return  # the footage began at once
         freeze_start, freeze_end = self._last_freeze()
         is_recorder_frozen = now_us - freeze_end < 2 * MIN_GAP_US and freeze_end > freeze_start
         cause = GapCause.RECORDER_FROZEN if is_recorder_frozen else GapCause.STALLED
         self.stalls += 1
-        gap = Gap(start_us=start_us, end_us=self._wall_us, cause=cause)
+        gap = Gap(start_us=start_us, end_us=until_us, cause=cause)
         self._sink.gap(self._tenant, self._camera, gap)
 
     def _follow_clock(self) -> None:
@@ -215,6 +238,7 @@ class PieceStamper(StamperState):
             )  # fmt: skip
             self._sink.gap(self._tenant, self._camera, gap)
         self.end_us += by_us
+        self._pause = self._pause[0] + by_us, self._pause[1], self._pause[2]
 
 
 def _spacing(pieces: list[ScannedPiece]) -> int:

@@ -279,10 +279,15 @@ class RtspSession(SessionState):
         if self._bye_us and now_us - self._bye_us >= BYE_TIMEOUT_US:
             raise ConnectFailed(GapCause.ENDED, "the camera ended the session (RTCP BYE)")
         if not received and now_us - self._last_data_us > SILENCE_US:
-            raise ConnectFailed(
-                GapCause.SILENT, f"no data for {SILENCE_US // 1_000_000} s; reconnecting"
-            )
+            self._check_silence(now_us - self._last_data_us)
         return received
+
+    def _check_silence(self, silent_us: int) -> None:
+        """End the session, unless the camera is so slow that its next frame is not due yet."""
+        limit_us = max(SILENCE_US, self._stamper.max_pause_us)
+        if silent_us > limit_us:
+            text = f"no data for {limit_us // 1_000_000} s; reconnecting"
+            raise ConnectFailed(GapCause.SILENT, text)
 
     def _read_rest(self, now_us: int) -> None:
         """Process the data in the kernel's buffer before the socket is closed."""

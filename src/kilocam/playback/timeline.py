@@ -3,12 +3,14 @@
 from dataclasses import dataclass
 
 from kilocam.core import CameraKey, Gap, GapCause, Span, merge_spans
+from kilocam.core.footage_types import MAX_PAUSE_US
 from kilocam.playback.errors import NoFootage
-from kilocam.playback.footage_source import FootageSource
+from kilocam.playback.footage_source import MAX_JITTER_US, FootageSource
 
 LAG_US = 3_000_000
 """Footage this new may not be on disk yet, so its absence is not a gap."""
 
+_MIN_PAUSE_US = 1_000_000
 _RECENT_US = 60_000_000
 _RECENT_AT_SITE_US = 86_400_000_000
 
@@ -39,9 +41,9 @@ def footage(
     known: list[Span | Gap] = [*spans, *gaps]
     start = min((part.start_us for part in known), default=to_us)
     end = max((part.end_us for part in known), default=to_us)
-    if start > from_us:
+    if start > from_us and (known or not _awaits_picture(source, key, from_us, now_us)):
         gaps = [_unknown(from_us, start, "no records from before this time"), *gaps]
-    if known and to_us - end > LAG_US:
+    if known and to_us - end > LAG_US and not _awaits_picture(source, key, end, now_us):
         gaps = [*gaps, _unknown(end, to_us, "no records from after this time")]
     at_site = [
         Span(start_us=gap.start_us, end_us=gap.end_us)
@@ -64,6 +66,21 @@ def footage(
         away=tuple(away),
         key_frames_only=tuple(span for span in spans if span.key_frames_only),
     )
+
+
+def _awaits_picture(source: FootageSource, key: CameraKey, since_us: int, now_us: int) -> bool:
+    """Whether the time from `since_us` on lies between two pictures of a slow camera.
+
+    That time is stored with the next picture. The newest pieces tell how long it usually takes.
+    """
+    earliest_us = now_us - MAX_PAUSE_US - LAG_US
+    if since_us < earliest_us:
+        return False
+    entries = [mark.entry for mark in source.marks(key, earliest_us - MAX_JITTER_US, now_us)]
+    end_us = max((entry.end_us for entry in entries), default=0)
+    pauses = (entry.duration_us for entry in entries if end_us - entry.end_us <= MAX_JITTER_US)
+    pause_us = max(pauses, default=0)
+    return pause_us >= _MIN_PAUSE_US and end_us <= since_us and now_us <= end_us + pause_us + LAG_US
 
 
 def _unknown(start_us: int, end_us: int, detail: str) -> Gap:

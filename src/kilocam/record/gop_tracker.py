@@ -12,6 +12,9 @@ MAX_UNKEYED_GOP_US = 10_000_000
 """Length of the windows of video without key frames."""
 MAX_GOP_US = 60_000_000
 """A longer GOP counts as video without key frames, because decoding one picture costs too much."""
+_LATE_PICTURE_US = 500_000
+"""A slow camera's picture that is this late in a window begins the window instead, because live
+analysis reads only a window's start."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, order=True)
@@ -100,7 +103,9 @@ class GopTracker:
             self._gop_us, self._keyed = piece.wall_us, False
             return self._gop_us
         if piece.wall_us - self._start_us >= WINDOW_US:
-            return self._gop_us + since_gop // WINDOW_US * WINDOW_US
+            late_us = since_gop % WINDOW_US
+            is_alone = piece.frames == 1 and late_us >= _LATE_PICTURE_US
+            return piece.wall_us if is_alone else piece.wall_us - late_us
         return None
 
     def _forget(self) -> None:

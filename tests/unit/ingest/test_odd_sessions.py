@@ -8,7 +8,7 @@ import pytest
 from tests.unit.ingest.rtp_frames import IDR, RATE, P, RtpSender
 from tests.unit.ingest.socket_session import SECOND, VIDEO, SessionOnFakeSocket
 
-from kilocam.core import GapCause
+from kilocam.core import GapCause, PieceFlag
 from kilocam.ingest.errors import ConnectFailed, EndlessGarbage
 from kilocam.ingest.reconnect import failures_after_session
 from kilocam.rtsp import frame, resync
@@ -24,18 +24,40 @@ def send_frames(distances_s: list[float], key_every: int = 2) -> SessionOnFakeSo
     return session
 
 
-@pytest.mark.parametrize("distances_s", [[1], [0.97, 0.98, 1.04], [2], [4, 6, 5], [9]])
+@pytest.mark.parametrize("distances_s", [[1], [0.97, 0.98, 1.04], [2], [4, 6, 5], [9], [10], [25]])
 def test_slow_camera_has_no_gaps(distances_s: list[float]) -> None:
     session = send_frames(distances_s * 6)
     assert not session.sink.gaps
+    assert not session.ends
     for piece, following in pairwise(session.sink.pieces):
-        assert 0 <= following.wall_us - piece.wall_us - piece.duration_us < SECOND
+        assert not following.flags & PieceFlag.DISCONTINUITY
+        if following.packets:
+            assert 0 <= following.wall_us - piece.wall_us - piece.duration_us < SECOND
+        else:
+            assert (following.wall_us, following.media_ts) == (piece.wall_us, piece.media_ts)
+
+
+@pytest.mark.parametrize(("distance_s", "limit_s"), [(2, 10), (8, 20), (20, 30)])
+def test_slow_camera_that_falls_silent_is_reconnected(distance_s: int, limit_s: int) -> None:
+    session = send_frames([distance_s] * 4)
+    assert session.poll(after_us=(limit_s - distance_s - 1) * SECOND)
+    assert not session.poll(after_us=2 * SECOND)
+    assert [failure.cause for failure in session.ends] == [GapCause.SILENT]
+
+
+def test_jump_of_a_slow_camera_is_a_discontinuity() -> None:
+    session, camera = SessionOnFakeSocket(), RtpSender()
+    for step_s in (12, 12, 12, 25, 12):
+        session.poll(camera.frame(IDR, step=step_s * RATE))
+        session.poll(after_us=SECOND)
+        session.poll(after_us=11 * SECOND)
+    assert sum(bool(each.flags & PieceFlag.DISCONTINUITY) for each in session.sink.pieces) == 1
 
 
 def test_slow_camera_that_stalls_has_a_gap() -> None:
     session = send_frames([2, 2, 2, 8, 2, 2])
-    assert [(g.cause, g.end_us - g.start_us) for _, g in session.sink.gaps] == [
-        (GapCause.STALLED, 8 * SECOND)
+    assert [(g.cause, round((g.end_us - g.start_us) / SECOND)) for _, g in session.sink.gaps] == [
+        (GapCause.STALLED, 8)
     ]
 
 
