@@ -1,7 +1,8 @@
 """Removes the date and time that a camera draws into its picture from the lines of OCR.
 
 Such a clock stands at the upper or lower edge and shows seconds, which signs do not. Its date can
-be a line of its own: beside the time, or the date of the picture.
+be a line of its own: beside the time, or the date of the picture. OCR of a changed region gets
+only the end of the time, because nothing else changes.
 """
 
 import re
@@ -9,7 +10,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
-from kilocam.analysis.ocr.types import TextLine
+from kilocam.analysis.ocr.types import WHOLE_PICTURE, TextLine
+from kilocam.core.geometry import Box
 
 EDGE = 0.15
 """Share of the picture's height, at its top and at its bottom."""
@@ -23,10 +25,16 @@ _CLOCK_WORDS = re.compile(
     re.IGNORECASE,
 )
 _NAME = re.compile(r"[^\W\d_]{3}")
+_END_OF_TIME = re.compile(r"\W*(?:\d{0,2}[:.] ?){0,2}\d{1,2}(?:[.,]\d{1,3})? ?[^\W\d_]{0,3}\W*")
+_CUT = 0.02
+"""A line that begins so near the left side of a region may continue outside it."""
 
 
-def remove_clock(lines: Sequence[TextLine], at_us: int) -> list[TextLine]:
-    """The lines without the clock; the camera's name in the same line stays."""
+def remove_clock(
+    lines: Sequence[TextLine], at_us: int, region: Box = WHOLE_PICTURE
+) -> list[TextLine]:
+    """The lines of a region without the clock; the camera's name in the same line stays."""
+    lines = [line for line in lines if not _is_end_of_time(line, region)]
     times = [line for line in lines if _is_at_edge(line) and _TIME.search(line.text)]
     kept = []
     for line in lines:
@@ -39,6 +47,11 @@ def remove_clock(lines: Sequence[TextLine], at_us: int) -> list[TextLine]:
         if rest == line.text or _NAME.search(rest):
             kept.append(replace(line, text=" ".join(rest.split())))
     return kept
+
+
+def _is_end_of_time(line: TextLine, region: Box) -> bool:
+    is_cut = region[0] > 0 and line.box[0] - region[0] < _CUT
+    return is_cut and _is_at_edge(line) and _END_OF_TIME.fullmatch(line.text) is not None
 
 
 def _is_at_edge(line: TextLine) -> bool:

@@ -170,7 +170,7 @@ class OcrQueue:
         contributions = camera.texts.add_lines(
             summary.window.start_us,
             outcome.at_us,
-            remove_clock(outcome.lines, outcome.at_us),
+            remove_clock(outcome.lines, outcome.at_us, request.region),
             region=request.region,
             changed=summary.changed,
         )

@@ -234,9 +234,10 @@ class Scheduler:
         Its camera is blocked until `complete` or `give_up`. Amortised O(log cameras).
         """
         self._note_time(now_us)
-        live, backlog = self._live_queue.next_camera(now_us), self._next_backlog_camera(now_us)
+        live = self._live_queue.next_camera(now_us)
+        backlog = self._next_backlog_camera(now_us) if self._backlog_queue else None
         self._load_control.record_quiet_delay(self._live_queue.quiet_delay_us(now_us), now_us)
-        if backlog is None and (live is None or not self.key_frames_only):
+        if self._unchecked.turns and backlog is None and (live is None or not self.key_frames_only):
             backlog = self._next_unchecked_camera(now_us)
         if live is None and backlog is None:
             return None
@@ -249,8 +250,8 @@ class Scheduler:
         """Time at which `take` may return a window without a further offer; None: never."""
         if (
             self._live_queue.next_camera(now_us) is not None
-            or self._next_backlog_camera(now_us) is not None
-            or self._next_unchecked_camera(now_us) is not None
+            or (self._backlog_queue and self._next_backlog_camera(now_us) is not None)
+            or (self._unchecked.turns and self._next_unchecked_camera(now_us) is not None)
         ):
             return now_us
         return self._live_queue.next_due_us()

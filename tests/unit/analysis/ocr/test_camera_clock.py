@@ -25,3 +25,10 @@ def test_clock_at_the_edge_is_removed(y: float, texts: list[str], kept: list[str
     lines = [TextLine(text=text, box=(0.1, y, 0.3, 0.04), score=0.9) for text in texts]
     left = remove_clock(lines, parse_time("2026-03-14T09:26:53Z"))
     assert [line.text for line in left] == (texts if kept is None else kept)
+
+
+@pytest.mark.parametrize("text", ["0:04", "26:53 PM", ":53", "53"])
+def test_seconds_in_a_changed_region_are_removed(text: str) -> None:
+    line = TextLine(text=text, box=(0.3, 0.02, 0.05, 0.04), score=0.9)
+    assert remove_clock([line], 0, (0.295, 0.0, 0.1, 0.1)) == []
+    assert remove_clock([line], 0, (0.26, 0.0, 0.14, 0.1)) == [line]
