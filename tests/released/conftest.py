@@ -1,25 +1,60 @@
-"""A Kilocam that runs on stored data of an earlier release."""
+"""A Kilocam that runs on the stored data of each earlier release."""
 
 import os
 import tarfile
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 from tests.fakes.postgres import open_directory
+from tests.fakes.s3 import S3Server
+from tests.released.make_data import STORE_SETTINGS, store_settings
 from tests.released.server import running
 
 from kilocam.engines.service_user import find_service_user
+from kilocam.object_store import Bucket
+
+RELEASES = sorted(file.parent for file in Path(__file__).parent.glob("*/data.tar.xz"))
+
+
+@pytest.fixture(scope="module", params=RELEASES, ids=lambda folder: folder.name)
+def release(request):
+    """The folder with the files of a release."""
+    return request.param
 
 
 @pytest.fixture(scope="module")
-def server():
+def store(tmp_path_factory):
+    """The settings of an object store, as a future: it starts while the first release is tested."""
+    with closing(S3Server(tmp_path_factory.mktemp("s3"))) as s3, ThreadPoolExecutor(1) as thread:
+
+        def start():
+            s3.start()
+            return s3.settings()
+
+        yield thread.submit(start)
+
+
+@pytest.fixture(scope="module")
+def server(release, store):
     with open_directory() as folder:
-        with tarfile.open(Path(__file__).with_name("data.tar.xz")) as archive:
+        with tarfile.open(release / "data.tar.xz") as archive:
             archive.extraction_filter = getattr(tarfile, "tar_filter", None)  # keeps modes
             archive.extractall(folder)
         database = folder / "data" / "postgres"
         account = find_service_user(database)
         for path in (database, *database.rglob("*")):
             os.chown(path, account.uid, account.gid, follow_symlinks=False)
+        if (folder / "store").exists():
+            _upload(folder, store.result())
         with running(folder / "data", folder / "kilocam.toml") as started:
             yield started
+
+
+def _upload(folder, storage):
+    bucket, config = Bucket.from_settings(storage), folder / "kilocam.toml"
+    for file in (folder / "store").rglob("*"):
+        if file.is_file():
+            bucket.put(str(file.relative_to(folder / "store")), file.read_bytes())
+    config.write_text(config.read_text().replace(STORE_SETTINGS, store_settings(storage)))

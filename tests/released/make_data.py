@@ -1,9 +1,10 @@
-"""Writes `data.tar.xz`: a small data directory of a release, for `test_stored_data.py`.
+"""Writes `RELEASE/data.tar.xz`: a small installation of a release, for `test_released.py`.
 
-    python -m tests.released.make_data     # in the checkout of the release whose formats are kept
+    python -m tests.released.make_data RELEASE     # with the code of that release
 
-Two cameras of two tenants record a test pattern for some seconds. Then there are events, rules, a
-mask, a saved search with alerts, and a token. `data.json` beside it has the API's answers.
+Two cameras of two tenants record a test pattern twice, encrypted. The first recording is only in an
+object store, whose objects are in the folder `store`. There are events, rules, a mask, a saved
+search with alerts, a token, a user, and a case with links. `data.json` has the API's answers.
 """
 
 import asyncio
@@ -14,26 +15,37 @@ import sys
 import tarfile
 import tempfile
 import time
+from contextlib import closing
 from datetime import UTC, datetime
 from pathlib import Path
 
+from tests.fakes.s3 import S3Server
 from tests.released.server import running
-from tests.released.stored import TENANTS, describe
+from tests.released.stored import PASSWORD, TENANTS, describe, describe_access
 
 from kilocam.analysis import Contribution, StageCount, TimedBox, WindowResult, event_id
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Window
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.database import TenantDatabase
+from kilocam.database import ControlDatabase, TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import load_camera_rules
+from kilocam.object_store import Bucket
 from kilocam.roles.installation import Installation
 
 HERE = Path(__file__).parent
 PORT = 18998
-SECONDS = 8
+SECONDS = 4
 EVENTS = 40
+STORE_SETTINGS = "# the object store\n"
+"""The line of the packed settings file that a test replaces with `store_settings`."""
+_ENDLESS_LINKS = r"""
+  update document set data = regexp_replace(
+    data::text, '"expires_us": \d+', '"expires_us": 4102444800000000', 'g')::jsonb
+  where kind = 'case'
+"""
+"""The API gives a link a year at most; the test must work longer."""
 BOX = [[0.0, 0.0], [0.3, 0.0], [0.3, 0.3], [0.0, 0.3]]
 RULES = {
     "lawn": {
@@ -46,13 +58,18 @@ RULES = {
 }
 
 
-def main():
-    with tempfile.TemporaryDirectory(prefix="kilocam-release-") as folder:
+def main(release):
+    with (
+        tempfile.TemporaryDirectory(prefix="kilocam-release-") as folder,
+        closing(S3Server(Path(folder) / "s3")) as store,
+    ):
         place = Path(folder)
         place.chmod(0o755)
+        store.start()
         config, data = place / "kilocam.toml", place / "data"
+        in_store = store_settings(store.settings())
         config.write_text(
-            '[storage]\nkeep = "36500d"\n'
+            f'[storage]\nkeep = "36500d"\nencrypt = true\n{in_store}'
             + "".join(
                 f'[[camera]]\nid = "gate-{n}"\ntenant = "{tenant}"\n'
                 f'url = "rtsp://127.0.0.1:{PORT}/cam/{n}"\n'
@@ -62,13 +79,40 @@ def main():
         start = datetime.now(UTC).isoformat()
         with running(data, config) as server:
             _record(server)
-            _add(server, data, config)
+            secrets = fill(server, data, config, start)
+        first_files = list((data / "footage").glob("*.kcw"))
+        with running(data, config) as server:
+            _record(server)
+            while not all((f.parent / "copied" / f.name).exists() for f in first_files):
+                time.sleep(0.2)
+        for file in first_files:
+            file.unlink()
         config.write_text(config.read_text().replace(f":{PORT}", ":9"))  # nobody listens there
         end = datetime.now(UTC).isoformat()
         with running(data, config) as server:
-            answers = {"start": start, "end": end, "tenants": describe(server, start, end)}
-        (HERE / "data.json").write_text(json.dumps(answers, indent=1) + "\n")
-        _pack(place)
+            answers = {
+                "start": start, "end": end, "tenants": describe(server, start, end),
+                "secrets": secrets, "access": describe_access(server, secrets),
+            }  # fmt: skip
+        _download(Bucket.from_settings(load_settings(config).storage), place / "store")
+        config.write_text(config.read_text().replace(in_store, STORE_SETTINGS))
+        (HERE / release).mkdir(exist_ok=True)
+        (HERE / release / "data.json").write_text(json.dumps(answers, indent=1) + "\n")
+        _pack(place, HERE / release / "data.tar.xz")
+
+
+def store_settings(storage):
+    """The lines of `[storage]` that name an object store."""
+    values = storage.model_dump()
+    return "".join(
+        f'{name} = "{values[name]}"\n' for name in ("cold", "cold_access_key", "cold_secret_key")
+    )
+
+
+def _download(bucket, folder):
+    for each in bucket.list(""):
+        (folder / each.key).parent.mkdir(parents=True, exist_ok=True)
+        (folder / each.key).write_bytes(bucket.get(each.key))
 
 
 def _record(server):
@@ -86,24 +130,56 @@ def _record(server):
         cameras.wait()
 
 
-def _add(server, data, config):
-    """Rules, searches, tokens, and events that the rules and searches find."""
+def fill(server, data, config, start):
+    """Add all but footage, which the cameras have since `start`; returns secrets by tenant."""
+    secrets = {}
     for n, tenant in enumerate(TENANTS):
         for name, rule in RULES.items():
-            path = f"/v1/cameras/gate-{n}/rules/{name}?tenant={tenant}"
-            server.request(path, method="PUT", body=rule)
-        search = {"name": "walkers", "query": "person"}
-        server.request(f"/v1/searches?tenant={tenant}", method="POST", body=search)
-        token = {"name": "kept", "role": "viewer"}
-        server.request(f"/v1/tokens?tenant={tenant}", method="POST", body=token)
-    asyncio.run(_see(data, config))
+            server.send(f"/v1/cameras/gate-{n}/rules/{name}?tenant={tenant}", rule, "PUT")
+        server.send(f"/v1/searches?tenant={tenant}", {"name": "walkers", "query": "person"})
+        token = server.send(f"/v1/tokens?tenant={tenant}", {"name": "kept", "role": "viewer"})
+        _add_user(server, tenant, f"gate-{n}")
+        secrets[tenant] = {"token": token["token"], **_add_case(server, tenant, f"gate-{n}", start)}
+    asyncio.run(add_walkers(data, config))
+    asyncio.run(_extend_links(data, config))
     for tenant in TENANTS:
         path = f"/v1/alerts?tenant={tenant}&after=0&limit=100"
         while len(server.get(path)["items"]) < EVENTS:
             time.sleep(0.5)
+    return secrets
 
 
-async def _see(data, config):
+def _add_user(server, tenant, camera):
+    user = {"name": "anna", "grants": [{"role": "operator", "cameras": [camera]}]}
+    invitation = server.send(f"/v1/users?tenant={tenant}", user)["link"].rpartition("/")[2]
+    accepted = {"invitation": invitation, "password": PASSWORD}
+    server.visitor().send("/v1/session/invitation", accepted, "PUT")
+
+
+def _add_case(server, tenant, camera, start):
+    span = {"from": start, "to": datetime.now(UTC).isoformat()}
+    given = {"cameras": [camera], "name": "Break-in", "note": "Tür offen", **span}
+    case = server.send(f"/v1/cases?tenant={tenant}", given)
+    path = f"/v1/cases/{case['id']}/links?tenant={tenant}"
+    links = {
+        "link": {"name": "police"},
+        "link_with_password": {"name": "insurer", "password": PASSWORD},
+    }
+    return {
+        name: server.send(path, each)["link"].rpartition("/")[2] for name, each in links.items()
+    }
+
+
+async def _extend_links(data, config):
+    installation = Installation(DataDir(data), load_settings(config))
+    async with (
+        ControlDatabase(installation.shards, installation.database_secrets, ()) as control,
+        control.all_tenants() as transaction,
+    ):
+        await transaction.execute(_ENDLESS_LINKS)
+
+
+async def add_walkers(data, config):
     """People who walk from left to right, as analysis would write them."""
     installation = Installation(DataDir(data), load_settings(config))
     now_us = time.time_ns() // 1000 - SECONDS * 500_000
@@ -135,15 +211,15 @@ async def _see(data, config):
                 )  # fmt: skip
 
 
-def _pack(place):
+def _pack(place, file):
     """The directory without what is worthless after a stop."""
     for each in ("run", "nats/nats.log", "postgres/postgres.log"):
         path = place / "data" / each
         shutil.rmtree(path) if path.is_dir() else path.unlink(missing_ok=True)
-    with tarfile.open(HERE / "data.tar.xz", "w:xz", preset=9) as archive:
-        archive.add(place / "data", "data")
-        archive.add(place / "kilocam.toml", "kilocam.toml")
+    with tarfile.open(file, "w:xz", preset=9) as archive:
+        for name in ("data", "store", "kilocam.toml"):
+            archive.add(place / name, name)
 
 
 if __name__ == "__main__":
-    main()
+    main(sys.argv[1])

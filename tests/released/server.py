@@ -8,9 +8,9 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
-from urllib.request import Request, urlopen
+from urllib.request import HTTPCookieProcessor, OpenerDirector, Request, build_opener
 
 _READY_S = 240.0
 
@@ -21,6 +21,11 @@ class Server:
 
     url: str
     token: str
+    opener: OpenerDirector = field(default_factory=build_opener)
+
+    def visitor(self):
+        """A client without a token, which keeps cookies."""
+        return Server(self.url, "", build_opener(HTTPCookieProcessor()))
 
     def request(self, path, *, method="GET", body=None, **headers):
         """The answer's bytes."""
@@ -29,17 +34,21 @@ class Server:
             method=method,
             data=None if body is None else json.dumps(body).encode(),
             headers={
-                "Authorization": f"Bearer {self.token}",
+                **({"Authorization": f"Bearer {self.token}"} if self.token else {}),
                 "Content-Type": "application/json",
                 **headers,
             },
         )
-        with urlopen(request, timeout=60) as answer:
+        with self.opener.open(request, timeout=60) as answer:
             return answer.read()
 
     def get(self, path):
         """The JSON value of an answer."""
         return json.loads(self.request(path))
+
+    def send(self, path, body, method="POST"):
+        """The JSON value of the answer to a change."""
+        return json.loads(self.request(path, method=method, body=body))
 
     def items(self, path):
         """All items of a list, over all its pages."""

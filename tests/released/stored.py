@@ -1,17 +1,78 @@
 """What a data directory holds, as its API tells it: the same before and after an upgrade."""
 
+import hashlib
 import io
+from dataclasses import replace
 from urllib.error import HTTPError
 from urllib.parse import quote
 
 import av
 
 TENANTS = ("default", "second")
+PASSWORD = "a password of the first day"
 
 
 def describe(server, start, end):
     """All that was stored between two times, by tenant; only what no later release may change."""
     return {tenant: _tenant(server, f"tenant={tenant}", start, end) for tenant in TENANTS}
+
+
+def describe_access(server, secrets):
+    """Users and cases by tenant, and what the holders of passwords, tokens and links get."""
+    return {tenant: _access(server, tenant, secrets[tenant]) for tenant in TENANTS}
+
+
+def _access(server, tenant, secrets):
+    visitor, viewer = server.visitor(), replace(server, token=secrets["token"])
+    sign_in = {"tenant": tenant, "name": "anna", "password": PASSWORD}
+    shared = visitor.send("/v1/shared", {"link": secrets["link"]})
+    closed = {"link": secrets["link_with_password"]}
+    return {
+        "users": [
+            {name: user[name] for name in ("id", "name", "kind", "role", "enabled")}
+            | {"grants": [[each["role"], each["cameras"]] for each in user["grants"]]}
+            for user in server.items(f"/v1/users?tenant={tenant}")
+        ],
+        "signs in": server.visitor().send("/v1/session/password", sign_in)["signed_in"],
+        "token sees": [each["id"] for each in viewer.items("/v1/cameras")],
+        "cases": [
+            _case(server, tenant, each) for each in server.items(f"/v1/cases?tenant={tenant}")
+        ],
+        "link shows": [
+            _clip(visitor, f"/v1/shared/{shared['id']}/clips/{clip['id']}", clip)
+            for clip in shared["clips"]
+        ],
+        "link with password shows": visitor.send("/v1/shared", closed | {"password": PASSWORD})[
+            "name"
+        ],
+        "link without its password": _status(server.visitor(), "/v1/shared", closed),
+    }
+
+
+def _status(server, path, body):
+    try:
+        server.send(path, body)
+    except HTTPError as error:
+        with error:
+            return error.code
+    return 200
+
+
+def _case(server, tenant, case):
+    return {
+        "name": case["name"],
+        "notes": [each["text"] for each in case["notes"]],
+        "links": [each["name"] for each in case["links"]],
+        "clips": [
+            _clip(server, f"/v1/cases/{case['id']}/clips/{clip['id']}?tenant={tenant}", clip)
+            for clip in case["clips"]
+        ],
+    }
+
+
+def _clip(server, path, clip):
+    assert hashlib.sha256(server.request(path)).hexdigest() == clip["sha256"]
+    return [clip["camera"], clip["sha256"], _pictures(server, path)]
 
 
 def _tenant(server, tenant, start, end):

@@ -1,18 +1,24 @@
 """The public surface of a checkout: all names that users' programs, settings and habits depend on.
 
-    python -m tests.released.surface     # adds what is new to surface.json; refuses a loss
+    python -m tests.released.surface           # adds what is new to surface.json; refuses a loss
+    python -m tests.released.surface RELEASE   # writes RELEASE/surface.json, which never changes
 
-`test_surface.py` compares a running Kilocam with `surface.json`. What users send may become wider,
-what they get may not lose a field or change its type.
+`test_released.py` compares a running Kilocam with each of these files. What users send may become
+wider, what they get may not lose a field or change its type.
 """
 
+import ast
 import importlib
 import inspect
 import json
 import re
+import sys
 import tempfile
+import time
+import typing
 import warnings
 from collections.abc import Collection, Iterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -23,6 +29,9 @@ from kilocam.cli.main import cli
 from kilocam.core.settings import Settings
 
 FILE = Path(__file__).with_name("surface.json")
+SURFACES = (*sorted(FILE.parent.glob("*/surface.json")), FILE)
+_EXAMPLES = Path(__file__).parents[2] / "examples"
+_METRICS_S = 60
 _ANY = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
 _TOOLS = {"jsonrpc": "2.0", "id": 1, "method": "tools/list"}
 Json = Mapping[str, Any]
@@ -41,7 +50,17 @@ def describe(server: Server) -> dict[str, dict[str, Any]]:
         },
         "metrics": _metrics(server.request("/metrics").decode()),
         "imports": dict(_imports()),
+        "client": dict(_client()),
     }
+
+
+def wait_for_metrics(server: Server, names: Collection[str]) -> None:
+    """Processes write their metrics at intervals. The comparison names those that stay missing."""
+    deadline = time.monotonic() + _METRICS_S
+    while time.monotonic() < deadline:
+        if set(names) <= _metrics(server.request("/metrics").decode()).keys():
+            return
+        time.sleep(0.2)
 
 
 def losses(old: Json, new: Json) -> Iterator[str]:
@@ -152,14 +171,42 @@ def _operations(document: Json) -> Iterator[tuple[str, dict[str, Any]]]:
 
 
 def _imports() -> Iterator[tuple[str, dict[str, Any]]]:
-    """Those released names that can be imported, with their arguments."""
-    for path in json.loads(FILE.read_text())["imports"]:
+    """Those released names and names in examples that can be imported, with their arguments."""
+    released = {path for file in SURFACES for path in json.loads(file.read_text())["imports"]}
+    for path in sorted({*released, *example_imports()}):
         module, _, name = path.rpartition(".")
-        with warnings.catch_warnings():
+        with warnings.catch_warnings(), suppress(ImportError, AttributeError):
             warnings.simplefilter("ignore", DeprecationWarning)
-            found = getattr(importlib.import_module(module), name, None)
-        if found is not None:
-            yield path, arguments(found)
+            yield path, arguments(getattr(importlib.import_module(module), name))
+
+
+def example_imports() -> set[str]:
+    """What the examples import of Kilocam; users copy them."""
+    return {
+        f"{node.module}.{each.name}"
+        for file in _EXAMPLES.glob("*/src/**/*.py")
+        for node in ast.walk(ast.parse(file.read_text()))
+        if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("kilocam")
+        for each in node.names
+    }
+
+
+def _client() -> Iterator[tuple[str, dict[str, Any]]]:
+    """The classes of `kilocam.client` with their methods, and the keys of its objects."""
+    try:
+        client = importlib.import_module("kilocam.client")
+    except ModuleNotFoundError:  # the first release
+        return
+    for name in client.__all__:
+        found = getattr(client, name)
+        yield name, arguments(found)
+        for method in dir(found):
+            is_public = not method.startswith("_") or method.endswith(("enter__", "exit__"))
+            if is_public and not hasattr(Exception, method):
+                yield f"{name}.{method}", arguments(getattr(found, method))
+    for name, found in vars(importlib.import_module("kilocam.client.schemas")).items():
+        if typing.is_typeddict(found):
+            yield f"schemas.{name}", {"given": {key: ["key"] for key in found.__annotations__}}
 
 
 def arguments(found: object) -> dict[str, Any]:
@@ -193,18 +240,37 @@ def _metrics(page: str) -> dict[str, dict[str, Any]]:
     }
 
 
-def main() -> None:
+def main(release: str = "") -> None:
     """Write down what there is."""
+    file = FILE.parent / release / FILE.name
     with tempfile.TemporaryDirectory(prefix="kilocam-surface-") as folder:
         place = Path(folder)
         place.chmod(0o755)
         (place / "kilocam.toml").touch()
         with running(place / "data", place / "kilocam.toml") as server:
+            wait_for_metrics(server, json.loads(FILE.read_text())["metrics"])
             found = describe(server)
-    if FILE.exists() and (lost := [*losses(json.loads(FILE.read_text()), found)]):
+    if file.exists() and (lost := [*losses(json.loads(file.read_text()), found)]):
         raise SystemExit("\n".join(lost))
-    FILE.write_text(json.dumps(found, indent=1, sort_keys=True) + "\n")
+    file.parent.mkdir(exist_ok=True)
+    file.write_text(
+        _lines(found) if release else json.dumps(found, indent=1, sort_keys=True) + "\n"
+    )
+
+
+def _lines(surface: Json) -> str:
+    """JSON with one line for each public thing."""
+    groups = (
+        f'"{group}": {{\n'
+        + ",\n".join(
+            f"{json.dumps(name)}: {json.dumps(thing, sort_keys=True)}"
+            for name, thing in sorted(things.items())
+        )
+        + "\n}"
+        for group, things in sorted(surface.items())
+    )
+    return "{\n" + ",\n".join(groups) + "\n}\n"
 
 
 if __name__ == "__main__":
-    main()
+    main(*sys.argv[1:])

@@ -1,29 +1,22 @@
 """Programs, settings and stored data of earlier releases keep working."""
 
 import json
-from contextlib import suppress
-from pathlib import Path
 
-from tests.released.stored import describe
-from tests.released.surface import FILE, losses
+from tests.released.stored import describe, describe_access
+from tests.released.surface import FILE, SURFACES, example_imports, losses, wait_for_metrics
 from tests.released.surface import describe as surface
 
-from kilocam.bench.recorder_process import wait_until
 
-STORED = json.loads(Path(__file__).with_name("data.json").read_text())
+def test_nothing_public_disappears_or_changes_its_type(release, server):
+    surfaces = [json.loads(file.read_text()) for file in (release / FILE.name, FILE)]
+    wait_for_metrics(server, [name for each in surfaces for name in each["metrics"]])
+    present = surface(server)
+    assert [loss for each in surfaces for loss in losses(each, present)] == []
 
 
-def test_nothing_public_disappears_or_changes_its_type(server):
-    released = json.loads(FILE.read_text())
-
-    def has_all_metrics():
-        """Processes write their metrics at intervals, some of them only after a first request."""
-        page = server.request("/metrics").decode()
-        return all(f"# TYPE {name} " in page for name in released["metrics"])
-
-    with suppress(TimeoutError):  # the comparison names the missing ones
-        wait_until(has_all_metrics, 60, "all metrics")
-    assert [*losses(released, surface(server))] == []
+def test_imports_of_the_examples_are_guarded():
+    guarded = {name for file in SURFACES for name in json.loads(file.read_text())["imports"]}
+    assert set() < example_imports() <= guarded
 
 
 def test_losses_are_noticed():
@@ -50,5 +43,8 @@ def test_losses_are_noticed():
     assert [*losses(old, old)] == []
 
 
-def test_stored_data_of_an_earlier_release_is_complete_and_plays(server):
-    assert describe(server, STORED["start"], STORED["end"]) == STORED["tenants"]
+def test_stored_data_of_an_earlier_release_is_complete_and_plays(release, server):
+    stored = json.loads((release / "data.json").read_text())
+    assert describe(server, stored["start"], stored["end"]) == stored["tenants"]
+    if "access" in stored:  # the first release had no users and cases
+        assert describe_access(server, stored["secrets"]) == stored["access"]

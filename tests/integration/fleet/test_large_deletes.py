@@ -7,6 +7,8 @@ import pytest
 from tests.fakes.postgres import Installation
 
 from kilocam.database import BATCH_BLOBS, BATCH_ROWS, SchemaLocation
+from kilocam.events import EventQueries, SavedSearchStore
+from kilocam.evidence.clip_stores import DatabaseClips
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.roles.installation import ROOMS
 
@@ -26,6 +28,10 @@ WINDOWS = """
 AUDIT = """
   insert into audit_log select $1, gen_random_uuid(), now(), '', '', '', '', '', ''
   from generate_series(1, $2)
+"""
+ALERTS = """
+  insert into alert (tenant, search, event, start)
+  select 'default', $1, gen_random_uuid(), now() from generate_series(1, $2)
 """
 CLIP = "insert into clip_part select $1, 'clip', n - 1, '' from generate_series(1, $2) n"
 
@@ -68,6 +74,22 @@ async def test_erasure_deletes_only_its_rows_and_in_batches(postgres):
             async with control.all_tenants() as transaction:
                 left = await transaction.fetchval(f"select array_agg(tenant) from {table}")
             assert left == ["default"] * 3
+
+
+async def test_clip_and_alerts_of_a_search_are_deleted_in_batches(postgres):
+    installation = await prepared(postgres)
+    async with installation.control() as control, installation.database() as database:
+        searches = SavedSearchStore(database, EventQueries(database))
+        await searches.save("default", "people", "person")
+        async with control.all_tenants() as transaction:
+            await transaction.execute(CLIP, "default", BATCH_BLOBS + 1)
+            await transaction.execute(ALERTS, "people", BATCH_ROWS + 1)
+            await transaction.execute(ALERTS, "another search", 1)
+        await watch(control, "clip_part", "alert")
+        await DatabaseClips(database).remove("default", "clip")
+        await searches.delete("default", "people")
+        assert await batches(control, "clip_part") == [BATCH_BLOBS, 1]
+        assert await batches(control, "alert") == [BATCH_ROWS, 1]
 
 
 @pytest.mark.full
