@@ -24,7 +24,8 @@ _PAUSE_S = 0.1
 _SURPLUS_S = 0.5
 """Time for data beyond the announced length, while the content is not whole."""
 _POLL_S = 0.02
-_END_OF_HEAD = re.compile(rb"\n\r?\n")
+_END_OF_HEAD = re.compile(rb"[^\r\n]\r*\n\r?\n")
+"""Empty lines before the status line, left over from the previous answer, do not end it."""
 _STATUS = re.compile(rb"HTTP/(1\.[01]) +([1-9][0-9][0-9])\b", re.IGNORECASE)
 _FIELD = re.compile(rb"([\w-]+)[ \t]*:([^\0-\x08\x0a-\x1f\x7f]*)")
 
@@ -90,7 +91,7 @@ class HttpAnswerReader:
                 if self._data:
                     raise h11.RemoteProtocolError("the head is incomplete")
                 raise ConnectionResetError("the connection was closed without an answer")
-            head, self._data = parse_head(bytes(self._data[: end.start()])), self._data[end.end() :]
+            head, self._data = parse_head(bytes(self._data[: end.end()])), self._data[end.end() :]
             if head.status >= 200:
                 return head
         raise h11.RemoteProtocolError("only interim answers")

@@ -15,6 +15,8 @@ _DEFAULT_PORTS = {"http": 80, "https": 443}
 _URL_MARKS = "%/:?@!$&'()*+,;=[]"
 _NAMED = re.compile(r"(?:([A-Za-z][A-Za-z0-9+.-]*)://)*([^/?]*)([^?]*)\??(.*)")
 """Scheme, authority, path and query. The authority may be anything, as only its port is used."""
+_NEXT_ADDRESS = re.compile(r"\s(?:https?|rtsps?)://")
+"""A list of addresses, as in WS-Discovery: one for IPv4 and one for IPv6."""
 _PORT = re.compile(r"(?:\[.*\]|[^:]*)(?::[0-9]*)?:([0-9]{1,5})")
 """Some cameras write it twice: `HOST:8106:8106`."""
 
@@ -80,8 +82,9 @@ def without_host(named: str) -> str:
 
 
 def _split_named(named: str, scheme: str) -> SplitResult:
+    first = _NEXT_ADDRESS.split(named.strip())[0].rstrip()
     # Some cameras escape the address twice.
-    parts = _NAMED.fullmatch(quote(named.strip().replace("&amp;", "&"), safe=_URL_MARKS))
+    parts = _NAMED.fullmatch(quote(first.replace("&amp;", "&"), safe=_URL_MARKS))
     assert parts is not None  # each of its parts may be empty
     return SplitResult((parts[1] or scheme).lower(), parts[2], parts[3], parts[4], "")
 

@@ -25,16 +25,20 @@ _SIGNAL_WORDS = {
     LINE: re.compile("linedetect|linecross|crossline|tripwire|fenceguard"),
     MOTION: re.compile(
         "motion|vmd|fielddetect|intrusion|crossregion|objectanalytics|loitering|sensor/pir"
+        "|regionentr|regionexit|perimeter"
     ),
     DOORBELL: re.compile(r"visitor|door_?bell|call_?button|\b(?:bell|ring)(?:\b|button|press)"),
 }
 _OTHER_TOPICS = re.compile(
-    "count|tamper|audio|config|monitoring|recording|ptz|xinternal|firmware|upgrade|battery"
+    "count|tamper|audio|sound|config|monitoring|recording|ptz|xinternal|firmware|upgrade|battery"
 )
 """Such as `PeopleCounting`, or the change of a motion detector's settings."""
-_STATE_ITEMS = frozenset(
-    {"state", "logicalstate", "active", "detected", "motion", "value", "level"}
-)
+_ALARM_KIND = re.compile("[a-z_]+_detection_alarm")
+"""Foscam has one topic for all kinds, and names the kind as the source: `CAR_DETECTION_ALARM`."""
+_STATE_ITEMS = frozenset({
+    "state", "logicalstate", "active", "detected", "motion", "value", "level", "status", "alarm",
+    "triggered", "pressed",
+})  # fmt: skip
 _CLASS_ITEMS = frozenset({"classtypes", "classtype", "objecttype", "objecttypes", "type"})
 _NAME_ITEMS = ("rule", "rulename", "inputtoken", "port", "index")
 _INPUT_NAME = re.compile("^(?!.*video).*(?:token|input|alarm|port|name|id$)")
@@ -42,6 +46,8 @@ _INPUT_NAME = re.compile("^(?!.*video).*(?:token|input|alarm|port|name|id$)")
 _STATES = {
     **dict.fromkeys(("true", "1", "active", "on", "high", "trigger", "triggered"), True),
     **dict.fromkeys(("false", "0", "inactive", "off", "low", "normal"), False),
+    **dict.fromkeys(("yes", "start", "pressed"), True),
+    **dict.fromkeys(("no", "stop", "released", "idle"), False),
 }
 
 
@@ -70,11 +76,14 @@ class CameraDetection:
 def parse_notification(notification: Element, age_us: int = 0) -> list[CameraDetection]:
     """The detections in a NotificationMessage; none if it is about something else."""
     steps = read_text(notification, "Topic").rstrip("/.").split("/")
-    topic = "/".join(map(local_name, steps)).lower()
     message = find_one(notification, "Message/Message")
-    if message is None or _OTHER_TOPICS.search(topic):
+    if message is None:
         return []
     source, data = _read_items(message, "Source"), _read_items(message, "Data")
+    kinds = [each.replace("_", " ") for each in source.values() if _ALARM_KIND.match(each.lower())]
+    topic = "/".join([*map(local_name, steps), *kinds]).lower()
+    if _OTHER_TOPICS.search(topic):
+        return []
     operation = message.get("PropertyOperation")
     is_initial = operation == "Initialized"
     states = _read_states(topic, data, is_property=operation is not None)
@@ -129,7 +138,9 @@ def _read_states(topic: str, data: dict[str, str], *, is_property: bool) -> dict
     }
     if named and not _find_objects(topic):
         return named
-    state = next((s for item, s in flags.items() if item in _STATE_ITEMS or item[:2] == "is"), None)
+    if flags and all(item.startswith("is") and _OTHER_TOPICS.search(item) for item in flags):
+        return {}
+    state = _find_state(flags, data)
     labels, objects = _find_labels(topic), _find_objects(_read_classes(data))
     # Profile M lists the classes in view, ClassTypes="Human Vehicle", and none when all have left.
     is_list = "objectdetection" in topic or (is_property and "classtypes" in data)
@@ -143,6 +154,13 @@ def _read_states(topic: str, data: dict[str, str], *, is_property: bool) -> dict
     elif state is False and (labels or is_list) and _CLASS_ITEMS & data.keys():
         labels = [*labels, *_OBJECT_WORDS]  # the end does not say which object has left
     return dict.fromkeys(labels, state)
+
+
+def _find_state(flags: dict[str, bool], data: dict[str, str]) -> bool | None:
+    """An item of another name is the state if it is the only one, and no number such as an id."""
+    known = [state for item, state in flags.items() if item in _STATE_ITEMS or item[:2] == "is"]
+    only = [state for item, state in flags.items() if len(data) == 1 and not data[item].isdigit()]
+    return next(iter(known + only), None)
 
 
 def _find_objects(text: str) -> list[str]:

@@ -16,15 +16,17 @@ def odd_answer(kind: str, picture: bytes) -> bytes:
         "short": b"Content-Length: %d\r\n\r\n" % (size - 48),
         "blank": b"Content-Length : %d\r\nno header\r\n\r\n" % size,
         "twice": b"Content-Length: 0\r\nContent-Length: %d\r\n\r\n" % size,
+        "late": b"Content-Length: %d\n\n" % size,
         "none": b"\r\n",
         "chunked": b"Transfer-Encoding: chunked\r\n\r\n%x\r\n" % size,
     }[kind]
-    return b"HTTP/1.1 200 OK\r\n" + rest + picture + b"\r\n0\r\n\r\n" * (kind == "chunked")
+    status = b"\r\n\r\n" * (kind == "late") + b"HTTP/1.1 200 OK\r\n"
+    return status + rest + picture + b"\r\n0\r\n\r\n" * (kind == "chunked")
 
 
 @pytest.mark.asyncio
 @pytest.mark.parametrize("keeps_connections", [True, False])
-@pytest.mark.parametrize("kind", ["long", "short", "blank", "twice", "none", "chunked"])
+@pytest.mark.parametrize("kind", ["long", "short", "blank", "twice", "late", "none", "chunked"])
 async def test_whole_picture_is_taken(kind: str, keeps_connections: bool) -> None:
     pictures = numbered_pictures()[:2]
     faults = deque(odd_answer(kind, each) for each in pictures)

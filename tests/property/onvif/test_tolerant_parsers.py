@@ -40,3 +40,7 @@ def test_named_address_stays_on_the_configured_host(named):
         assert (url.scheme, url.hostname, url.username) == ("http", "cam", None)
         assert 0 < (url.port or 80) < 1 << 16
         assert url.path[:1] in ("", "/")
+
+
+def test_first_of_a_list_of_addresses_is_used():
+    assert without_host("http://10.0.0.9/events \n http://[fe80::1]/events") == "/events"

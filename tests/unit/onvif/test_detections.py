@@ -76,11 +76,27 @@ def notification(topic, data, source=None, operation="Changed") -> Element:
         ("tns1:RuleEngine/PeopleCounting/Counter", {"Count": "1"}, {}),
         ("tns1:RuleEngine/CellMotionDetector/Tamper", {"IsTamper": "true"}, {}),
         ("tns1:Device/Network/InterfaceDown", {"State": "true"}, {}),
+        ("tns1:RuleEngine/CellMotionDetector/TpSmartEvent", {"IsTamper": "true"}, {}),
+        ("tns1:RuleEngine/RegionEntrance", {"State": "true"}, {"motion": True}),
+        ("tns1:VideoAnalytics/MotionDetection", {"Status": "Stop"}, {"motion": False}),
+        ("tns1:VideoAnalytics/HumanDetection", {"Human": "false"}, {"person": False}),
+        ("tns1:Device/DoorBell", {"Button": "Released"}, {"doorbell": False}),
+        ("tns1:RuleEngine/LineDetector/Crossed", {"ObjectId": "0"}, {"line": None}),
     ],
 )
 def test_topics_of_vendors_are_understood(topic, data, expected):
     found = parse_notification(notification(topic, data))
     assert {each.label: each.is_active for each in found} == expected
+
+
+@pytest.mark.parametrize(
+    ("kind", "labels"),
+    [("HUMAN", ["person"]), ("CAR", ["vehicle"]), ("MOTION", ["motion"]), ("SOUND", [])],
+)
+def test_source_names_the_kind_of_detection(kind, labels):
+    source = {"VideoSource": f"{kind}_DETECTION_ALARM"}
+    message = notification("tns1:Device/Trigger/MotionDetector", {"State": "true"}, source)
+    assert [each.label for each in parse_notification(message)] == labels
 
 
 def test_line_has_the_name_of_its_rule():
