@@ -166,7 +166,7 @@ async def build_application(
             documents=documents, files=clips, playback=stores.playback, cameras=stores.cameras,
             events=stores.events, users=stores.users, authors=authors,
         ),
-        NotificationRuleOperations(notifications, stores.fleet.rules),
+        NotificationRuleOperations(notifications, stores.fleet.rules, stores.cameras),
         InboxOperations(notifications.sender),
         servers,
     )  # fmt: skip

@@ -165,7 +165,6 @@ async def test_lists_searches_and_answers_leave_other_cameras_out(api):
     for method, url, body in [
         *(("GET", f"/v1/{each}", None) for each in lists),
         ("POST", "/v1/search", {"query": "person", "facets": True}),
-        ("POST", "/v1/search", {"query": "dog at yard", "facets": True}),
         ("POST", "/v1/ask", {"question": "was there a dog?"}),
         ("POST", "/v1/ask", {"question": "which cameras are offline?"}),
         ("POST", "/mcp", tool),
@@ -175,6 +174,13 @@ async def test_lists_searches_and_answers_leave_other_cameras_out(api):
             for each in (admin, limited, without)
         ]
         assert ["yard" in text for text in seen] == [True, False, False], url
+    for client in (limited, without):  # the answer repeats the word, as for any unknown one
+        hidden, unknown = [
+            str(ok(await client.post("/v1/search", json={"query": f"dog at {at}", "facets": True})))
+            for at in ("yard", "nosuch")
+        ]
+        assert hidden == unknown.replace("nosuch", "yard")
+        assert "yard" not in unknown
     assert [each["camera"] for each in ok(await limited.get("/v1/events"))["items"]] == ["gate"]
     assert ok(await limited.get("/v1/cases"))["items"] == []
     assert len(ok(await limited.get("/v1/alerts?limit=1"))["items"]) == 1

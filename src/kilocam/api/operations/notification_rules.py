@@ -7,6 +7,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
+from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.operations.events import check_labels
 from kilocam.api.operations.footage import Moment
@@ -99,7 +100,10 @@ class DeliveryOut(ApiModel):
 class NotificationRuleOperations:
     """The operations on notification rules."""
 
-    def __init__(self, service: NotificationService, camera_rules: CameraRuleStore) -> None:
+    def __init__(
+        self, service: NotificationService, camera_rules: CameraRuleStore, cameras: CameraLookup
+    ) -> None:
+        self._cameras = cameras
         self._camera_rules = camera_rules
         self._service = service
         self._documents = service.documents
@@ -177,7 +181,8 @@ class NotificationRuleOperations:
         targets = await self._targets(caller.tenant)
         if given.services or given.user not in ("", caller.principal.user):
             caller.need(Role.ADMIN, "a rule with services or for another user")
-        _check_conditions(caller, given, targets)
+        searches = await self._cameras.visible_searches(caller, targets.searches)
+        _check_conditions(caller, given, {each.name for each in searches})
         rule = before.replace(
             **conditions,
             owner=self._user(caller, given.user or before.user).subject,
@@ -252,12 +257,11 @@ class NotificationRuleOperations:
         )
 
 
-def _check_conditions(caller: Caller, given: RuleConditions, targets: RuleTargets) -> None:
+def _check_conditions(caller: Caller, given: RuleConditions, searches: set[str]) -> None:
     check_labels("classes", given.classes)
     for camera in given.cameras:
         caller.for_camera(camera)
-    visible = (each for each in targets.searches if all(map(caller.principal.sees, each.cameras)))
-    if given.trigger == "search" and given.search not in (each.name for each in visible):
+    if given.trigger == "search" and given.search not in searches:
         raise InvalidField("search", "no saved search has this name: save one first")
 
 
