@@ -16,7 +16,7 @@ _CLOCK_WRONG_S, _CLOCK_RIGHT_S = 10.0, 5.0
 _SETTLING_US = 10 * S
 """The rates of a new session are those of its first burst."""
 _RATES: dict[FaultLabel, RateLimits] = {
-    "low_frame_rate": RateLimits(begins=0.7, ends=0.85, minutes=2),
+    "low_frame_rate": RateLimits(begins=0.7, ends=0.85, minutes=2, min_usual=0.5),
     "low_bit_rate": RateLimits(begins=0.3, ends=0.5, minutes=5),
 }
 _EXPLAIN_LOW_BIT_RATE = frozenset({"frozen", "black", "covered", "out_of_focus", "low_frame_rate"})

@@ -23,6 +23,8 @@ class RateLimits:
     begins: float
     ends: float
     minutes: int
+    min_usual: float = 0.0
+    """Below this usual rate no fault begins, because the measurements vary too much."""
 
 
 class UsualRate:
@@ -89,8 +91,8 @@ class UsualRate:
         if self.is_low and min(rates) >= self._limits.ends * usual:
             self.is_low = False
             self._recent = deque(self._deciding())  # the minute before belongs to the fault
-        elif self._learnt >= _MIN_MINUTES and max(rates) < self._limits.begins * usual:
-            self.is_low = True
+        elif self._learnt >= _MIN_MINUTES and usual >= self._limits.min_usual:
+            self.is_low |= max(rates) < self._limits.begins * usual
         return True
 
     def _learn(self, at_us: int, rate: float) -> None:
