@@ -242,3 +242,7 @@ class Detection:
     colours: Mapping[str, float] = field(default_factory=dict)
     """The share of each colour in the object's picture; empty if it is unknown."""
     track: int = 0
+
+
+NOT_STORED = "footage is in memory only"
+"""The beginning of a connected camera's `reason` while its disk takes no footage."""

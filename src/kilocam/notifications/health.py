@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Protocol
 
 from kilocam.core import CameraKey
+from kilocam.core.footage_types import NOT_STORED
 from kilocam.events import EventQueries
 from kilocam.fleet import DEFAULT_TENANT, Fleet
 from kilocam.notifications.rules import FaultKind, Occurrence
@@ -75,6 +76,6 @@ class HealthMonitor:
 def _fault(status: _Status | None, *, analysed: bool) -> FaultKind | None:
     if status is None or status.state not in ("recording", "at_site"):
         return "offline"
-    if status.reason:  # a connected camera has one only if its footage is not stored
+    if status.reason.startswith(NOT_STORED):
         return "disk"
     return None if analysed or status.state == "at_site" else "no_analysis"

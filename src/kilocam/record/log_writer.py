@@ -18,6 +18,7 @@ from kilocam.core import (
     Piece,
     SystemClock,
 )
+from kilocam.core.footage_types import NOT_STORED
 from kilocam.core.streams import ANALYSIS_KEEP_US, camera_of, is_sub_stream, sub_stream_key
 from kilocam.record.disk import Disk
 from kilocam.record.disk_identity import DiskIdentities
@@ -342,7 +343,7 @@ class LogWriter:
         """Why a camera's new footage is not on a disk, for its viewers; empty if it is."""
         state = self._cameras.get((key.tenant, key.camera))
         reason = state.disk_writer.reported_error.partition(";")[0] if state else ""
-        return f"footage is in memory only: {reason}" if reason else ""
+        return f"{NOT_STORED}: {reason}" if reason else ""
 
     def status(self) -> LogStatus:
         """The writer's state."""

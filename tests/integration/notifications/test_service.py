@@ -160,9 +160,9 @@ async def test_lasting_fault_notifies_once_and_again_when_it_returns(api):
         ("waiting", "refused", 20, []),
         ("recording", "", 20, []),
         ("waiting", "refused", 90, ["offline"]),
-        ("recording", "the disk is full", 40, ["disk"]),
+        ("recording", "footage is in memory only: the disk is full", 40, ["disk"]),
         ("waiting", "refused", 40, ["offline"]),
-        ("recording", "", 200, ["no_analysis"]),
+        ("recording", "it sends no key frames", 200, ["no_analysis"]),
     ]:
         for _ in range(seconds // 10):
             await service.check_health("default")
