@@ -129,7 +129,7 @@ class ClientOperations:
         """Put an API server back into the load balancer."""
 
     @operation("POST", "/v1/ask")
-    def ask(self, *, question: str) -> AskOut:
+    def ask(self, *, timezone: str = ..., question: str) -> AskOut:
         """Answer a question about events, with links to the footage."""
 
     @operation("POST", "/v1/operations/plan")
@@ -420,6 +420,7 @@ class ClientOperations:
     def search(
         self,
         *,
+        timezone: str = ...,
         query: str,
         from_: str | None = ...,
         to: str | None = ...,
@@ -693,7 +694,7 @@ class ClientOperations:
         """List saved searches."""
 
     @operation("POST", "/v1/searches")
-    def save_search(self, *, name: str, query: str) -> SavedOut:
+    def save_search(self, *, timezone: str = ..., name: str, query: str) -> SavedOut:
         """Save a search; each new event that matches is an alert."""
 
     @operation("DELETE", "/v1/searches/{name}")

@@ -1007,6 +1007,7 @@ class SavedOut(TypedDict):
     cameras: list[str]
     words: list[str]
     created: str
+    note: NotRequired[str]
 
 
 class SavedList(TypedDict):

@@ -112,7 +112,7 @@ export type HitOut = { rule: string; kind: string; version: number; camera: stri
 export type HitList = { items: Array<HitOut>; next_cursor: string | null; };
 export type CountOut = { rule: string; kind: string; direction: string | null; class: string; hits: number; };
 export type CountList = { items: Array<CountOut>; next_cursor?: null; };
-export type SavedOut = { name: string; query: string; classes: Array<string>; cameras: Array<string>; words: Array<string>; created: string; };
+export type SavedOut = { name: string; query: string; classes: Array<string>; cameras: Array<string>; words: Array<string>; created: string; note?: string; };
 export type SavedList = { items: Array<SavedOut>; next_cursor?: null; };
 export type AlertOut = { id: number; search: string; at: string; event: EventOut; };
 export type AlertList = { items: Array<AlertOut>; after: number; };
@@ -149,7 +149,7 @@ export type Operations = {
   list_api_servers: [{ }, ApiServerList];
   drain_api_server: [{ name: string; }, null];
   resume_api_server: [{ name: string; }, null];
-  ask: [{ question: string; }, AskOut];
+  ask: [{ timezone?: string; question: string; }, AskOut];
   plan_operation: [{ kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, PlanOut];
   begin_operation: [{ idempotency_key?: string | null; kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, OperationOut];
   list_operations: [{ }, OperationList];
@@ -193,7 +193,7 @@ export type Operations = {
   list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; limit?: number; cursor?: string | null; }, EventList];
   poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; }, Changes];
   get_event: [{ id: string; }, OneEventOut];
-  search: [{ query: string; from?: string | null; to?: string | null; cameras?: Array<string>; classes?: Array<string>; limit?: number; facets?: boolean; order?: "" | "best" | "time"; cursor?: string | null; }, ResultList];
+  search: [{ timezone?: string; query: string; from?: string | null; to?: string | null; cameras?: Array<string>; classes?: Array<string>; limit?: number; facets?: boolean; order?: "" | "best" | "time"; cursor?: string | null; }, ResultList];
   get_footage: [{ id: string; from: string; to: string; }, FootageOut];
   get_playlist: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; from: string; to?: string | null; }, Blob];
   get_snapshot: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; at?: string | null; width?: number | null; part?: string; }, Blob];
@@ -235,7 +235,7 @@ export type Operations = {
   list_hits: [{ id: string; rule?: string; from?: string | null; to?: string | null; limit?: number; cursor?: string | null; }, HitList];
   count_hits: [{ id: string; from: string; to: string; rule?: string; }, CountList];
   list_searches: [{ }, SavedList];
-  save_search: [{ name: string; query: string; }, SavedOut];
+  save_search: [{ timezone?: string; name: string; query: string; }, SavedOut];
   remove_search: [{ name: string; }, null];
   list_alerts: [{ after?: number | null; limit?: number; }, AlertList];
   create_link: [{ }, LinkOut];
