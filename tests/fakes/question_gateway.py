@@ -66,6 +66,7 @@ from kilocam.fleet import (
     SessionManager,
     load_camera_rules,
 )
+from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.playback import MediaUrlKeys, Playback
 from kilocam.record import Archive
 from kilocam.roles.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
@@ -190,7 +191,10 @@ async def question_gateway(
             app, catalogue = FastAPI(), Catalogue()
             install_error_handlers(app, translator)
             CameraOperations(
-                fleet, _NoRecorders(), UserDirectory(fleet, folder / "users.json")
+                fleet,
+                _NoRecorders(),
+                UserDirectory(fleet, folder / "users.json"),
+                TenantNetworks({}),
             ).register(catalogue)
             FootageOperations(playback, cameras).register(catalogue)
             EventOperations(events, feed, cameras).register(catalogue)

@@ -1,17 +1,34 @@
 """Keeps callers of further tenants within the networks that the operator allows them."""
 
 from collections.abc import Sequence
+from contextlib import AbstractContextManager
 from functools import partial
+from typing import Protocol
 
 from kilocam.api.catalogue import Caller
 from kilocam.core.camera_address import connected_host
 from kilocam.core.network_rule import AddressClosed
 from kilocam.fleet import InvalidField
 from kilocam.fleet.fleet import AddressCheck
-from kilocam.ingest.tenant_networks import TenantNetworks
 
 
-def address_check(networks: TenantNetworks, caller: Caller) -> AddressCheck | None:
+class NetworkGuard(Protocol):
+    """Knows the networks that each tenant may reach."""
+
+    async def check_host(self, tenant: str, host: str) -> None:
+        """Raise `AddressClosed` if a host has no open address now."""
+        ...
+
+    def limit(self, tenant: str, *, restricted: bool) -> AbstractContextManager[None]:
+        """If `restricted`, apply the tenant's rule to the connections made inside."""
+        ...
+
+    def note_change(self, tenant: str) -> None:
+        """A camera of this tenant has changed."""
+        ...
+
+
+def address_check(networks: NetworkGuard, caller: Caller) -> AddressCheck | None:
     """The check for the addresses that a caller gives; None for the installation's owner.
 
     It only gives an early answer. Each connection is judged again, as names can change.
@@ -19,7 +36,7 @@ def address_check(networks: TenantNetworks, caller: Caller) -> AddressCheck | No
     return None if caller.is_owner else partial(_check, networks, caller.tenant)
 
 
-async def _check(networks: TenantNetworks, tenant: str, urls: Sequence[str]) -> None:
+async def _check(networks: NetworkGuard, tenant: str, urls: Sequence[str]) -> None:
     for field, url in zip(("url", "detect_url"), urls, strict=False):
         if host := connected_host(url):
             try:

@@ -34,7 +34,7 @@ def examine_outputs(installation: Installation) -> list[CheckResult]:
         remedy = "start it again with this settings file and the role streams"
         if installation.is_shared:
             text += "; GET /v1/streams shows whether another machine does"
-            streams = tuple(each for each in streams if not each.path)  # that machine's folders
+            streams = [each for each in streams if not each.path]  # that machine's folders
         found = [CheckResult(name="outputs", ok=installation.is_shared, text=text, remedy=remedy)]
 
     async def probe_all() -> list[CheckResult]:

@@ -187,7 +187,8 @@ class TracingSettings(_Section):
     """Share of windows and requests that are traced. Set the same on all machines. A request with a
     `traceparent` header follows its caller's choice."""
     headers: Annotated[str, _HEADERS, Field(repr=False)] = ""
-    """Headers for the collector, such as `Authorization=Bearer TOKEN`; commas separate several."""
+    """Headers for the collector, such as `Authorization=Bearer TOKEN`; commas separate several.
+    Values may be percent-encoded."""
 
 
 def _store_url(text: str) -> str:
@@ -541,7 +542,7 @@ class OidcSettings(_Section):
     scopes: str = "openid profile email"
     """Scopes to request. Some providers send groups only with the scope `groups`."""
     groups_claim: str = "groups"
-    """Claim that lists the groups of a user."""
+    """Claim that lists the groups of a user. Dots lead into it: `realm_access.roles`."""
     roles: dict[str, Annotated[str, _ROLE_OR_GRANT]] = {}
     """Role for each group of the provider: `{ it = "admin", guards = "viewer:Harbour" }`. A group
     of cameras may follow the colon. Users in none of the groups are refused."""

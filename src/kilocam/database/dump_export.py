@@ -3,7 +3,7 @@
 import asyncio
 import gzip
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO, cast
 
 import asyncpg
 from asyncpg import exceptions as pg
@@ -132,7 +132,7 @@ async def _write_table(
         # The fastest level: higher ones would take longer than copying.
         with gzip.open(path, "wb", compresslevel=1) as file:
             status = await connection.copy_from_table(
-                name, schema_name=schema, columns=columns, output=file
+                name, schema_name=schema, columns=columns, output=cast("BinaryIO", file)
             )
     except OSError as error:
         if isinstance(error, ConnectionError | TimeoutError):

@@ -11,7 +11,7 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from datetime import UTC, date, datetime
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO, cast
 
 import asyncpg
 from asyncpg import exceptions as pg
@@ -179,7 +179,10 @@ async def _load_table(
         )
         with gzip.open(rows_file(folder, table.schema_name, table.name), "rb") as file:
             status = await connection.copy_to_table(
-                table.name, schema_name=table.schema_name, columns=table.columns, source=file
+                table.name,
+                schema_name=table.schema_name,
+                columns=table.columns,
+                source=cast("BinaryIO", file),
             )
         if status != f"COPY {table.row_count}":
             raise DatabaseError(f"table {table} should get {table.row_count} rows, not {status}")

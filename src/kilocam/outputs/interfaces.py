@@ -75,14 +75,6 @@ class Output(Protocol):
         """Close connections quickly."""
         ...
 
-    async def probe(self) -> str:
-        """Connect without sending an event or disturbing a running output; returns what works.
-
-        Raises:
-            OutputUnavailable: the receiver cannot be reached, or refuses the login.
-        """
-        ...
-
     async def idle(self) -> None:
         """Keep the connection alive while no events wait.
 
@@ -101,5 +93,17 @@ class Output(Protocol):
         Raises:
             OutputUnavailable: some are not acknowledged; try again later.
             OutputRefused: one of them will never be accepted.
+        """
+        ...
+
+
+class ConfiguredOutput(Output, Protocol):
+    """An output of the settings file, which `kilocam doctor` can try."""
+
+    async def probe(self) -> str:
+        """Connect without sending an event or disturbing a running output; returns what works.
+
+        Raises:
+            OutputUnavailable: the receiver cannot be reached, or refuses the login.
         """
         ...

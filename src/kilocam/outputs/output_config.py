@@ -8,7 +8,7 @@ from urllib.parse import SplitResult, urlsplit
 
 from kilocam.core import Clock, ConfigError
 from kilocam.core.settings import HOST_FORM, StreamSettings
-from kilocam.outputs.interfaces import Output
+from kilocam.outputs.interfaces import ConfiguredOutput
 
 _NEEDS = {
     "kafka": ("confluent_kafka", "confluent-kafka"),
@@ -43,7 +43,7 @@ def create_output(
     stream: StreamSettings,
     clock: Clock,
     cameras: Callable[[], Awaitable[Collection[str]]] | None = None,
-) -> Output:
+) -> ConfiguredOutput:
     """Create an output whose settings passed `check_outputs`.
 
     `cameras` returns the cameras of its tenant.

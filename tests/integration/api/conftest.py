@@ -42,6 +42,7 @@ from kilocam.fleet import (
     Role,
     SessionManager,
 )
+from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.playback import MediaUrlKeys, Playback
 from kilocam.record import Archive
 
@@ -170,9 +171,9 @@ async def open_gateway(
     async with Playback(archive, replay, capabilities, masks=views.masks) as playback:
         cameras = CameraLookup(board, archive.keys, fleet, views=views)
         catalogue = Catalogue()
-        CameraOperations(fleet, board, UserDirectory(fleet, folder / "users.json")).register(
-            catalogue
-        )
+        CameraOperations(
+            fleet, board, UserDirectory(fleet, folder / "users.json"), TenantNetworks({})
+        ).register(catalogue)
         SignInLinkOperations(sessions).register(catalogue)
         FootageOperations(playback, cameras).register(catalogue)
         TokenOperations(fleet, sessions).register(catalogue)

@@ -47,6 +47,7 @@ from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time
 from kilocam.events import ChangeFeed, EventQueries, WindowWriter
 from kilocam.fleet import CameraInput, Fleet, Keyring, KeyUse, Role, SessionManager
+from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.media import read_frame_number
 from kilocam.playback import MediaUrlKeys, Playback
 from kilocam.record import Archive
@@ -116,9 +117,9 @@ async def gateway(
             app, catalogue = FastAPI(), Catalogue()
             translator = ProblemTranslator(PROBLEMS)
             install_error_handlers(app, translator)
-            CameraOperations(fleet, board, UserDirectory(fleet, tmp_path / "users.json")).register(
-                catalogue
-            )
+            CameraOperations(
+                fleet, board, UserDirectory(fleet, tmp_path / "users.json"), TenantNetworks({})
+            ).register(catalogue)
             FootageOperations(playback, cameras).register(catalogue)
             EventOperations(insight, feed, cameras).register(catalogue)
             identity = CallerAuthenticator(fleet.tokens, SessionManager(keyring), RateLimit())

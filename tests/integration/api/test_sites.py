@@ -31,6 +31,7 @@ from kilocam.fleet import (
     SiteCameras,
     load_camera_rules,
 )
+from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.record import FootageImporter, prepare_paths
 from kilocam.roles.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
@@ -81,9 +82,9 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
         prepare_paths([tmp_path])
         app, catalogue = FastAPI(), Catalogue()
         install_error_handlers(app, ProblemTranslator(PROBLEMS))
-        CameraOperations(fleet, states, UserDirectory(fleet, tmp_path / "users.json")).register(
-            catalogue
-        )
+        CameraOperations(
+            fleet, states, UserDirectory(fleet, tmp_path / "users.json"), TenantNetworks({})
+        ).register(catalogue)
         SiteOperations(
             SiteCameras(database, fleet), SiteEventStore(database, load_camera_rules),
             FootageImporter(tmp_path / "parts", tmp_path, 7 * DAY), states, 7 * DAY,

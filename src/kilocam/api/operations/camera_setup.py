@@ -12,13 +12,12 @@ from pydantic import Field
 from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation
 from kilocam.api.operations.cameras import CameraAddress
 from kilocam.api.problems import Problem
-from kilocam.api.tenant_reach import address_check
+from kilocam.api.tenant_reach import NetworkGuard, address_check
 from kilocam.core import format_duration, redact_camera_url
 from kilocam.core.settings import StorageSettings
 from kilocam.fleet import Fleet, Role, check_camera_url
 from kilocam.fleet.camera_brands import known_brands
 from kilocam.fleet.camera_logins import address_with_login
-from kilocam.ingest.tenant_networks import TenantNetworks
 
 _MAX_PROBES = 4
 
@@ -116,9 +115,9 @@ class CameraSetupOperations:
         prober: CameraProber,
         storage: StorageSettings,
         folders: Sequence[Path],
-        networks: TenantNetworks | None = None,
+        networks: NetworkGuard,
     ) -> None:
-        self._networks = networks or TenantNetworks({})
+        self._networks = networks
         self._fleet = fleet
         self._prober = prober
         self._storage = storage

@@ -11,7 +11,7 @@ from kilocam.accounts import UserDirectory
 from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.mask_access import redact_urls_for, sees_unmasked
-from kilocam.api.tenant_reach import address_check
+from kilocam.api.tenant_reach import NetworkGuard, address_check
 from kilocam.core import CameraKey, format_duration, format_time
 from kilocam.core.camera_options import CameraOptions, Transport
 from kilocam.core.settings import MAX_WEIGHT, MIN_WEIGHT
@@ -34,7 +34,6 @@ from kilocam.fleet import (
     share_login,
     with_login,
 )
-from kilocam.ingest.tenant_networks import TenantNetworks
 
 CameraId = Annotated[str, Field(description="Id of the camera, unique in its tenant.")]
 DetectUrl = Annotated[
@@ -291,9 +290,9 @@ class CameraOperations:
         fleet: Fleet,
         states: CameraStatusSource,
         users: UserDirectory,
-        networks: TenantNetworks | None = None,
+        networks: NetworkGuard,
     ) -> None:
-        self._networks = networks or TenantNetworks({})
+        self._networks = networks
         self._users = users
         self._fleet = fleet
         self._states = states
