@@ -168,6 +168,11 @@ def test_user_can_choose_the_own_clock(opened: Open) -> None:
         page.get_by_role("button", name="Apply").click()
     page.get_by_test_id("events").click()
     expect(page.get_by_test_id("event")).to_contain_text("2026-10-20 08:00:00")
+    for words, path in (("person after 7:05", "search"), ("was anyone here at 7?", "ask")):
+        with page.expect_request(f"**/v1/{path}") as sent:
+            page.get_by_role("searchbox").fill(words)
+            page.keyboard.press("Enter")
+        assert sent.value.post_data_json["timezone"] == "America/New_York"
 
 
 @pytest.mark.parametrize("hour", ["00", "01"])

@@ -298,7 +298,7 @@ def change_and_undo(owner):
     ):
         owner.click(*names)
         owner.sees(re.compile(text))
-        owner.check(names[-1].lower())
+        owner.check(names[-1].lower().replace(" ", "-"))
 
 
 def place_cameras_on_a_plan(owner):

@@ -2,6 +2,7 @@
 import { isDataSaverOn } from "./ui/DataSaver";
 import { isSubStreamChosen } from "./ui/SubStream";
 import { CameraOut, CameraStateOut, FetchOut, Operations, ROUTES } from "./operations";
+import { shownZone } from "./format";
 import { t } from "./i18n";
 
 /** Its settings are missing while the database is away. */
@@ -187,7 +188,7 @@ export const search = (
     method: "POST",
     headers: { "content-type": "application/json" },
     body: JSON.stringify({
-      ...{ query, ...only, limit: 96, facets: true },
+      ...{ query, ...only, limit: 96, facets: true, timezone: shownZone() },
       ...(more === undefined ? {} : { order: "time", cursor: more || null }),
     }),
     signal,
@@ -210,7 +211,7 @@ export async function ask(question: string, tell: (step: Step) => void, signal: 
   const answer = await request("/v1/ask", {
     method: "POST",
     headers: { "content-type": "application/json", accept: "text/event-stream" },
-    body: JSON.stringify({ question }),
+    body: JSON.stringify({ question, timezone: shownZone() }),
     signal,
   });
   const reader = answer.body!.pipeThrough(new TextDecoderStream()).getReader();
@@ -240,8 +241,8 @@ export const alerts = (): Promise<{ items: Alert[] }> => call("/v1/alerts?limit=
 
 export const searchName = (query: string): string => [...query].slice(0, 100).join("").trim();
 
-export const saveSearch = (query: string): Promise<Saved> =>
-  api("save_search", { name: searchName(query), query });
+export const saveSearch = (query: string) =>
+  api("save_search", { name: searchName(query), query, timezone: shownZone() });
 
 export const removeSearch = (name: string): Promise<void> =>
   call(`/v1/searches/${encodeURIComponent(name)}`, { method: "DELETE" });

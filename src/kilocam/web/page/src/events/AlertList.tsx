@@ -44,11 +44,12 @@ export function AlertList({ query }: { query: string }) {
   const isSaved = saved.some((each) => each.name === name);
   const lacksRule = !!session.user && !!rules.data && !rulesOf(name).some(({ user }) => user === session.user);
   const alertMe = async () => {
-    if (!isSaved) await saveSearch(query);
-    if (!session.user) return announce(t("Matches appear here. For notifications, sign in as a person."));
+    const note = isSaved ? "" : (await saveSearch(query)).note; // what the alert does not check
+    const tell = (text: string) => announce([text, note].filter(Boolean).join(" "));
+    if (!session.user) return tell(t("Matches appear here. For notifications, sign in as a person."));
     if (lacksRule)
       await api("put_notification_rule", { id: newId(), name, trigger: "search", search: name, language });
-    announce(t("New matches come to your Inbox."));
+    tell(t("New matches come to your Inbox."));
   };
   /** The user's own rules go with the search; those of others then say that it is gone. */
   const remove = async (search: string) => {
