@@ -20,6 +20,7 @@ from kilocam.events.ask.answer_text import (
     sort_by_time,
 )
 from kilocam.events.ask.caller_data import CallerData, CameraRule, CameraState, ToolRefused
+from kilocam.events.ask.camera_status import answer_camera_status, describe_fault
 from kilocam.events.ask.coverage import (
     AUDIO_CLASSES,
     LIVE_LAG_US,
@@ -46,10 +47,8 @@ from kilocam.events.ask.rule_questions import answer_rule, find_rule
 from kilocam.events.ask.text_format import (
     format_camera,
     format_clock,
-    format_clock_with_zone,
     format_count,
     format_period,
-    format_range,
     format_range_with_zone,
     join_words,
 )
@@ -132,7 +131,7 @@ class QuestionPlanner:
         """
         match plan.intent:
             case Intent.CAMERAS:
-                return _answer_camera_status(plan, self._cameras)
+                return answer_camera_status(plan, self._cameras)
             case Intent.COVERAGE:
                 return await self._answer_coverage(plan)
             case Intent.EVENT | Intent.SIMILAR:
@@ -232,6 +231,8 @@ class QuestionPlanner:
                 return replace(self.make_reply(found, text, similar), refused=True)
             # No event fits the rest of the question either, so the answer is "none".
             found = await self.with_coverage(others)
+            words = join_words([quote(each) for each in plan.words], "or")
+            return self.make_reply(found, f"{format_answer(found)[0]} I left out {words}.", ())
         answer, cited = format_pending_answer(found) if self.awaits_audio else format_answer(found)
         if not events and found.plan.text:
             similar_text, similar_events = await find_similar_spelling(self._data, found)
@@ -361,7 +362,7 @@ class QuestionPlanner:
             parts.append("There is no camera.")
         wanted = EventFilter(cameras=plan.cameras, labels=_BLINDING, from_us=from_us, to_us=to_us)
         faults = (await self._data.events(wanted, newest_only=True))[0][:MAX_CITATIONS]
-        parts += map(_describe_fault, faults)
+        parts += map(describe_fault, faults)
         when = f"From {format_range_with_zone(from_us, min(to_us, self.now_us))}:"
         answer = " ".join([when, *parts])
         return self._reply(answer, list(faults), found, len(cameras), (from_us, to_us))
@@ -461,44 +462,6 @@ def _describe_similar(found: Sequence[SimilarEvent]) -> str:
     if not similar:
         return "There is nothing to compare it with yet."
     return f"Most alike, 1 is the same picture: {'; '.join(similar)}."
-
-
-def _answer_camera_status(plan: QuestionPlan, cameras: Sequence[CameraState]) -> Reply:
-    """Describe the state of the cameras of a question."""
-    selected = [each for each in cameras if not plan.cameras or each.id in plan.cameras]
-    not_recording = [each for each in selected if each.state != "recording"]
-    shown, state_text = selected, ""
-    if plan.words and not plan.cameras:
-        if {"offline", "disconnected"} & set(plan.words):
-            shown, state_text = not_recording, "not recording now"
-        elif selected != not_recording:
-            shown = [each for each in selected if each not in not_recording]
-            state_text = (
-                f"recording now, {len(not_recording)} not" if not_recording else "recording now"
-            )
-    if selected and not shown:
-        state_text = "is offline: all are recording"
-    states = [_describe_camera(each) for each in shown[:20]]
-    count_text = "No camera" if not shown else format_count(len(shown), "camera")
-    more_text = f"; {len(shown) - 20} more" if len(shown) > 20 else ""
-    answer = " ".join(filter(None, [count_text, state_text]))
-    if states:
-        answer += f": {'; '.join(states)}{more_text}"
-    return Reply(answer=f"{answer}.", coverage="What recorders say of the cameras now.")
-
-
-def _describe_fault(fault: Event) -> str:
-    camera = format_camera(fault.camera)
-    if fault.still:
-        return f"{camera} has been {fault.label} since {format_clock(fault.start_us)}."
-    return f"{camera} was {fault.label} from {format_range(fault.start_us, fault.end_us)}."
-
-
-def _describe_camera(camera: CameraState) -> str:
-    since = f" since {format_clock_with_zone(camera.since_us)}" if camera.since_us else ""
-    is_down = camera.reason and camera.state != "recording"
-    reason = f", {quote(camera.reason)}" if is_down else ""
-    return f"{format_camera(camera.id)} {camera.state}{since}{reason}"
 
 
 def _plan_summary(plan: QuestionPlan) -> dict[str, object]:

@@ -137,7 +137,9 @@ _FOLLOW_UP = re.compile(
     r"|\b(?:tell|show|give) (?:me|us) more\b|\bmore (?:about|details?|of|like)\b"
     r"|^\s*(?:any|show) (?:more|others?)\W*$|\b(?:that|this|these|those|other) ones?\b"
 )
-_POINTER = re.compile(rf"\b(?:that|this|these|those) (?:(?:{'|'.join(COLOURS)}) )?([a-z]+)")
+_POINTER = re.compile(
+    rf"(?:([a-z]+) )?\b(?:that|this|these|those) (?:(?:{'|'.join(COLOURS)}) )?([a-z]+)"
+)
 _SUBJECT = re.compile(r"\b(?:events?|objects?|\w*things?|activit\w+|c[ao]me|visit\w*|pass\w*)\b")
 _FRAGMENT = re.compile(
     r"^\s*(?:at|in|on|for|by|near) .*\?\s*$|\bones?\b|\b(?:that|this|these|those)\W*$"
@@ -220,8 +222,11 @@ def refuse_unsupported(timeless: str) -> None:
         timeless: the question without its time, with `~` for each camera.
     """
     points_back = any(
-        class_of(word) and not word.endswith(("one", "body")) for word in _POINTER.findall(timeless)
-    )  # "that car"
+        class_of(word) not in (None, *TEXT_CLASSES)
+        and not word.endswith(("one", "body"))
+        and not class_of(before)
+        for before, word in _POINTER.findall(timeless)
+    )  # "that car", but not "a man that cycled"
     if _FOLLOW_UP.search(timeless) or (points_back and not re.search(r"\bwho\b", timeless)):
         raise ImpossibleQuestion(f"{_NO_MEMORY}. {EXAMPLES}")
     errors = {_WHO: IdentityQuestion, _NO_ALERT: ImpossibleQuestion}

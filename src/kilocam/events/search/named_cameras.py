@@ -47,8 +47,7 @@ _MOVES = re.compile(
     rf"|\b(?:c[ao]mes?|coming|go|goes|went|gone|get|got) {CAMERA_MARK}"
 )
 """Here these words are about movement: "drive by", "come back"."""
-_MONTHS = frozenset({"may", "march"})
-"""The time parser reads them only beside a day."""
+_ANY_TIME_US = 1_700_000_000_000_000
 
 
 class _Kind(IntEnum):
@@ -109,7 +108,10 @@ def find_cameras(
         cameras: the cameras that the caller may see.
         is_ambiguous: whether some words have another meaning in a question.
     """
-    rest = re.sub(r"\bin front of\b", "at", text.replace(CAMERA_MARK, " "))
+    rest = re.sub(r"\bin front of\b", "at", text)
+    if not cameras:  # a question that is read again keeps its marks
+        return NamedPlaces(text=rest)
+    rest = rest.replace(CAMERA_MARK, " ")
     table = _names_in(rest, cameras)
     done, found = "", list[_Name]()
     while table and (token := _TOKEN.search(rest)):
@@ -194,7 +196,7 @@ def _is_place(before: str, typed: str, after: str, is_ambiguous: Callable[[str],
         return False
     words = _TOKEN.findall(typed)
     has_other_meaning = (
-        typed in _MONTHS
+        (len(words) == 1 and _is_part_of_time(before, typed, after))
         or (typed.isdigit() and len(typed) <= 2)
         or (typed == "till" and bool(TIME_START.match(after.lstrip())))
         or (typed in _PLACE_WORDS and bool(_MOVES.search(f"{before}{CAMERA_MARK}{after}")))
@@ -207,10 +209,22 @@ def _is_place(before: str, typed: str, after: str, is_ambiguous: Callable[[str],
     return bool(_PLACE_WORDS.intersection(words) and _NEAR.search(before))
 
 
+def _is_part_of_time(before: str, word: str, after: str) -> bool:
+    """Whether the time of a question needs the word, as "in the last hour" needs "hour"."""
+
+    def span(middle: str) -> tuple[int | None, int | None] | None:
+        try:
+            return parse_time_expression(f"{before}{middle}{after}", _ANY_TIME_US)[1:]
+        except InvalidEventRequest:
+            return None
+
+    return span(word) not in (None, (None, None), span(CAMERA_MARK))
+
+
 def _is_time(text: str) -> bool:
     """Whether all of a text such as "at night" is a time."""
     try:
-        return not parse_time_expression(text, 1_700_000_000_000_000)[0].strip()
+        return not parse_time_expression(text, _ANY_TIME_US)[0].strip()
     except InvalidEventRequest:
         return False
 

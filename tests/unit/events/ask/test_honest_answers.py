@@ -85,6 +85,10 @@ def test_thing_that_cannot_be_seen_is_refused(question):
     assert reply.answer.startswith("I can't recognise")
 
 
+def test_answer_none_names_the_words_that_it_left_out():
+    assert ask("was there a dog at easter?", Street()).answer.endswith('I left out "easter".')
+
+
 ALERTS = [
     "Tell me when a person is at the till", "Let me know when the dog is in the shop",
     "Notify me when a car pulls in", "Ping me if someone hangs around for more than 2 minutes",
@@ -126,6 +130,8 @@ def test_alerts_and_follow_ups_are_refused_without_a_model(question, reason):
         ("tell me when a car arrived today", "1 car today"),
         ("white car", "No white car"), ("white van today?", "No white car"),
         ("What is the current status of my cameras?", "2 cameras: Cash desk recording; Till rec"),
+        ("how many people walked past the till in the last hour?", "1 person at Till"),
+        ("was there a sign that said wet floor?", "No sign with"),
         ("camera status", "2 cameras"), ("how are my cameras doing?", "2 cameras"),
         ("status of the till", "1 camera: Till"), ("system health", "2 cameras"),
         ("was the cash desk offline today?", "From "),

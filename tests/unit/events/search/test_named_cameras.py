@@ -14,7 +14,7 @@ NAMES = {
     "c8": "Drive", "c9": "前门", "d1": "Bus stop", "d2": "Exit", "d3": "Front", "d4": "May",
     "d5": "R&D (2nd floor)", "d6": "The Shed", "d7": "Delivery", "d8": "Twin", "d9": "twin",
     "e1": "Car park", "e2": "Weekend house", "e3": "Straße", "gate": "", "gate-2": "",
-    "e4": "First floor", "e5": "Sunday", "old": "Cash desk", "e6": "Old",
+    "e4": "First floor", "e5": "Sunday", "old": "Cash desk", "e6": "Old", "hour": "",
 }  # fmt: skip
 GROUPS = {"cam-000": ("Harbour", "Gate"), "cam-001": ("Harbour", "Outside")}
 CAMERAS = [NamedCamera(id=id_, name=n, groups=GROUPS.get(id_, ())) for id_, n in NAMES.items()]
@@ -57,7 +57,7 @@ def test_camera_is_found_by_its_name(place, cameras):
         "people from 8 till 9", "people till 5 pm", "people till noon", "cars at night",
         "how many people were there on 3 may", "did a car drive by on sunday?",
         "was there a delivery?", "did a bus stop?", "did a car park?", "someone said garden",
-        "look at people", "plate xy-gate", 'sign "loading bay"',
+        "cars in the last hour", "cars an hour ago", "look at people", "plate xy-gate", 'sign "loading bay"',
     ],
 )  # fmt: skip
 def test_names_with_another_meaning_change_no_question(text):
@@ -68,7 +68,8 @@ def test_names_with_another_meaning_change_no_question(text):
 @pytest.mark.parametrize(
     ("text", "camera", "hours"),
     [("at till from 8 till 9", "c2", 7), ("at gate 2 days ago", "gate", 63),
-     ("at gate 2 pm", "gate", 1.25), ("at till 2 since 2 pm", "c3", 1)],
+     ("at gate 2 pm", "gate", 1.25), ("at till 2 since 2 pm", "c3", 1),
+     ("at the hour in the last hour", "hour", 1)],
 )  # fmt: skip
 def test_name_and_time_can_have_the_same_words(text, camera, hours):
     query = parse_query(text, cameras=CAMERAS, now_us=NOW)
