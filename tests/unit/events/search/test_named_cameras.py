@@ -58,7 +58,8 @@ def test_camera_is_found_by_its_name(place, cameras):
         "how many people were there on 3 may", "did a car drive by on sunday?",
         "was there a delivery?", "did a bus stop?", "did a car park?", "someone said garden",
         "cars in the last hour", "cars an hour ago",
-        "look at people", "plate xy-gate", 'sign "loading bay"',
+        "look at people", "plate xy-gate",
+        'sign "loading bay"',
     ],
 )  # fmt: skip
 def test_names_with_another_meaning_change_no_question(text):
