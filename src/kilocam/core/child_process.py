@@ -7,6 +7,7 @@ hangs with it. `subprocess` calls exec directly after (v)fork.
 
 import asyncio
 import contextlib
+import io
 import os
 import subprocess
 import threading
@@ -99,10 +100,24 @@ class _OutputProtocol(StreamReaderProtocol):
         return False  # close the transport: a pipe has no other direction
 
 
+def _hand_over(pipe: IO[bytes]) -> IO[bytes]:
+    """The pipe in a form that the running loop closes exactly once.
+
+    uvloop lets libuv close the descriptor, and then closes the file object, too. Another thread may
+    have opened a file with that number in between, and would lose it.
+    """
+    if isinstance(asyncio.get_running_loop(), asyncio.SelectorEventLoop):
+        return pipe
+    with pipe:
+        return io.FileIO(os.dup(pipe.fileno()), pipe.mode, closefd=False)
+
+
 async def _reader(pipe: IO[bytes]) -> tuple[StreamReader, asyncio.ReadTransport]:
     loop = asyncio.get_running_loop()
     reader = StreamReader(loop=loop)
-    transport, _ = await loop.connect_read_pipe(lambda: _OutputProtocol(reader, loop=loop), pipe)
+    transport, _ = await loop.connect_read_pipe(
+        lambda: _OutputProtocol(reader, loop=loop), _hand_over(pipe)
+    )
     return reader, transport
 
 
@@ -110,6 +125,6 @@ async def _writer(pipe: IO[bytes]) -> StreamWriter:
     loop = asyncio.get_running_loop()
     unused = StreamReader(loop=loop)
     transport, protocol = await loop.connect_write_pipe(
-        lambda: StreamReaderProtocol(unused, loop=loop), pipe
+        lambda: StreamReaderProtocol(unused, loop=loop), _hand_over(pipe)
     )
     return StreamWriter(transport, protocol, None, loop)
