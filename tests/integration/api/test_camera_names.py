@@ -84,10 +84,7 @@ async def test_typed_times_are_read_in_the_zone_of_the_request_or_tenant(api):
         answer = ok(await admin.post("/v1/ask", json={"question": text, "timezone": given}))
         [read] = [step["given"] for step in answer["steps"] if step["did"] == "read"]
         assert (answer["timezone"], read["from"][11:13]) == (used, start)
-    for path, body in (
-        ("ask", {"question": "dog"}), ("search", {"query": "dog"}),
-        ("searches", {"name": "dog", "query": "dog"}),
-    ):  # fmt: skip
+    for path, body in (("ask", {"question": "dog"}), ("search", {"query": "dog"})):
         wrong = await admin.post(f"/v1/{path}", json={**body, "timezone": "../Mars"})
         assert refused_field(wrong) == "timezone"
         ok(await admin.post(f"/v1/{path}", json={**body, "timezone": "UTC"}))

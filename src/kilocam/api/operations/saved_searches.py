@@ -8,7 +8,6 @@ from pydantic import AfterValidator, Field
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.operations.events import EventOut, Limit, event_out
-from kilocam.api.operations.typed_times import TypedTimes
 from kilocam.core import format_time
 from kilocam.events import Alert, SavedSearch, SavedSearchStore
 from kilocam.fleet import Role
@@ -23,7 +22,7 @@ def _check_name(name: str) -> str:
     return name
 
 
-class SaveSearch(TypedTimes):
+class SaveSearch(ApiModel):
     """A search for new events."""
 
     name: Annotated[Name, AfterValidator(_check_name)]
@@ -136,7 +135,7 @@ class SavedSearchOperations:
 
     async def save(self, caller: Caller, given: SaveSearch) -> SavedOut:
         """Save a search."""
-        context = await self._cameras.query_context(caller, given.zone(caller.tenant, None))
+        context = await self._cameras.query_context(caller)
         saved = await self._searches.save(
             caller.tenant, given.name, given.query, context, has_captions=self._has_captions
         )

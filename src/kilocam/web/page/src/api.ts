@@ -242,7 +242,7 @@ export const alerts = (): Promise<{ items: Alert[] }> => call("/v1/alerts?limit=
 export const searchName = (query: string): string => [...query].slice(0, 100).join("").trim();
 
 export const saveSearch = (query: string) =>
-  api("save_search", { name: searchName(query), query, timezone: shownZone() });
+  api("save_search", { name: searchName(query), query });
 
 export const removeSearch = (name: string): Promise<void> =>
   call(`/v1/searches/${encodeURIComponent(name)}`, { method: "DELETE" });
