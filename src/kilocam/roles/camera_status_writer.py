@@ -71,7 +71,7 @@ class CameraStatusWriter:
             line = self._before.get(status[:2]) or _Line(CameraKey(tenant, camera), size, frames)
             current[line.key] = line
             if has_disk_error and (not reason or state == "recording"):
-                reason = self._not_stored(line.key) or reason
+                reason = "; ".join(filter(None, (self._not_stored(line.key), reason)))
             lasting: tuple[object, ...]
             lasting = tenant, camera, state, since_us, reason, transport, pipeline, graph, offset_s
             if sub_streams and (sub := sub_streams.get(line.key)):

@@ -28,7 +28,8 @@ def test_connected_camera_without_storage_has_a_reason(tmp_path: Path) -> None:
     figures = asyncio.run(CameraStatusReader(tmp_path).figures())[GATE]
     assert (figures.state, figures.reason) == ("recording", trouble[0])
     board.write([STATUS._replace(reason="its own")], 2)
-    assert asyncio.run(CameraStatusReader(tmp_path).figures())[GATE].reason == "its own"
+    figures = asyncio.run(CameraStatusReader(tmp_path).figures())[GATE]
+    assert figures.reason == f"{trouble[0]}; its own"  # a notice must not hide the disk's fault
 
 
 def test_old_camera_status_becomes_unknown(tmp_path: Path) -> None:
