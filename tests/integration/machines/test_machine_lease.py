@@ -91,7 +91,9 @@ async def test_machine_is_drained_and_removed_and_joins_again(tmp_path):
         assert machines.state("a").state == "drained"
         await machines.renew(seconds=6)
         assert (machines.state("a").state, machines.state("a").is_drained) == ("away", True)
-        await give_order(registry, machines.state("a"), "remove")
+        with pytest.raises(MachineConflict, match="has not reported"):
+            await give_order(registry, machines.state("a"), "remove")
+        await give_order(registry, machines.state("a"), "remove", force=True)
         await machines.renew()
         assert (machines.state("a"), registry.view.order("a")) == (None, "remove")
         await machines.renew(machines.lease("a"))
