@@ -35,7 +35,7 @@ _OTHER_HEADERS = {
 }
 """Headers of other programs: in lower case, without spaces, signs and a word for the camera."""
 _CAMERA_WORD = re.compile("^(camera|kamera|cam|device)")
-_NAME_COLUMNS = ("name", "groups", "labels")
+NAME_COLUMNS = ("name", "groups", "labels")
 _TOTALS = re.compile(r"(grand |sub)?totals?:?|(gesamt|summe|sum|gesamtergebnis):?", re.IGNORECASE)
 _SAVE_AS_UTF8 = "save it as CSV UTF-8"
 _MAX_TITLE_LINES = 20
@@ -100,7 +100,7 @@ def is_unicode(data: bytes) -> bool:
 
 def _check_code_page(rows: Mapping[int, Mapping[str, str]]) -> None:
     for line, row in rows.items():
-        for text in (row.get(column, "")[:1000] for column in _NAME_COLUMNS):
+        for text in (row.get(column, "")[:1000] for column in NAME_COLUMNS):
             if not is_western(text):
                 raise InvalidField(
                     "file",

@@ -40,3 +40,5 @@ async def test_dry_run_of_a_list_shows_the_new_retention_and_its_loss(api):
     assert round(result["loss"]["deleted_s"]) == 10
     assert "months or minutes" in yard["problem"]
     assert ok(await admin.get("/v1/cameras/gate"))["keep"] == LONG
+    western = await admin.post("/v1/cameras.csv", content="id,name\ngate,Tür".encode("cp1252"))
+    assert (result["notes"], "Windows-1252: Tür" in ok(western)["notes"][0]) == ([], True)

@@ -39,16 +39,13 @@ from kilocam.fleet import (
     read_camera_csv,
     write_camera_csv,
 )
-from kilocam.fleet.camera_csv import COLUMNS, is_unicode
+from kilocam.fleet.camera_csv import COLUMNS, NAME_COLUMNS, is_unicode
 from kilocam.fleet.csv_values import is_placeholder, read_keep, read_number, read_switch
 
 _Result = Literal["added", "changed", "unchanged", "refused"]
 _Cells = Mapping[str, str]
 _ROW_ERRORS = ConfigError, FleetConflict, InvalidFleetRequest, Problem
 _TEXTS = frozenset({"id", "name", "url", "user", "password", "groups", "labels"})
-_CODE_PAGE_NOTE = (
-    "The file was read as Windows-1252. If the names look wrong, save it as CSV UTF-8."
-)
 
 
 class ImportCameras(ApiModel):
@@ -139,7 +136,7 @@ class CameraCsvOperations:
             rows=list(results.values()),
             ignored_columns=sorted({name for each in rows.values() for name in each} - {*COLUMNS}),
             loss=sum_losses(losses.values()),
-            notes=[] if is_unicode(data) else [_CODE_PAGE_NOTE],
+            notes=[] if is_unicode(data) else _code_page_notes(rows),
         )
 
     async def _check_rows(
@@ -195,6 +192,14 @@ class CameraCsvOperations:
             each.id: _cells(each, details.get(each.id) or CameraDetails())
             for each in await self._fleet.all_cameras(tenant)
         }
+
+
+def _code_page_notes(rows: Mapping[int, _Cells]) -> list[str]:
+    """Some names fit several code pages, so only the user can tell whether they are right."""
+    names = (row.get(column, "") for row in rows.values() for column in NAME_COLUMNS)
+    shown = ", ".join([name[:40] for name in dict.fromkeys(names) if not name.isascii()][:5])
+    note = f"The file was read as Windows-1252: {shown}. If that is wrong, save it as CSV UTF-8."
+    return [note] if shown else []
 
 
 def _planned(request: ChangeCamera) -> PlannedChange:
