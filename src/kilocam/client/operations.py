@@ -694,7 +694,7 @@ class ClientOperations:
         """List saved searches."""
 
     @operation("POST", "/v1/searches")
-    def save_search(self, *, timezone: str = ..., name: str, query: str) -> SavedOut:
+    def save_search(self, *, name: str, query: str) -> SavedOut:
         """Save a search; each new event that matches is an alert."""
 
     @operation("DELETE", "/v1/searches/{name}")

@@ -235,7 +235,7 @@ export type Operations = {
   list_hits: [{ id: string; rule?: string; from?: string | null; to?: string | null; limit?: number; cursor?: string | null; }, HitList];
   count_hits: [{ id: string; from: string; to: string; rule?: string; }, CountList];
   list_searches: [{ }, SavedList];
-  save_search: [{ timezone?: string; name: string; query: string; }, SavedOut];
+  save_search: [{ name: string; query: string; }, SavedOut];
   remove_search: [{ name: string; }, null];
   list_alerts: [{ after?: number | null; limit?: number; }, AlertList];
   create_link: [{ }, LinkOut];
