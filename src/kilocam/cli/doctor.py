@@ -31,11 +31,11 @@ from kilocam.core.accelerators import Accelerator, with_accelerator
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.ingest import scanner_name
+from kilocam.llm import llm_endpoint
 from kilocam.media.gstreamer_process import INSTALL_COMMAND, is_installed
 from kilocam.media.hwaccel import DeviceTrial, try_devices
 from kilocam.outputs import check_outputs
 from kilocam.record import DiskIdentities
-from kilocam.roles.captions import llm_endpoint
 from kilocam.roles.installation import Installation
 from kilocam.supervisor.status import running_supervisor
 

@@ -10,11 +10,10 @@ import numpy as np
 
 from kilocam.cli.check_result import CheckResult
 from kilocam.core.settings import LlmSettings
-from kilocam.llm import LlmError, LlmFailure, PictureQuestion
+from kilocam.llm import LlmError, LlmFailure, PictureQuestion, llm_endpoint
 from kilocam.llm.client import LanguageModel
 from kilocam.llm.conversation import Conversation, Tool
 from kilocam.media import encode_jpeg
-from kilocam.roles.captions import llm_endpoint
 from kilocam.roles.question_answering import MAX_TURN_S
 
 _WORDS = 6000

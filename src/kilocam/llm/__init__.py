@@ -8,7 +8,7 @@ of this package do not need.
 """
 
 from kilocam.llm.conversation import PictureQuestion
-from kilocam.llm.endpoint import Endpoint
+from kilocam.llm.endpoint import Endpoint, llm_endpoint
 from kilocam.llm.errors import LlmError, LlmFailure
 
-__all__ = ["Endpoint", "LlmError", "LlmFailure", "PictureQuestion"]
+__all__ = ["Endpoint", "LlmError", "LlmFailure", "PictureQuestion", "llm_endpoint"]

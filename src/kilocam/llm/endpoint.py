@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 from urllib.parse import urlsplit
 
 from kilocam.core import is_loopback
+from kilocam.core.settings import LlmSettings
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -26,3 +27,8 @@ class Endpoint:
         """Whether pictures, answers and the key cross a network without TLS."""
         parts = urlsplit(self.base_url)
         return parts.scheme != "https" and not is_loopback(parts.hostname or "")
+
+
+def llm_endpoint(settings: LlmSettings) -> Endpoint:
+    """Return the configured endpoint."""
+    return Endpoint(base_url=settings.base_url, model=settings.model, api_key=settings.api_key)

@@ -16,16 +16,11 @@ from kilocam.analysis import (
 from kilocam.core import Clock
 from kilocam.core.settings import LlmSettings
 from kilocam.events import EnrichmentStore
-from kilocam.llm import Endpoint
+from kilocam.llm import llm_endpoint
 from kilocam.llm.client import LanguageModel
 
 _log = logging.getLogger(__name__)
 _OPTIONS = PoolOptions(workers=1)
-
-
-def llm_endpoint(settings: LlmSettings) -> Endpoint:
-    """Return the configured endpoint."""
-    return Endpoint(base_url=settings.base_url, model=settings.model, api_key=settings.api_key)
 
 
 @asynccontextmanager

@@ -7,7 +7,7 @@ from datetime import UTC, tzinfo
 
 from kilocam.core.settings import LlmSettings
 from kilocam.events.ask import AnswerModel, AskService
-from kilocam.roles.captions import llm_endpoint
+from kilocam.llm import llm_endpoint
 
 _log = logging.getLogger(__name__)
 MAX_TURN_S = 30.0
