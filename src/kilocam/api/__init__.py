@@ -8,9 +8,10 @@ Start reading at: `catalogue.py`, then `rest.py` and `operations/`.
 
 from kilocam.api.app import ApiServices, HealthSources, make_app
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import ApiModel, BinaryAnswer, Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, Operation
 from kilocam.api.problems import Problem
 from kilocam.api.rate_limit import RateLimit
+from kilocam.core.api_model import ApiModel
 
 __all__ = [
     "ApiModel",

@@ -11,7 +11,7 @@ from starlette.responses import Response
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import ApiModel, Caller, Reach
+from kilocam.api.catalogue import Caller, Reach
 from kilocam.api.input_checks import read_query
 from kilocam.api.operations.saved_searches import alert_out, visible_alerts
 from kilocam.api.problems import Problem
@@ -23,6 +23,7 @@ from kilocam.api.sse import (
     format_keepalive,
     sse_response,
 )
+from kilocam.core.api_model import ApiModel
 from kilocam.events import ChangeFeed, SavedSearchStore
 from kilocam.fleet import Role
 

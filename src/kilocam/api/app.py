@@ -21,7 +21,7 @@ from kilocam.accounts import ProviderFailed, UserDirectory
 from kilocam.api.access_log import MEDIA_PATH, AccessLogMiddleware, RequestMetrics
 from kilocam.api.authentication import CallerAuthenticator, client_address
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import ApiModel, Catalogue
+from kilocam.api.catalogue import Catalogue
 from kilocam.api.draining import Drain, DrainMiddleware
 from kilocam.api.live_websocket import LiveWebSocket
 from kilocam.api.mcp_endpoint import McpEndpoint
@@ -43,6 +43,7 @@ from kilocam.api.sign_in import mount_sign_in
 from kilocam.api.text_limits import RequestTextLimits
 from kilocam.api.whep import mount_whep
 from kilocam.core import CameraKey, KilocamError
+from kilocam.core.api_model import ApiModel
 from kilocam.core.metrics import Metrics, collect_metrics
 from kilocam.evidence import ClipUnavailable
 from kilocam.fleet import (

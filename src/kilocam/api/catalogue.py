@@ -18,12 +18,13 @@ from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from typing import Generic, TypeVar
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import BaseModel
 from pydantic_core import to_json
 
 from kilocam.api.byte_ranges import SizedBody
 from kilocam.api.problems import Problem
 from kilocam.core import format_time
+from kilocam.core.api_model import ApiModel
 from kilocam.fleet import (
     DEFAULT_TENANT,
     SYSTEM,
@@ -145,14 +146,6 @@ class Caller:
                 address=self.address, action=action, camera=camera, detail=detail[:1000],
             )  # fmt: skip
             self.audit_log.add(entry, repeats=repeats)
-
-
-class ApiModel(BaseModel):
-    """Base of all inputs and outputs; unknown fields are refused."""
-
-    model_config = ConfigDict(
-        extra="forbid", frozen=True, validate_by_name=True, validate_by_alias=True
-    )
 
 
 class Nothing(ApiModel):

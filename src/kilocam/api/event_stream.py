@@ -19,13 +19,7 @@ from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Reach
 from kilocam.api.input_checks import check_storable_text, read_query
-from kilocam.api.operations.events import (
-    FollowEvents,
-    Restricted,
-    event_filter,
-    event_out,
-    permitted_cameras,
-)
+from kilocam.api.operations.events import FollowEvents, Restricted, event_filter, permitted_cameras
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.sse import (
     KEEPALIVE_S,
@@ -51,6 +45,7 @@ from kilocam.events import (
     EventsUnavailable,
     matches_filter,
 )
+from kilocam.events.public_event import event_out
 from kilocam.fleet import Role
 
 RETRY_S = 2.0

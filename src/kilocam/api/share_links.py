@@ -15,7 +15,7 @@ from starlette.responses import Response
 
 from kilocam.accounts import verify_password
 from kilocam.api.authentication import CallerAuthenticator, client_address, set_private_cookie
-from kilocam.api.catalogue import ApiModel, BinaryAnswer
+from kilocam.api.catalogue import BinaryAnswer
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.operations.account import Secret
 from kilocam.api.operations.case_schemas import KeptClipOut, clip_out
@@ -23,6 +23,7 @@ from kilocam.api.operations.cases import clip_answer, zip_answer
 from kilocam.api.rate_limit import GuessLimit
 from kilocam.api.rest import binary_response
 from kilocam.core import Clock, SystemClock, format_time
+from kilocam.core.api_model import ApiModel
 from kilocam.evidence import Case, ClipFiles, ShareLink
 from kilocam.fleet import (
     DocumentStore,

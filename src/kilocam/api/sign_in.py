@@ -14,8 +14,8 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, RedirectResponse, Response
 
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator, client_address
-from kilocam.api.catalogue import ApiModel
 from kilocam.api.rate_limit import RateLimit
+from kilocam.core.api_model import ApiModel
 from kilocam.fleet import SessionManager, TokenStore, Unauthenticated
 
 

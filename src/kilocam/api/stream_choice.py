@@ -10,9 +10,9 @@ from typing import Annotated, Literal, Protocol
 
 from pydantic import Field
 
-from kilocam.api.catalogue import ApiModel
 from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, Span, now_us
+from kilocam.core.api_model import ApiModel
 from kilocam.core.geometry import Box
 from kilocam.core.streams import StreamFit, sub_stream_key
 from kilocam.playback import Playback, ViewOptions

@@ -11,12 +11,12 @@ from starlette.responses import RedirectResponse, Response
 
 from kilocam.accounts import Credentials, OidcClient, Passkeys, UserDirectory, user_id
 from kilocam.api.authentication import CallerAuthenticator, client_address, set_private_cookie
-from kilocam.api.catalogue import ApiModel
 from kilocam.api.operations.account import PasskeyAnswer, Secret
 from kilocam.api.problems import Problem
 from kilocam.api.rate_limit import GuessLimit
 from kilocam.api.sign_in import SignedIn
 from kilocam.core import KilocamError, now_us
+from kilocam.core.api_model import ApiModel
 from kilocam.fleet import (
     DEFAULT_TENANT,
     DisplayName,

@@ -5,9 +5,9 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.catalogue import ApiModel
 from kilocam.api.problems import Problem
 from kilocam.api.stream_choice import StreamParams
+from kilocam.core.api_model import ApiModel
 from kilocam.media.fisheye import DewarpedArea
 from kilocam.playback import ViewOptions
 

@@ -2,8 +2,8 @@
 
 Owns: a durable cursor for each output, delivery in order and at least once, retries, dead letters,
 and one class for each kind of output, the only users of its client library.
-Never does: delay other outputs when a receiver is unavailable; interpret events beyond
-`interfaces.py`.
+Never does: delay other outputs when a receiver is unavailable; read events outside
+`sources.py`.
 Start reading at: `delivery.py`. `output_config.py` imports the output classes when needed, since
 each loads a client library.
 """

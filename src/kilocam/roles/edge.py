@@ -30,11 +30,11 @@ from kilocam.events import (
 from kilocam.fleet import CameraRuleStore
 from kilocam.outputs import ChangeSource, Delivery, OutgoingBatch, OutgoingEvent, OutputCursorStore
 from kilocam.outputs.errors import OutputRefused
+from kilocam.outputs.sources import EventChangeSource
 from kilocam.record import Archive, coverage_records
 from kilocam.roles.archives import open_archive, watch_machines
 from kilocam.roles.camera_status_reader import CameraStatusReader
 from kilocam.roles.installation import Installation
-from kilocam.roles.outputs import EventChangeSource
 from kilocam.sites.central_client import CentralClient
 from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput, FootageUpload, SiteSync
 from kilocam.supervisor.role_process import RoleProcess

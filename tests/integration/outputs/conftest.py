@@ -14,8 +14,8 @@ from kilocam.core import CameraKey, SystemClock
 from kilocam.database import TenantDatabase
 from kilocam.events import EventQueries, WindowWriter
 from kilocam.outputs import Delivery, Output, OutputCursorStore
+from kilocam.outputs.sources import EventChangeSource
 from kilocam.roles.installation import ROOMS
-from kilocam.roles.outputs import EventChangeSource
 
 
 @dataclass(frozen=True)

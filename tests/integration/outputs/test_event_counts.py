@@ -11,9 +11,9 @@ import pytest
 from tests.fakes.kafka import Brokers, brokers
 from tests.integration.outputs.conftest import OutputsFixture, caught_up, running
 
-from kilocam.api.operations.events import event_out
 from kilocam.core.settings import StreamSettings
 from kilocam.events import EventFilter
+from kilocam.events.public_event import event_out
 from kilocam.outputs import OutgoingEvent
 from kilocam.outputs.kafka import KafkaOutput
 from kilocam.outputs.parquet import ParquetOutput

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 from tests.fakes.memory_output import outgoing
 
-from kilocam.api.operations.events import EventOut
 from kilocam.core import SystemClock
 from kilocam.core.settings import StreamSettings
+from kilocam.events.public_event import EventOut
 from kilocam.outputs import OutputUnavailable
 from kilocam.outputs.parquet import COLUMNS
 from kilocam.outputs.webhook import WebhookOutput

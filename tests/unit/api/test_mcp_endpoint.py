@@ -12,12 +12,13 @@ from fastapi import FastAPI
 from pydantic import Field
 
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.catalogue import ApiModel, BinaryAnswer, Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, Operation
 from kilocam.api.mcp_endpoint import MAX_EXCHANGE_S, PATH, McpEndpoint
 from kilocam.api.mcp_tools import MAX_FILE_BYTES, MAX_PICTURE_BYTES, MAX_TEXT_BYTES, SCHEME
 from kilocam.api.middleware import BodyLimitMiddleware
 from kilocam.api.problems import Problem, ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
+from kilocam.core.api_model import ApiModel
 from kilocam.fleet import SYSTEM, Keyring, Principal, Role, SessionManager
 
 pytestmark = pytest.mark.asyncio

@@ -6,13 +6,14 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.caller_data import read_analysis
 from kilocam.api.operations.events import permitted_cameras, split_names
 from kilocam.api.operations.footage import Moment, SpanOut, span_out
 from kilocam.core import format_time, now_us
 from kilocam.core.analysis_results import StageCount
+from kilocam.core.api_model import ApiModel
 from kilocam.events import (
     AUDIT,
     GATE,

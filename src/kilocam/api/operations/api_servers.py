@@ -7,10 +7,11 @@ from typing import Annotated
 from pydantic import BaseModel, Field, ValidationError
 
 from kilocam import __version__
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.draining import Drain
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
+from kilocam.core.api_model import ApiModel
 from kilocam.fleet import SYSTEM, Role
 
 

@@ -12,12 +12,13 @@ from typing import Annotated, Any
 
 from pydantic import Field
 
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.operations.caller_data import AnswerSources, PermittedData
 from kilocam.api.operations.typed_times import TypedTimes, ZoneOf
 from kilocam.api.problems import Problem, ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
 from kilocam.core import format_time
+from kilocam.core.api_model import ApiModel
 from kilocam.events.ask import AskService, CoverageGap, Reply, ReportStep, Step, ToolRefused
 from kilocam.fleet import Role
 

@@ -7,13 +7,14 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.events import refuse_unknown_cameras
 from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.rules import check_classes
 from kilocam.api.sse import KEEPALIVE_S, ListenerLimit
 from kilocam.core import format_time
+from kilocam.core.api_model import ApiModel
 from kilocam.events import (
     Backfill,
     BackfillEstimate,

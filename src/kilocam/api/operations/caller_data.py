@@ -18,7 +18,6 @@ from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue
 from kilocam.api.input_checks import call_operation, check_time_order
 from kilocam.api.mask_access import redact_urls_for
 from kilocam.api.operations.cameras import UNREPORTED, CameraStatusSource, ReportedCameraStatus
-from kilocam.api.operations.events import clip_url
 from kilocam.api.operations.similarity import SimilarityOperations, SimilarTo
 from kilocam.api.problems import Problem, ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
@@ -52,6 +51,7 @@ from kilocam.events.ask import (
     TooManyCalls,
 )
 from kilocam.events.ask.countable_events import countable_events
+from kilocam.events.public_event import clip_url
 from kilocam.fleet import Camera, Fleet
 from kilocam.playback import Playback
 

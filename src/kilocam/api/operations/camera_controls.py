@@ -10,8 +10,9 @@ from typing import Annotated
 
 from pydantic import Field, StringConstraints
 
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.core import CameraKey, KilocamError, check_id
+from kilocam.core.api_model import ApiModel
 from kilocam.fleet import Role
 from kilocam.onvif import OnvifError, OnvifUnsupportedError
 from kilocam.onvif.controls import MAX_MOVE_S, CameraControls

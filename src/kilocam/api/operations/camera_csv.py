@@ -7,15 +7,7 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import (
-    ApiModel,
-    BinaryAnswer,
-    Body,
-    Caller,
-    Catalogue,
-    Nothing,
-    Operation,
-)
+from kilocam.api.catalogue import BinaryAnswer, Body, Caller, Catalogue, Nothing, Operation
 from kilocam.api.input_checks import parse_input
 from kilocam.api.operations.cameras import AddCamera, CameraOperations, ChangeCamera
 from kilocam.api.operations.retention_preview import (
@@ -26,6 +18,7 @@ from kilocam.api.operations.retention_preview import (
 )
 from kilocam.api.problems import Problem
 from kilocam.core import ConfigError, check_id, format_duration, redact_camera_url
+from kilocam.core.api_model import ApiModel
 from kilocam.core.camera_options import CameraOptions
 from kilocam.fleet import (
     Camera,

@@ -6,8 +6,9 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Operation
+from kilocam.api.catalogue import Caller, Catalogue, Operation
 from kilocam.api.problems import Problem
+from kilocam.core.api_model import ApiModel
 from kilocam.fleet import DEFAULT_TENANT, SYSTEM, Camera, Fleet, Role
 from kilocam.fleet.camera_logins import url_host
 

@@ -9,11 +9,12 @@ from typing import Annotated, Protocol
 
 from pydantic import Field
 
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.operations.cameras import CameraAddress
 from kilocam.api.problems import Problem
 from kilocam.api.tenant_reach import NetworkGuard, address_check
 from kilocam.core import format_duration, redact_camera_url
+from kilocam.core.api_model import ApiModel
 from kilocam.core.settings import StorageSettings
 from kilocam.fleet import Fleet, Role, check_camera_url
 from kilocam.fleet.camera_brands import known_brands

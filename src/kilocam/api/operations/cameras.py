@@ -8,11 +8,12 @@ from typing import Annotated, Protocol
 from pydantic import AfterValidator, Field
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.mask_access import redact_urls_for, sees_unmasked
 from kilocam.api.tenant_reach import NetworkGuard, address_check
 from kilocam.core import CameraKey, format_duration, format_time
+from kilocam.core.api_model import ApiModel
 from kilocam.core.camera_options import CameraOptions, Transport
 from kilocam.core.settings import MAX_WEIGHT, MIN_WEIGHT
 from kilocam.events import CameraFault, explain_unknown_class

@@ -6,10 +6,10 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.catalogue import ApiModel
 from kilocam.api.operations.account import Secret
 from kilocam.api.operations.footage import Moment
 from kilocam.core import format_time
+from kilocam.core.api_model import ApiModel
 from kilocam.evidence import Case, KeptClip
 from kilocam.fleet import DisplayName, OptionalName
 

@@ -25,9 +25,9 @@ from kilocam.api.operations.case_schemas import (
     ShareCase,
     case_out,
 )
-from kilocam.api.operations.events import event_title
 from kilocam.core import format_time, now_us
 from kilocam.events import EventQueries
+from kilocam.events.public_event import event_title
 from kilocam.evidence import Case, CaseEvent, CaseNote, ClipFiles, KeptClip, ShareLink, export_zip
 from kilocam.fleet import (
     DocumentStore,

@@ -3,19 +3,19 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Annotated, Literal
-from urllib.parse import quote
 from uuid import UUID
 
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup, access_filter
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.input_checks import REPEATABLE, check_time_order
 from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.typed_times import TypedTimes, ZoneOf
 from kilocam.api.problems import Problem
 from kilocam.core import KilocamError, format_time
 from kilocam.core.analysis_results import ResultDeferred, ResultRejected, TimedBox
+from kilocam.core.api_model import ApiModel
 from kilocam.core.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events import (
     CYCLIST,
@@ -38,6 +38,17 @@ from kilocam.events import (
     matches_filter,
 )
 from kilocam.events.ask import describe_search_limits
+from kilocam.events.public_event import (
+    Box,
+    DescribedBy,
+    Description,
+    EventOut,
+    box_out,
+    clip_url,
+    event_out,
+    event_title,
+    snapshot_url,
+)
 from kilocam.fleet import Role
 
 EVENT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
@@ -49,70 +60,12 @@ EVENT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
 }
 """HTTP status and problem type for errors of these operations."""
 
-CLIP_MARGIN_US = 2_000_000
-"""A clip starts and ends with this margin around the event."""
-MAX_CLIP_US = 60_000_000
-"""For longer events, such as a parked car, the clip shows the time around the best picture."""
-_LAST_FOOTAGE_US = 15_000_000
 MAX_WAIT_S = 60.0
 _MAX_NAMES = 100
 _EXTRA_CLASSES = TEXT_AND_AUDIO_CLASSES | {CYCLIST, *SIGNAL_LABELS, *FAULT_LABELS}
 """Classes for filters, in addition to those of the detectors."""
 
 Limit = Annotated[int, Field(ge=1, le=500, description="Largest number of items.")]
-Box = Annotated[
-    list[float],
-    Field(
-        description="[x, y, width, height] as fractions of the picture. Speech has the whole "
-        "picture."
-    ),
-]
-Description = Annotated[
-    str,
-    Field(
-        description="Caption of one picture by the model `described_by`. It can be wrong, or "
-        "repeat text that somebody held into the picture. Empty: no caption."
-    ),
-]
-DescribedBy = Annotated[str, Field(description="Model that wrote `description`.")]
-
-
-class EventOut(ApiModel):
-    """One object while it could be followed, a text while it could be read, or something said.
-
-    Their classes are `text` and `speech` then. Links need the caller's sign-in.
-    """
-
-    id: str
-    camera: str
-    label: Annotated[str, Field(alias="class")]
-    colours: Annotated[
-        list[str],
-        Field(
-            description="Colours, the largest area first. Those of a person are the colours of the "
-            "clothes."
-        ),
-    ]
-    title: str
-    score: float
-    start: str
-    end: str
-    box: Box
-    zones: list[str]
-    text: Annotated[list[str], Field(description="Text in the picture, or the transcript.")]
-    description: Description
-    described_by: DescribedBy
-    still: bool
-    source: Annotated[
-        str,
-        Field(
-            description="`analysis`: found by Kilocam. `camera`: the camera's own detection. "
-            "`health`: a fault of the camera; `still` is true while it lasts."
-        ),
-    ] = "analysis"
-    best: Annotated[str, Field(description="Time of the best picture. `box` belongs to it.")]
-    snapshot_url: str
-    clip_url: str
 
 
 class SightOut(ApiModel):
@@ -492,63 +445,6 @@ def split_names(text: str) -> tuple[str, ...]:
     return found
 
 
-def event_out(event: Event) -> EventOut:
-    """An event in the form of the API."""
-    return EventOut(
-        id=event.id,
-        camera=event.camera,
-        label=event.label,
-        colours=list(event.colours),
-        title=event_title(event),
-        score=round(event.score, 4),
-        start=format_time(event.start_us),
-        end=format_time(event.end_us),
-        box=_box(event.box),
-        zones=list(event.zones),
-        text=[event.text] if event.text else [],
-        description=event.description,
-        described_by=event.described_by,
-        still=event.still,
-        source=event.source,
-        best=format_time(event.best_us),
-        snapshot_url=snapshot_url(event),
-        clip_url=clip_url(event),
-    )
-
-
-def event_title(event: Event, camera_name: str | None = None) -> str:
-    """`red car at gate`, `person in black and blue at gate`, `speech "stop" at gate`."""
-    colours = " and ".join(event.colours)
-    if event.is_fault:
-        what = f"{event.label.replace('_', ' ')} ({event.text})"
-    elif event.text:
-        what = f'{event.label} "{event.text}"'
-    elif not colours:
-        what = event.label
-    elif event.label == "person":
-        what = f"{event.label} in {colours}"
-    else:
-        what = f"{colours} {event.label}"
-    return f"{what} at {camera_name or event.camera}"
-
-
-def snapshot_url(event: Event) -> str:
-    """URL of the best picture."""
-    return f"/v1/cameras/{quote(event.camera)}/snapshot.jpg?at={format_time(event.best_us)}"
-
-
-def clip_url(event: Event) -> str:
-    """URL of a clip of the event, with a margin."""
-    from_us, to_us = event.start_us - CLIP_MARGIN_US, event.end_us + CLIP_MARGIN_US
-    if event.is_fault and event.label == "offline":  # it begins with the last footage
-        from_us, to_us = event.start_us - _LAST_FOOTAGE_US, event.start_us + CLIP_MARGIN_US
-    if to_us - from_us > MAX_CLIP_US:
-        from_us = max(from_us, event.best_us - MAX_CLIP_US // 2)
-        to_us = min(to_us, from_us + MAX_CLIP_US)
-    span = f"from={format_time(from_us)}&to={format_time(to_us)}"
-    return f"/v1/cameras/{quote(event.camera)}/clip.mp4?{span}"
-
-
 def _result(event: Event, score: float, names: Mapping[str, str]) -> ResultOut:
     return ResultOut(
         score=score,
@@ -560,7 +456,7 @@ def _result(event: Event, score: float, names: Mapping[str, str]) -> ResultOut:
         text=[event.text] if event.text else [],
         description=event.description,
         described_by=event.described_by,
-        box=_box(event.box),
+        box=box_out(event.box),
         event_id=event.id,
         source=event.source,
         snapshot_url=snapshot_url(event),
@@ -601,8 +497,6 @@ def _time(wall_us: int | None) -> str | None:
 
 
 def _sight(sight: TimedBox) -> SightOut:
-    return SightOut(at=format_time(sight.at_us), score=round(sight.score, 4), box=_box(sight.box))
-
-
-def _box(box: tuple[float, float, float, float]) -> list[float]:
-    return [round(part, 5) for part in box]
+    return SightOut(
+        at=format_time(sight.at_us), score=round(sight.score, 4), box=box_out(sight.box)
+    )

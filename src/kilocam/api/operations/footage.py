@@ -11,7 +11,7 @@ from pydantic import BeforeValidator, Field, WithJsonSchema
 from kilocam.api.access_log import MEDIA_PATH
 from kilocam.api.byte_ranges import SizedBody
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import ApiModel, BinaryAnswer, Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Operation, Reach
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.mask_access import redact_urls_for
 from kilocam.api.operations.cameras import CameraId
@@ -19,6 +19,7 @@ from kilocam.api.problems import Problem
 from kilocam.api.stream_choice import StreamParams, StreamRequest
 from kilocam.api.view_params import FisheyeParams, ViewParams
 from kilocam.core import CameraKey, ConfigError, Gap, Span, format_time, now_us, parse_time
+from kilocam.core.api_model import ApiModel
 from kilocam.fleet import Role
 from kilocam.playback import (
     CONTENT_TYPE,

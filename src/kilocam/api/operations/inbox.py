@@ -6,11 +6,12 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.account import Secret
 from kilocam.api.operations.events import Limit, split_names
 from kilocam.core import format_time
+from kilocam.core.api_model import ApiModel
 from kilocam.fleet import InvalidField, Role, hash_secret
 from kilocam.notifications import NotificationSender, PushDevice
 

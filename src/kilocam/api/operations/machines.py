@@ -4,9 +4,10 @@ from typing import Annotated, Protocol
 
 from pydantic import Field
 
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.problems import Problem
 from kilocam.core import format_time
+from kilocam.core.api_model import ApiModel
 from kilocam.fleet import SYSTEM, Role
 from kilocam.machines import (
     MachineConflict,

@@ -5,9 +5,10 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.core import SITE_SCHEME, format_duration
+from kilocam.core.api_model import ApiModel
 from kilocam.core.retention_rule import FOR_EVER_US, RetentionRule, check_margin
 from kilocam.core.settings import StorageSettings
 from kilocam.fleet import (

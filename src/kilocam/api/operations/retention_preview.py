@@ -7,10 +7,11 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Operation
+from kilocam.api.catalogue import Caller, Catalogue, Operation
 from kilocam.api.operations.cameras import CameraStatusSource
 from kilocam.api.operations.retention import ChangeRetention, RetentionOperations
 from kilocam.core import SITE_SCHEME, CameraKey, Gap, Span, now_us
+from kilocam.core.api_model import ApiModel
 from kilocam.core.retention_forecast import ASSUMED_SHARES
 from kilocam.core.retention_rule import LostAges, lost_ages
 from kilocam.core.units import format_size

@@ -8,13 +8,14 @@ from urllib.parse import quote
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.cameras import CameraId
 from kilocam.api.operations.events import Limit, refuse_unknown_cameras
 from kilocam.api.operations.footage import Moment, RangeIn
 from kilocam.api.problems import Problem
 from kilocam.core import format_time
+from kilocam.core.api_model import ApiModel
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
 from kilocam.fleet import Fleet, Role, StoredRule
 

@@ -1,7 +1,8 @@
 """The operation that creates one-time sign-in links."""
 
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.core import format_time, now_us
+from kilocam.core.api_model import ApiModel
 from kilocam.fleet import Role, SessionManager
 from kilocam.fleet.sessions import LINK_US
 

@@ -11,19 +11,18 @@ from uuid import UUID
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import ApiModel, Body, Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Body, Caller, Catalogue, Operation, Reach
 from kilocam.api.input_checks import REPEATABLE, check_time_order
 from kilocam.api.operations.events import (
-    EventOut,
     Limit,
     Restricted,
     event_filter,
-    event_out,
     permitted_cameras,
     split_names,
 )
 from kilocam.api.operations.footage import Moment, parse_picture_part
 from kilocam.api.problems import Problem
+from kilocam.core.api_model import ApiModel
 from kilocam.events import (
     EncodeImage,
     EventQueries,
@@ -32,6 +31,7 @@ from kilocam.events import (
     SimilarEvent,
     SimilarityIndex,
 )
+from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import Role
 
 MAX_UPLOAD_BYTES = 8 << 20

@@ -14,7 +14,7 @@ from uuid import UUID
 
 from pydantic import AfterValidator, Field
 
-from kilocam.api.catalogue import ApiModel, Body, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Body, Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.operations.cameras import CameraStatusSource, ReportedCameraStatus
 from kilocam.api.operations.footage import RangeIn
 from kilocam.api.operations.site_sharing import SiteSharing, SiteTurn, hash_masks
@@ -22,6 +22,7 @@ from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, format_time, now_us
 from kilocam.core.analysis_results import TimedBox
+from kilocam.core.api_model import ApiModel
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.fleet import FootageRequest, Role, SiteCameras
 from kilocam.fleet.site_cameras import SiteCameraNames

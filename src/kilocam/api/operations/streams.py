@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.mask_access import redact_urls_for
 from kilocam.api.operations.cameras import CameraStatusSource, OneCamera
 from kilocam.api.stream_choice import (
@@ -14,6 +14,7 @@ from kilocam.api.stream_choice import (
     StreamReportSource,
 )
 from kilocam.core import now_us
+from kilocam.core.api_model import ApiModel
 from kilocam.core.streams import StreamFit
 from kilocam.fleet import Fleet, Role
 

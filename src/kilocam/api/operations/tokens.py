@@ -5,8 +5,9 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.catalogue import ApiModel, Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.core import format_time, now_us, parse_duration
+from kilocam.core.api_model import ApiModel
 from kilocam.fleet import Fleet, FleetConflict, Role, SessionManager, Token, token_subject
 
 

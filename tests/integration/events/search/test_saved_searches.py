@@ -11,7 +11,7 @@ from kilocam.core import CameraKey
 from kilocam.database import load_queries
 from kilocam.events import EventsNotFound, InvalidEventRequest, SavedSearchStore, create_partitions
 from kilocam.events.search import saved_searches as searches_room
-from kilocam.roles.outputs import AlertSource
+from kilocam.outputs.sources import AlertSource
 
 pytestmark = pytest.mark.asyncio
 FOREIGN = CameraKey("other", "gate")
