@@ -53,7 +53,7 @@ from kilocam.events.search.query_parser import (
 from kilocam.events.search.saved_searches import Alert, SavedSearch, SavedSearchStore
 from kilocam.events.search.similarity import SimilarityIndex
 from kilocam.events.search.warm_up import warm_up_search
-from kilocam.events.store.camera_faults import CameraFault, CameraFaultStore
+from kilocam.events.store.camera_faults import CameraFaultStore
 from kilocam.events.store.change_feed import ChangeFeed, ChangeNotifications
 from kilocam.events.store.change_numbers import continue_change_numbers
 from kilocam.events.store.contributions import EVENTS_TOPIC
@@ -106,7 +106,6 @@ __all__ = [
     "BackfillScope",
     "BackfillState",
     "CameraDay",
-    "CameraFault",
     "CameraFaultStore",
     "CameraWindowCounts",
     "ChangeCursor",

@@ -12,11 +12,12 @@ from dataclasses import dataclass, field, replace
 from typing import cast
 
 from kilocam.analysis.health.connection_check import ConnectionCheck
-from kilocam.api.operations.cameras import CameraStatusSource, ReportedCameraStatus
+from kilocam.api.operations.cameras import CameraStatusSource
 from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay, SystemClock
 from kilocam.core.reported_events import FaultLabel, FaultVerdict
+from kilocam.core.reported_status import CameraFault, ReportedCameraStatus
 from kilocam.database import TenantDatabase
-from kilocam.events import CameraFault, CameraFaultStore
+from kilocam.events import CameraFaultStore
 from kilocam.fleet.watched_cameras import load_watched_cameras
 from kilocam.playback import FootageTimeline
 

@@ -9,8 +9,8 @@ from dataclasses import fields, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from kilocam.api.operations.cameras import ReportedCameraStatus
 from kilocam.core import CameraKey
+from kilocam.core.reported_status import ReportedCameraStatus
 
 if TYPE_CHECKING:
     from kilocam.footage_server.network import MachineWatcher

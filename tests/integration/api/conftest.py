@@ -21,7 +21,7 @@ from kilocam.accounts import UserDirectory
 from kilocam.api import ApiServices, CameraLookup, Catalogue, HealthSources, RateLimit, make_app
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.api.mask_access import MaskAccess
-from kilocam.api.operations.cameras import CameraOperations, ReportedCameraStatus
+from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.footage import FootageOperations
 from kilocam.api.operations.models import ModelOperations
 from kilocam.api.operations.sign_in_links import SignInLinkOperations
@@ -29,6 +29,7 @@ from kilocam.api.operations.similarity import SimilarityOperations
 from kilocam.api.operations.tokens import TokenOperations
 from kilocam.core import CameraKey, CameraSession, GapCause, Piece
 from kilocam.core.metrics import Metrics
+from kilocam.core.reported_status import ReportedCameraStatus
 from kilocam.core.rules import Redactions
 from kilocam.database import Shard, TenantDatabase
 from kilocam.events import EventQueries, SimilarityIndex

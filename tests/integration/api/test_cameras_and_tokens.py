@@ -13,8 +13,8 @@ from tests.integration.api.conftest import GatewayFixture, Stored, open_gateway
 
 from kilocam.api import RateLimit
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.operations.cameras import ReportedCameraStatus
 from kilocam.core import CameraKey, format_time
+from kilocam.core.reported_status import ReportedCameraStatus
 from kilocam.fleet import SYSTEM, Role, Unauthenticated
 
 pytestmark = pytest.mark.asyncio

@@ -12,8 +12,8 @@ import numpy as np
 import pytest
 from tests.integration.api.conftest import SPEC, GatewayFixture, Stored
 
-from kilocam.api.operations.cameras import ReportedCameraStatus
 from kilocam.core import CameraKey, format_time
+from kilocam.core.reported_status import ReportedCameraStatus
 from kilocam.media import read_frame_number
 
 pytestmark = pytest.mark.asyncio

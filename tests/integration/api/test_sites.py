@@ -16,11 +16,12 @@ from kilocam.accounts import UserDirectory
 from kilocam.api import Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.operations.cameras import CameraOperations, ReportedCameraStatus
+from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.sites import SiteCameraStatuses, SiteOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time, make_timed_id, now_us
+from kilocam.core.reported_status import ReportedCameraStatus
 from kilocam.events import Event, EventFilter, EventQueries, SiteEventStore
 from kilocam.fleet import (
     CameraInput,

@@ -8,9 +8,9 @@ import pytest
 from tests.fakes.clock import FakeClock
 from tests.fakes.whole_api import GATE, T0, YARD, S, ok
 
-from kilocam.api.operations.cameras import ReportedCameraStatus
 from kilocam.core import CameraKey, format_time
 from kilocam.core.reported_events import EventSource, FaultVerdict, ReportedEvent
+from kilocam.core.reported_status import ReportedCameraStatus
 from kilocam.events import CameraFaultStore, ReportedEventStore
 from kilocam.roles.camera_health import CameraHealthMonitor
 

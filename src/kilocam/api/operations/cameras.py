@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import dataclass
 from typing import Annotated, Protocol
 
 from pydantic import AfterValidator, Field
@@ -15,8 +14,9 @@ from kilocam.api.tenant_reach import NetworkGuard, address_check
 from kilocam.core import CameraKey, format_duration, format_time
 from kilocam.core.api_model import ApiModel
 from kilocam.core.camera_options import CameraOptions, Transport
+from kilocam.core.reported_status import ReportedCameraStatus
 from kilocam.core.settings import MAX_WEIGHT, MIN_WEIGHT
-from kilocam.events import CameraFault, explain_unknown_class
+from kilocam.events import explain_unknown_class
 from kilocam.fleet import (
     UNSET,
     Camera,
@@ -58,28 +58,6 @@ CameraWeight = Annotated[
     ),
 ]
 Limit = Annotated[int, Field(ge=1, le=500, description="Largest number of items.")]
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ReportedCameraStatus:
-    """The last status that a recorder reported for a camera."""
-
-    state: str
-    since_us: int
-    reason: str
-    bitrate_bps: int
-    fps: float
-    last_packet_us: int
-    clock_offset_s: float | None = None
-    faults: tuple[CameraFault, ...] = ()
-    transport: str = ""
-    lost_packets: int = 0
-    pipeline: str = ""
-    graph: str = ""
-    """The socket that serves the graph of the pipeline."""
-    sub_state: str = ""
-    """The state of the sub stream; empty if the camera has one stream."""
-    sub_problem: str = ""
 
 
 class CameraStatusSource(Protocol):

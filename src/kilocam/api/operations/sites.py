@@ -15,7 +15,7 @@ from uuid import UUID
 from pydantic import AfterValidator, Field
 
 from kilocam.api.catalogue import Body, Caller, Catalogue, Nothing, Operation, Reach
-from kilocam.api.operations.cameras import CameraStatusSource, ReportedCameraStatus
+from kilocam.api.operations.cameras import CameraStatusSource
 from kilocam.api.operations.footage import RangeIn
 from kilocam.api.operations.site_sharing import SiteSharing, SiteTurn, hash_masks
 from kilocam.api.peers import ApiPeers
@@ -23,6 +23,7 @@ from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, format_time, now_us
 from kilocam.core.analysis_results import TimedBox
 from kilocam.core.api_model import ApiModel
+from kilocam.core.reported_status import ReportedCameraStatus
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.fleet import FootageRequest, Role, SiteCameras
 from kilocam.fleet.site_cameras import SiteCameraNames

@@ -5,11 +5,12 @@ another machine it continues the event instead of beginning a second one.
 """
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any
 
 from kilocam.core import CameraKey, Clock, SystemClock
 from kilocam.core.reported_events import EventSource, FaultVerdict, ReportedEvent
+from kilocam.core.reported_status import CameraFault
 from kilocam.database import NoPartition, Row, TenantDatabase, Transaction, load_queries
 from kilocam.events.errors import map_event_errors
 from kilocam.events.partitions import valid_day
@@ -26,20 +27,6 @@ TURN_US = 60_000_000
 """So long after a command, a camera may still travel and focus."""
 _CAUSED_BY_TURNS = frozenset({"moved", "covered", "out_of_focus"})
 _CLOCK_VALID_US = 3_600_000_000
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class CameraFault:
-    """A fault that lasts."""
-
-    camera: str
-    label: str
-    event: str
-    start_us: int
-    end_us: int
-    text: str
-    of_site: bool = False
-    """A site reports it, and will end it."""
 
 
 class CameraFaultStore:

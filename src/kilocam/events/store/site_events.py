@@ -11,11 +11,12 @@ from dataclasses import dataclass
 from kilocam.core import CameraKey, Clock, SystemClock, Window
 from kilocam.core.analysis_results import SOUND, SPEECH, TEXT, Contribution, TimedBox
 from kilocam.core.ids import EventSource, source_of_event
+from kilocam.core.reported_status import CameraFault
 from kilocam.database import NoPartition, TenantDatabase, Transaction, load_queries
 from kilocam.events.errors import InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us, valid_day
 from kilocam.events.rules.hits import LoadRules, apply_rules
-from kilocam.events.store.camera_faults import CameraFault, save_lasting_faults
+from kilocam.events.store.camera_faults import save_lasting_faults
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.unstorable_windows import UnstorableWindows
 

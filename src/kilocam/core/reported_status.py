@@ -1,0 +1,39 @@
+"""The state of a camera, as recorders and health checks report it to other processes."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CameraFault:
+    """A fault that lasts."""
+
+    camera: str
+    label: str
+    event: str
+    start_us: int
+    end_us: int
+    text: str
+    of_site: bool = False
+    """A site reports it, and will end it."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReportedCameraStatus:
+    """The last status that a recorder reported for a camera."""
+
+    state: str
+    since_us: int
+    reason: str
+    bitrate_bps: int
+    fps: float
+    last_packet_us: int
+    clock_offset_s: float | None = None
+    faults: tuple[CameraFault, ...] = ()
+    transport: str = ""
+    lost_packets: int = 0
+    pipeline: str = ""
+    graph: str = ""
+    """The socket that serves the graph of the pipeline."""
+    sub_state: str = ""
+    """The state of the sub stream; empty if the camera has one stream."""
+    sub_problem: str = ""
