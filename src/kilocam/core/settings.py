@@ -690,6 +690,11 @@ class Settings(BaseSettings):
     camera: list[CameraSettings] = []
     stream: list[StreamSettings] = []
 
+    @property
+    def is_shared(self) -> bool:
+        """Whether other machines can join, because queue and database are not embedded."""
+        return bool(self.bus.url and self.database.url)
+
     @classmethod
     def settings_customise_sources(
         cls,

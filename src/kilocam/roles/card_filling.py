@@ -45,7 +45,7 @@ class CardFilling:
     def __init__(self, services: OnvifServices) -> None:
         self._services = services
         self._installation = services.installation
-        self._rules = RetentionRuleFile(services.installation)
+        self._rules = RetentionRuleFile(services.installation.data, services.installation.settings)
         self._ledgers: dict[CameraKey, CardLedger] = {}
         self._opening = asyncio.Lock()
         self._show_metrics()

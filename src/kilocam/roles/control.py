@@ -132,7 +132,7 @@ class _ControlLoop:
         self._listed: list[AssignedCamera] = []
         self._assigned: Assignments | None = None
         """The last assignments that were written."""
-        self._rules = RetentionRuleCopy(installation, control)
+        self._rules = RetentionRuleCopy(installation.data, installation.settings, control)
         elsewhere = partial(oldest_reported_footage, control)
         self._events = EventRetention(
             control,

@@ -108,8 +108,8 @@ class Installation:
 
     @property
     def is_shared(self) -> bool:
-        """Whether other machines can join, because queue and database are not embedded."""
-        return bool(self.settings.bus.url and self.settings.database.url)
+        """Whether other machines can join."""
+        return self.settings.is_shared
 
     @cached_property
     def database_secrets(self) -> DatabaseSecrets:

@@ -49,13 +49,14 @@ class RecorderRetention:
         self._statuses = statuses
         self._first_seen: dict[CameraKey, tuple[float, int]] = {}
         """When each camera was first seen, and its bytes until then."""
-        self._rules = RetentionRuleFile(installation)
+        self._rules = RetentionRuleFile(installation.data, installation.settings)
         self._following = asyncio.Lock()
         self._assigned: Mapping[CameraKey, int] | None = None
         self._recorded_sub_streams: set[CameraKey] = set()
         """Cameras whose sub stream stays as long as their main stream."""
         self._policy: RetentionPolicy | None = None
-        self._reporter = StorageReporter(installation, name)
+        machine = installation.machine_name if installation.is_shared else ""
+        self._reporter = StorageReporter(installation.settings.storage, machine, name)
         self._file = installation.data.run / f"{name}{REPORT_SUFFIX}"
         self._reported_for: tuple[StorageUsage | None, RetentionPolicy | None] = None, None
         self._report: StorageReport | None = None
@@ -152,7 +153,7 @@ class RecorderRetention:
             return
         self._reported_for = usage, policy
         self._thinning = (
-            await asyncio.to_thread(read_thinning_status, self._installation)
+            await asyncio.to_thread(read_thinning_status, self._installation.data)
             if policy.thins
             else ThinningStatus()
         )

@@ -47,11 +47,11 @@ class ThinningPasses:
     def __init__(self, installation: Installation, events: DatabaseEventTimes) -> None:
         self._installation = installation
         self._events = events
-        self._rules = RetentionRuleFile(installation)
+        self._rules = RetentionRuleFile(installation.data, installation.settings)
         self._thinner = Thinner(
             installation.footage, RtpFrameCutter(), events, cipher=installation.record_cipher
         )
-        self._status = read_thinning_status(installation)
+        self._status = read_thinning_status(installation.data)
 
     def run_once(self) -> bool:
         """Work for some seconds at most; returns whether more is due.
@@ -92,7 +92,7 @@ class ThinningPasses:
             if waiting and not self._status.waiting_files:
                 _log.warning("%s", self._why_waiting(waiting))
             self._status = status
-            file = thinning_status_file(self._installation)
+            file = thinning_status_file(self._installation.data)
             write_atomic(file, status.model_dump_json(), durable=False)
 
     def _why_waiting(self, files: int) -> str:
@@ -133,7 +133,7 @@ async def run(installation: Installation) -> None:
         if installation.is_shared:
             database = TenantDatabase(shards, secrets, limits=_LIMITS)
             documents = DocumentStore(await stack.enter_async_context(database))
-            fetch = RetentionRuleCopy(installation, control).refresh
+            fetch = RetentionRuleCopy(installation.data, installation.settings, control).refresh
             report = partial(report_storage, installation, documents)
             steps.append(("fetching retention rules", fetch, _FETCH_EVERY_S))
             steps.append(("reporting disk space", report, _REPORT_EVERY_S))

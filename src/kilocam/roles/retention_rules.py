@@ -11,9 +11,10 @@ from dataclasses import replace
 from pathlib import Path
 
 from kilocam.core import CameraKey, ConfigError
+from kilocam.core.data_dir import DataDir
 from kilocam.core.files import write_atomic
 from kilocam.core.retention_rule import RetentionRule
-from kilocam.core.settings import CameraSettings
+from kilocam.core.settings import CameraSettings, Settings
 from kilocam.database import ControlDatabase
 from kilocam.fleet import DocumentStore
 from kilocam.fleet.retention_rules import (
@@ -24,16 +25,15 @@ from kilocam.fleet.retention_rules import (
     default_rule,
 )
 from kilocam.record import RetentionPolicy
-from kilocam.roles.installation import Installation
 
 
-def rules_file(installation: Installation) -> Path:
+def rules_file(data: DataDir) -> Path:
     """The file. It lies beside the assignments, so that a backup has both or neither."""
-    return installation.data.assignments / "retention.rules"
+    return data.assignments / "retention.rules"
 
 
 def load_policy(
-    installation: Installation, assigned: Mapping[CameraKey, int] | None = None
+    data: DataDir, settings: Settings, assigned: Mapping[CameraKey, int] | None = None
 ) -> RetentionPolicy | None:
     """The rule of each camera; None if the rules are not known yet, and nothing may be deleted.
 
@@ -44,11 +44,11 @@ def load_policy(
         ConfigError: the file is damaged.
         OSError: it cannot be read.
     """
-    file = rules_file(installation)
+    file = rules_file(data)
     try:
         rules = RetentionRuleSet.model_validate_json(file.read_bytes())
     except FileNotFoundError:
-        if assigned is None or installation.is_shared:
+        if assigned is None or settings.is_shared:
             return None
         rules = RetentionRuleSet()
     except ValueError:
@@ -56,20 +56,19 @@ def load_policy(
             f"retention rules {file} are damaged, so no footage is deleted by age; restart "
             "Kilocam, which writes them again"
         ) from None
-    return resolve_policy(installation, rules, assigned or {})
+    return resolve_policy(settings, rules, assigned or {})
 
 
 def resolve_policy(
-    installation: Installation, rules: RetentionRuleSet, assigned: Mapping[CameraKey, int]
+    settings: Settings, rules: RetentionRuleSet, assigned: Mapping[CameraKey, int]
 ) -> RetentionPolicy:
     """Complete the stored rules.
 
     A single machine takes its settings file as it is now, which the database may not know yet.
     Several machines all follow the settings file of the control process.
     """
-    settings = installation.settings
     default = default_rule(settings.storage)
-    if installation.is_shared and rules.default is not None:
+    if settings.is_shared and rules.default is not None:
         default = rules.default.over(RetentionRule(keep_us=0))
     cameras = {key: replace(default, keep_us=keep_us) for key, keep_us in assigned.items()}
     stored: dict[CameraKey, CameraRetention] = {}
@@ -78,7 +77,7 @@ def resolve_policy(
         cameras |= dict.fromkeys(keys, retention.rule(default))
     for camera in settings.camera:
         key = CameraKey(camera.tenant, camera.id)
-        if key not in stored or not installation.is_shared:
+        if key not in stored or not settings.is_shared:
             groups = stored[key].groups if key in stored else ()
             own = RetentionValues.of_settings(camera)
             cameras[key] = CameraRetention(own=own, groups=groups).rule(default)
@@ -88,20 +87,21 @@ def resolve_policy(
 class RetentionRuleFile:
     """Reads the file again only after it has changed."""
 
-    def __init__(self, installation: Installation) -> None:
-        self._installation = installation
+    def __init__(self, data: DataDir, settings: Settings) -> None:
+        self._data = data
+        self._settings = settings
         self._read_for: object = ()
         self._policy: RetentionPolicy | None = None
 
     def policy(self, assigned: Mapping[CameraKey, int] | None = None) -> RetentionPolicy | None:
         """See `load_policy`; the same object while nothing has changed."""
         try:
-            status = rules_file(self._installation).stat()
+            status = rules_file(self._data).stat()
             state = status.st_mtime_ns, status.st_ino
         except FileNotFoundError:
             state = 0, 0
         if (state, assigned) != self._read_for:
-            self._policy = load_policy(self._installation, assigned)
+            self._policy = load_policy(self._data, self._settings, assigned)
             self._read_for = state, assigned
         return self._policy
 
@@ -109,25 +109,26 @@ class RetentionRuleFile:
 class RetentionRuleCopy:
     """Keeps the file equal to the database; methods raise `DatabaseError` and `OSError`."""
 
-    def __init__(self, installation: Installation, control: ControlDatabase) -> None:
-        self.longest_us = default_rule(installation.settings.storage).longest_us
+    def __init__(self, data: DataDir, settings: Settings, control: ControlDatabase) -> None:
+        self.longest_us = default_rule(settings.storage).longest_us
         """The longest retention of any camera, or of the default."""
         self.cameras: Mapping[CameraKey, RetentionRule] = {}
         """The rule of each camera; empty until the rules are read."""
-        self._installation = installation
+        self._data = data
+        self._settings = settings
         self._reader = RetentionRuleReader(control)
         self._written: RetentionRuleSet | None = None
 
     async def declare(self, documents: DocumentStore) -> None:
         """Store the rules of the settings file; only the control process does."""
-        left = () if self._installation.is_shared else None
-        await self._reader.declare(documents, self._installation.settings, left)
+        left = () if self._settings.is_shared else None
+        await self._reader.declare(documents, self._settings, left)
 
     async def declare_all(
         self, documents: DocumentStore, cameras: Sequence[CameraSettings], left: Collection[str]
     ) -> None:
         """Store the rules of the cameras in the settings files of all machines."""
-        settings = self._installation.settings.model_copy(update={"camera": list(cameras)})
+        settings = self._settings.model_copy(update={"camera": list(cameras)})
         await self._reader.declare(documents, settings, left)
 
     async def refresh(self) -> None:
@@ -135,11 +136,11 @@ class RetentionRuleCopy:
         rules = await self._reader.read()
         if rules is self._written or rules.default is None:
             return
-        policy = resolve_policy(self._installation, rules, {})
-        default = default_rule(self._installation.settings.storage)
+        policy = resolve_policy(self._settings, rules, {})
+        default = default_rule(self._settings.storage)
         self.longest_us = max(rule.longest_us for rule in (default, *policy.cameras.values()))
         self.cameras = policy.cameras
         if rules != self._written:
             text = rules.model_dump_json(exclude_none=True)
-            await asyncio.to_thread(write_atomic, rules_file(self._installation), text)
+            await asyncio.to_thread(write_atomic, rules_file(self._data), text)
         self._written = rules

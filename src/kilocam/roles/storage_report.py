@@ -7,11 +7,12 @@ from pathlib import Path
 from pydantic import BaseModel
 
 from kilocam.core import CameraKey
+from kilocam.core.data_dir import DataDir
 from kilocam.core.retention_forecast import RetentionForecast, forecast_retention
 from kilocam.core.retention_rule import RetentionRule
+from kilocam.core.settings import StorageSettings
 from kilocam.fleet.storage_reports import StorageReport
 from kilocam.record import RetentionPolicy, StorageUsage
-from kilocam.roles.installation import Installation
 
 _HOUR_US = 3_600_000_000
 _MIN_MEASURED_S = 600
@@ -30,15 +31,15 @@ class ThinningStatus(BaseModel):
     problem: str = ""
 
 
-def thinning_status_file(installation: Installation) -> Path:
+def thinning_status_file(data: DataDir) -> Path:
     """The file with the `ThinningStatus`."""
-    return installation.data.run / "thinning.json"
+    return data.run / "thinning.json"
 
 
-def read_thinning_status(installation: Installation) -> ThinningStatus:
+def read_thinning_status(data: DataDir) -> ThinningStatus:
     """The last status; an empty one if nothing has been thinned."""
     try:
-        return ThinningStatus.model_validate_json(thinning_status_file(installation).read_bytes())
+        return ThinningStatus.model_validate_json(thinning_status_file(data).read_bytes())
     except (OSError, ValueError):
         return ThinningStatus()
 
@@ -46,9 +47,10 @@ def read_thinning_status(installation: Installation) -> ThinningStatus:
 class StorageReporter:
     """Makes the reports of one recorder."""
 
-    def __init__(self, installation: Installation, recorder: str) -> None:
-        self._storage = installation.settings.storage
-        self._machine = installation.machine_name if installation.is_shared else ""
+    def __init__(self, storage: StorageSettings, machine: str, recorder: str) -> None:
+        """`machine` is empty if there is only one."""
+        self._storage = storage
+        self._machine = machine
         self._recorder = recorder
         self._is_short = False
 

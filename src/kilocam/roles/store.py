@@ -76,7 +76,9 @@ async def _open_service(
         name=installation.machine_name,
         paths=installation.footage,
         state_dir=state_dir,
-        policy=partial(_read_policy, installation, RetentionRuleFile(installation)),
+        policy=partial(
+            _read_policy, installation, RetentionRuleFile(installation.data, installation.settings)
+        ),
         thinning=Thinning(rewrite=rewrite, events=events, work_dir=state_dir / "thinning"),
     )
     retry = RetryDelay(_log, f"preparing {state_dir}", first_s=1, longest_s=_LONGEST_RETRY_S)

@@ -63,7 +63,9 @@ async def parts(postgres, tmp_path) -> AsyncIterator[Parts]:
     async with open_api(installation, database.database()) as api, database.control() as control:
         cameras = FleetControl(control, api.stores.fleet, installation.keyring)
         await cameras.apply_declared(installation.settings.camera)
-        await RetentionRuleCopy(installation, control).declare(api.stores.fleet.documents)
+        await RetentionRuleCopy(installation.data, installation.settings, control).declare(
+            api.stores.fleet.documents
+        )
         for camera, groups in (("gate", ["Front", "Doors/1"]), ("yard", ["Front"])):
             given = {"id": camera, "url": URL, "groups": groups}
             ok(await api.admin().post("/v1/cameras", json=given))
@@ -77,12 +79,12 @@ async def test_rules_reach_a_machine_with_another_settings_file(parts: Parts, tm
         return await api.admin().patch("/v1/retention/rules", json=given)
 
     other = machine(tmp_path / "other", machine={"name": "b"}, **SHARED)
-    assert load_policy(other, {GATE: DAY}) is None
-    copy = RetentionRuleCopy(other, control)
+    assert load_policy(other.data, other.settings, {GATE: DAY}) is None
+    copy = RetentionRuleCopy(other.data, other.settings, control)
 
     async def rules() -> dict[CameraKey, RetentionRule]:
         await copy.refresh()
-        return dict(load_policy(other).cameras)
+        return dict(load_policy(other.data, other.settings).cameras)
 
     plain = RetentionRule(keep_us=5 * DAY)
     assert await rules() == {GATE: plain, YARD: plain, TILL: replace(plain, key_frames_us=90 * DAY)}
@@ -123,7 +125,9 @@ async def test_rules_reach_a_machine_with_another_settings_file(parts: Parts, tm
 
     # The rule of a camera leaves the database with its lines in the settings file.
     edited = machine(tmp_path / "main", camera=[{"id": "till", "url": URL}])
-    await RetentionRuleCopy(edited, control).declare(api.stores.fleet.documents)
+    await RetentionRuleCopy(edited.data, edited.settings, control).declare(
+        api.stores.fleet.documents
+    )
     assert (await rules())[TILL] == RetentionRule(keep_us=7 * DAY)
 
 

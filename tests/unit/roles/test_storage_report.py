@@ -30,7 +30,7 @@ USAGE = StorageUsage(
 @pytest.fixture
 def report(tmp_path):
     def report(usage=USAGE, rule=WEEK, **storage):
-        reporter = StorageReporter(Installation(DataDir(tmp_path), Settings(storage=storage)), "r")
+        reporter = StorageReporter(Settings(storage=storage).storage, "", "r")
         policy = RetentionPolicy({GATE: rule})
         return reporter.report(usage, policy, {GATE: 1, YARD: 0}, ThinningStatus(), START_US)
 
@@ -73,11 +73,11 @@ def test_settings_file_applies_without_the_database(tmp_path):
     data = DataDir(tmp_path)
     data.open()
     installation = Installation.from_json(Installation(data, settings).to_json())
-    assert load_policy(installation) is None
-    assert load_policy(installation, {YARD: 2 * DAY}).cameras == {
+    assert load_policy(installation.data, installation.settings) is None
+    assert load_policy(installation.data, installation.settings, {YARD: 2 * DAY}).cameras == {
         GATE: RetentionRule(keep_us=DAY, events_us=30 * DAY),
         YARD: RetentionRule(keep_us=2 * DAY, events_us=30 * DAY, key_frames_us=9 * DAY),
     }
-    rules_file(installation).write_text("{")
+    rules_file(installation.data).write_text("{")
     with pytest.raises(ConfigError, match="damaged"):
-        load_policy(installation, {})
+        load_policy(installation.data, installation.settings, {})
