@@ -18,7 +18,7 @@ from collections.abc import Iterator, Sequence
 from fractions import Fraction
 
 import numpy as np
-from bench.report import parse_options
+from bench.harness.report import parse_options
 from numpy.typing import NDArray
 
 from kilocam.analysis import cache_directory

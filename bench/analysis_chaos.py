@@ -23,12 +23,17 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
-from bench.analyst_machines import ANALYST, WITHOUT_ANALYSTS, AnalystMachine, analyst_machines
 from bench.chaos import camera_groups
-from bench.consistency_check import check_consistency
-from bench.measurements import AnalysisRun, recording_kilocam
-from bench.report import at_least, parse_options, print_result
-from tests.fakes.process_tree import ProcessTree, signal_processes
+from bench.harness.analyst_machines import (
+    ANALYST,
+    WITHOUT_ANALYSTS,
+    AnalystMachine,
+    analyst_machines,
+)
+from bench.harness.consistency_check import check_consistency
+from bench.harness.measurements import AnalysisRun, recording_kilocam
+from bench.harness.process_tree import ProcessTree, signal_processes
+from bench.harness.report import at_least, parse_options, print_result
 
 LEASE_S = 10.0
 """A machine that is frozen for longer loses its partitions."""

@@ -7,7 +7,7 @@
 
 import json
 
-from bench.report import parse_options
+from bench.harness.report import parse_options
 
 from kilocam.analysis import cache_directory, models_directory
 from kilocam.bench.analyse import measure_analyse, scenes

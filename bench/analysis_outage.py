@@ -20,11 +20,11 @@ from itertools import pairwise
 from statistics import fmean
 
 from bench.analysis_chaos import read_logs
-from bench.analyst_machines import WITHOUT_ANALYSTS, AnalystMachine, analyst_machines
 from bench.chaos import camera_groups
-from bench.consistency_check import StoredWindow, check_consistency, longest_pauses_s
-from bench.measurements import AnalysisRun, recording_kilocam
-from bench.report import at_most, parse_options, percentile, print_result
+from bench.harness.analyst_machines import WITHOUT_ANALYSTS, AnalystMachine, analyst_machines
+from bench.harness.consistency_check import StoredWindow, check_consistency, longest_pauses_s
+from bench.harness.measurements import AnalysisRun, recording_kilocam
+from bench.harness.report import at_most, parse_options, percentile, print_result
 
 CURRENT_S = 10.0
 """Maximum time from the analysts' return until the newest window of every camera is analysed."""

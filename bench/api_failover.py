@@ -23,13 +23,13 @@ from dataclasses import dataclass, field
 from itertools import count
 
 import httpx
-from bench.cluster import Cluster, Machine, running_cluster
-from bench.recorder_harness import wait_until
-from bench.report import Check, at_least, at_most, parse_options, print_result, within
-from tests.browsers import Browser, open_browser
-from tests.fakes.load_balancer import load_balancer
-from tests.fakes.running_kilocam import between
-from tests.live_view import PLAYING, open_wall
+from bench.harness.browsers import Browser, open_browser
+from bench.harness.cluster import Cluster, Machine, running_cluster
+from bench.harness.live_view import PLAYING, open_wall
+from bench.harness.load_balancer import load_balancer
+from bench.harness.recorder_harness import wait_until
+from bench.harness.report import Check, at_least, at_most, parse_options, print_result, within
+from bench.harness.running_kilocam import between
 
 from kilocam.media import PatternSpec
 

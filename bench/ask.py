@@ -21,11 +21,11 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from bench.answer_check import AnswerText, is_affirmative, is_correct
-from bench.ask_footage import ACTION_S, FPS, LEAD_S, LOOP_S, QUIET_S, QuestionFootage
-from bench.measurements import recording_kilocam
-from bench.report import Check, at_least, at_most, parse_options, percentile, print_checks
-from tests.fakes.running_kilocam import RunningKilocam
+from bench.harness.answer_check import AnswerText, is_affirmative, is_correct
+from bench.harness.ask_footage import ACTION_S, FPS, LEAD_S, LOOP_S, QUIET_S, QuestionFootage
+from bench.harness.measurements import recording_kilocam
+from bench.harness.report import Check, at_least, at_most, parse_options, percentile, print_checks
+from bench.harness.running_kilocam import RunningKilocam
 
 from kilocam.core import parse_time
 from kilocam.simulate import Ledger

@@ -17,7 +17,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from bench.ask import checks_of, print_errors, prove
-from bench.report import Check, load_average, parse_options, print_checks
+from bench.harness.report import Check, load_average, parse_options, print_checks
 
 MODEL = "smollm2-135m-instruct"
 _MORE = 2

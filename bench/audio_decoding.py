@@ -9,8 +9,8 @@ cost of skipping the video packets.
 
 import time
 
-from tests.fakes.audio_samples import Codec, encode_sound, tone
-from tests.fakes.encoded_audio import T0, Scene, sounding
+from bench.harness.audio_samples import Codec, encode_sound, tone
+from bench.harness.encoded_audio import T0, Scene, sounding
 
 from kilocam.analysis.audio.audio_reader import AudioReader
 from kilocam.analysis.pictures import StoredPieces

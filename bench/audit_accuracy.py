@@ -15,7 +15,7 @@ these scenes with other names. Real cameras differ more, and so do their estimat
 import json
 from dataclasses import asdict
 
-from bench.report import parse_options
+from bench.harness.report import parse_options
 
 from kilocam.analysis import DETECTOR_MODEL, cache_directory, load_model, models_directory
 from kilocam.analysis.detection.detector import SsdliteDetector

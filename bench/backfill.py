@@ -13,9 +13,9 @@ import time
 import urllib.error
 from typing import Any
 
-from bench.measurements import recording_kilocam
-from bench.report import at_least, at_most, load_average, parse_options, print_result
-from tests.fakes.running_kilocam import RunningKilocam
+from bench.harness.measurements import recording_kilocam
+from bench.harness.report import at_least, at_most, load_average, parse_options, print_result
+from bench.harness.running_kilocam import RunningKilocam
 
 from kilocam.analysis import cache_directory
 from kilocam.core import format_time, now_us

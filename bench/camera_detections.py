@@ -21,10 +21,18 @@ from types import SimpleNamespace
 
 import httpx
 import numpy as np
-from bench.recorder_harness import wait_until
-from bench.report import Check, at_least, at_most, parse_options, percentile, print_checks, within
+from bench.harness.recorder_harness import wait_until
+from bench.harness.report import (
+    Check,
+    at_least,
+    at_most,
+    parse_options,
+    percentile,
+    print_checks,
+    within,
+)
+from bench.harness.running_kilocam import RunningKilocam
 from PIL import Image
-from tests.fakes.running_kilocam import RunningKilocam
 
 from kilocam.client import Client
 from kilocam.media import PatternSpec

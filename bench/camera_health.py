@@ -26,9 +26,9 @@ from itertools import islice
 from typing import cast
 
 import numpy as np
-from bench import camera_health_footage as footage
-from bench.camera_health_footage import DAY, FAULTS, HOUR, Period
-from bench.report import Check, at_most, parse_options, print_checks, within
+from bench.harness import camera_health_footage as footage
+from bench.harness.camera_health_footage import DAY, FAULTS, HOUR, Period
+from bench.harness.report import Check, at_most, parse_options, print_checks, within
 
 from kilocam.analysis.detection.detector import SsdliteDetector
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState, WindowAnalyser
@@ -38,7 +38,7 @@ from kilocam.analysis.picture_reader import PictureReader
 from kilocam.bench.looped_windows import LoopedWindows
 from kilocam.bench.quality.audit_accuracy import SimulatedCamera
 from kilocam.core import CameraKey, Detection
-from kilocam.core.reported_events import FaultVerdict
+from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.media import PictureArray, VideoEncoding, encode_media
 
 S = 1_000_000

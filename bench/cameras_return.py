@@ -16,9 +16,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from bench.cluster import own_network
-from bench.recorder_harness import EVER, camera_id, recorder, simulated_cameras
-from bench.report import at_most, parse_options, percentile, print_result, within
+from bench.harness.cluster import own_network
+from bench.harness.recorder_harness import EVER, camera_id, recorder, simulated_cameras
+from bench.harness.report import at_most, parse_options, percentile, print_result, within
 
 from kilocam.core import CameraKey, GapCause, now_us
 from kilocam.ingest.reconnect import HANDSHAKES_PER_SECOND

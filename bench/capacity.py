@@ -30,9 +30,8 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 
 import psutil
-from bench.consistency_check import StoredWindow, check_consistency, longest_pauses_s
-from bench.machine_speed import key_frame_ms
-from bench.measurements import (
+from bench.harness.consistency_check import StoredWindow, check_consistency, longest_pauses_s
+from bench.harness.measurements import (
     AnalysisRun,
     EventListener,
     ReportedEvent,
@@ -40,15 +39,16 @@ from bench.measurements import (
     recording_kilocam,
     stage_cost_s,
 )
-from bench.people_scenes import (
+from bench.harness.people_scenes import (
     END_S,
     CameraMix,
     events_per_minute,
     match_appearances,
     percentiles,
 )
-from bench.report import at_most, parse_options, print_result, within
-from tests.fakes.running_kilocam import RunningKilocam
+from bench.harness.report import at_most, parse_options, print_result, within
+from bench.harness.running_kilocam import RunningKilocam
+from bench.machine_speed import key_frame_ms
 
 from kilocam.bench.cpu_usage import UsageMeter, busy_percent
 

@@ -25,19 +25,19 @@ from typing import Any
 
 import asyncpg
 import av
-from bench.cluster import own_network
-from bench.recorder_harness import wait_until
-from bench.report import Check, at_least, at_most, parse_options, print_result, within
-from tests.fakes.card_camera import payloads_of
-from tests.fakes.process_tree import ProcessTree
+from bench.harness.card_camera import payloads_of
+from bench.harness.cluster import own_network
+from bench.harness.process_tree import ProcessTree
+from bench.harness.recorder_harness import wait_until
+from bench.harness.report import Check, at_least, at_most, parse_options, print_result, within
 
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.data_dir import DataDir
-from kilocam.core.late_footage import LATE_EPOCH
 from kilocam.core.settings import Settings
+from kilocam.core.types.late_footage import LATE_EPOCH
+from kilocam.installation.installation import Installation
 from kilocam.media import PatternSpec
 from kilocam.record import Archive
-from kilocam.roles.installation import Installation
 from kilocam.rtsp import Credentials
 from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
 from kilocam.simulate.camera import SimulatorCamera

@@ -14,10 +14,10 @@ import sys
 import time
 from dataclasses import dataclass, field
 
-from bench.consistency_check import check_consistency
-from bench.measurements import AnalysisRun, recording_kilocam
-from bench.report import parse_options, print_result
-from tests.fakes.running_kilocam import ENGINES, RunningKilocam
+from bench.harness.consistency_check import check_consistency
+from bench.harness.measurements import AnalysisRun, recording_kilocam
+from bench.harness.report import parse_options, print_result
+from bench.harness.running_kilocam import ENGINES, RunningKilocam
 
 from kilocam.analysis import cache_directory
 from kilocam.media import StillSpec, still_media

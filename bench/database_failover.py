@@ -23,13 +23,13 @@ from dataclasses import dataclass, field
 
 import asyncpg
 import nats
-from bench.cluster import running_cluster
-from bench.consistency_check import check_consistency
-from bench.patroni_cluster import INSTALL, PatroniCluster, missing_programs
-from bench.recorder_harness import wait_until
-from bench.report import at_least, at_most, parse_options, print_result
-from tests.fakes.nats import NatsCluster, free_ports
-from tests.fakes.running_kilocam import RunningKilocam, running_kilocam
+from bench.harness.cluster import running_cluster
+from bench.harness.consistency_check import check_consistency
+from bench.harness.nats import NatsCluster, free_ports
+from bench.harness.patroni_cluster import INSTALL, PatroniCluster, missing_programs
+from bench.harness.recorder_harness import wait_until
+from bench.harness.report import at_least, at_most, parse_options, print_result
+from bench.harness.running_kilocam import RunningKilocam, running_kilocam
 
 from kilocam.analysis import cache_directory
 from kilocam.bus import EVENTS_STREAM

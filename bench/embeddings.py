@@ -2,7 +2,7 @@
 
     python -m bench.embeddings                # people of the campus, with labelled identities
     python -m bench.embeddings --sent         # search by a JPEG of them, cut closely or widely
-    python -m bench.embeddings --calibrate    # updates cli/setup/embedding_scales.json
+    python -m bench.embeddings --calibrate    # updates analysis/models/setup/embedding_scales.json
 
 The scales are mean and deviation of the embeddings of all objects that the detector finds in
 unlabelled pictures (those for `quantisation.py`). A deviation is at least a twentieth of the
@@ -16,8 +16,8 @@ from dataclasses import dataclass
 
 import numpy as np
 import onnx
+from bench.harness.report import parse_options
 from bench.quantisation import SHOWN
-from bench.report import parse_options
 from numpy.typing import NDArray
 
 from kilocam.analysis import (
@@ -37,14 +37,19 @@ from kilocam.analysis.models.manifest import (
     Model,
     ModelManifest,
 )
+from kilocam.analysis.models.setup.embedding_model import (
+    DIMENSIONS,
+    SCALES,
+    SIDE,
+    embedding_network,
+)
 from kilocam.analysis.picture_reader import StoredPicture
 from kilocam.analysis.pictures import Picture
 from kilocam.bench.quality.labelled_clips import clip_pictures
 from kilocam.bench.quality.labels import Labels, read_labels
 from kilocam.bench.quality.run import LABELS
-from kilocam.cli.setup.embedding_model import DIMENSIONS, SCALES, SIDE, embedding_network
 from kilocam.core import CameraKey
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 MIN_DEVIATION = 0.05
 APART = 10

@@ -13,22 +13,22 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from bench.recorder_harness import (
+from bench.harness.recorder_harness import (
     RecorderProcess,
     SimulatedCameras,
     compare_with_ledger,
     recorder,
     simulated_cameras,
 )
-from bench.report import at_least, at_most, parse_options, print_result
+from bench.harness.report import at_least, at_most, parse_options, print_result
 
 from kilocam.bench.cpu_usage import UsageMeter
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
+from kilocam.installation.archives import open_local_archive
+from kilocam.installation.installation import Installation
 from kilocam.media import PatternSpec
 from kilocam.record import log_files
-from kilocam.roles.archives import open_local_archive
-from kilocam.roles.installation import Installation
 from kilocam.simulate import CameraGroup
 
 SETTLE_S = 3.0

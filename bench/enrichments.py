@@ -25,11 +25,11 @@ from typing import Any
 
 import av
 import numpy as np
-from bench.measurements import recording_kilocam
-from bench.report import at_most, parse_options, percentile, print_result, within
+from bench.harness.measurements import recording_kilocam
+from bench.harness.report import at_most, parse_options, percentile, print_result, within
+from bench.harness.running_kilocam import RunningKilocam
 from numpy.typing import NDArray
 from PIL import Image, ImageDraw, ImageFont
-from tests.fakes.running_kilocam import RunningKilocam
 
 from kilocam.analysis import cache_directory
 from kilocam.core import parse_time

@@ -18,12 +18,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from bench.chaos import camera_groups
-from bench.consistency_check import check_consistency
-from bench.measurements import AnalysisRun
-from bench.recorder_harness import wait_until
-from bench.report import at_most, parse_options, print_result
-from tests.fakes.running_kilocam import ENGINES, RunningKilocam, running_kilocam
-from tests.fakes.small_disk import filled, small_disk
+from bench.harness.consistency_check import check_consistency
+from bench.harness.measurements import AnalysisRun
+from bench.harness.recorder_harness import wait_until
+from bench.harness.report import at_most, parse_options, print_result
+from bench.harness.running_kilocam import ENGINES, RunningKilocam, running_kilocam
+from bench.harness.small_disk import filled, small_disk
 
 from kilocam.core import format_time, now_us
 from kilocam.simulate import CameraGroup

@@ -20,7 +20,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import psutil
-from bench.recorder_harness import (
+from bench.harness.recorder_harness import (
     RecorderProcess,
     SimulatedCameras,
     process,
@@ -28,7 +28,7 @@ from bench.recorder_harness import (
     simulated_cameras,
     stored_sessions,
 )
-from bench.report import at_most, parse_options, print_result
+from bench.harness.report import at_most, parse_options, print_result
 
 from kilocam.bench.cpu_usage import UsageMeter, pss_mb
 from kilocam.media import StillSpec

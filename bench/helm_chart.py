@@ -20,13 +20,13 @@ import urllib.request
 from contextlib import ExitStack, suppress
 from typing import Any
 
-from bench.cluster import Cluster, free_port, running_cluster
-from bench.recorder_harness import process, wait_until
-from bench.report import Check, at_most, parse_options, print_checks
-from tests.fakes.helm_chart import Manifest, prepare_pod, render, rendered_secrets, workloads
-from tests.fakes.monitoring_files import ALERTS, dashboard_queries
-from tests.fakes.process_tree import process_family, signal_processes
-from tests.fakes.s3 import S3Server
+from bench.harness.cluster import Cluster, free_port, running_cluster
+from bench.harness.helm_chart import Manifest, prepare_pod, render, rendered_secrets, workloads
+from bench.harness.monitoring_files import ALERTS, dashboard_queries
+from bench.harness.process_tree import process_family, signal_processes
+from bench.harness.recorder_harness import process, wait_until
+from bench.harness.report import Check, at_most, parse_options, print_checks
+from bench.harness.s3 import S3Server
 
 from kilocam.core import now_us
 

@@ -18,10 +18,10 @@ import urllib.request
 from pathlib import Path
 
 import psutil
-from bench.dockerfile import Image, build
-from bench.people_scenes import street
-from bench.recorder_harness import simulated_cameras, wait_until
-from bench.report import Check, at_least, parse_options, print_result
+from bench.harness.dockerfile import Image, build
+from bench.harness.people_scenes import street
+from bench.harness.recorder_harness import simulated_cameras, wait_until
+from bench.harness.report import Check, at_least, parse_options, print_result
 
 from kilocam.simulate import CameraGroup
 

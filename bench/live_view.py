@@ -14,11 +14,11 @@ import sys
 from collections.abc import Mapping, Sequence
 
 import psutil
-from bench.measurements import recording_kilocam
-from bench.report import parse_options
-from tests.browsers import ENGINES, SIZE, open_browser
-from tests.fakes.live_cameras import live_cameras
-from tests.live_view import Shown, open_wall, watch_wall
+from bench.harness.browsers import ENGINES, SIZE, open_browser
+from bench.harness.live_cameras import live_cameras
+from bench.harness.live_view import Shown, open_wall, watch_wall
+from bench.harness.measurements import recording_kilocam
+from bench.harness.report import parse_options
 
 from kilocam.media import MediaFile
 from kilocam.simulate import CameraGroup

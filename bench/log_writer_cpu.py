@@ -17,7 +17,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from bench.report import parse_options
+from bench.harness.report import parse_options
 
 from kilocam.core import CameraSession, Piece, PieceFlag, Track, now_us
 from kilocam.fleet import FootageKeys, Keyring

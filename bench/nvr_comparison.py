@@ -41,10 +41,16 @@ from pathlib import Path
 import psutil
 from bench import capacity
 from bench.ffmpeg_nvr import FIRST
-from bench.measurements import ReportedEvent
-from bench.people_scenes import CameraMix, events_per_minute, match_appearances, percentiles
-from bench.recorder_harness import SimulatedCameras, process, simulated_cameras, stop, wait_until
-from bench.report import at_least, at_most, parse_options, print_result, within
+from bench.harness.measurements import ReportedEvent
+from bench.harness.people_scenes import CameraMix, events_per_minute, match_appearances, percentiles
+from bench.harness.recorder_harness import (
+    SimulatedCameras,
+    process,
+    simulated_cameras,
+    stop,
+    wait_until,
+)
+from bench.harness.report import at_least, at_most, parse_options, print_result, within
 
 from kilocam.bench.cpu_usage import UsageMeter
 from kilocam.core import ConfigError

@@ -19,11 +19,17 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import httpx
-from bench.report import load_average, parse_options, print_checks, within
+from bench.harness.page_user import (
+    CHROMIUM,
+    CHROMIUM_ARGUMENTS,
+    PASSWORD,
+    SIZES,
+    KilocamProcess,
+    Person,
+)
+from bench.harness.postgres import open_directory
+from bench.harness.report import load_average, parse_options, print_checks, within
 from playwright.sync_api import sync_playwright
-from tests.acceptance.conftest import CHROMIUM, CHROMIUM_ARGUMENTS, KilocamProcess
-from tests.acceptance.test_page_first_day import PASSWORD, SIZES, Person
-from tests.fakes.postgres import open_directory
 
 from kilocam.client import Client
 from kilocam.onvif.detection_joiner import JOIN_US

@@ -11,10 +11,10 @@ import sys
 import time
 from dataclasses import dataclass, field
 
-from bench.consistency_check import analyses_per_camera, check_consistency
-from bench.measurements import AnalysisRun, overloaded, recording_kilocam
-from bench.people_scenes import street
-from bench.report import at_least, at_most, parse_options, print_result
+from bench.harness.consistency_check import analyses_per_camera, check_consistency
+from bench.harness.measurements import AnalysisRun, overloaded, recording_kilocam
+from bench.harness.people_scenes import street
+from bench.harness.report import at_least, at_most, parse_options, print_result
 
 from kilocam.simulate import CameraGroup
 

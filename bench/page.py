@@ -13,13 +13,13 @@ import time
 from typing import Any
 
 import psutil
-from bench.measurements import recording_kilocam
-from bench.report import Check, at_least, at_most, parse_options, print_checks, within
+from bench.harness.browsers import open_browser
+from bench.harness.live_view import PLAYING, wait_for
+from bench.harness.measurements import recording_kilocam
+from bench.harness.page_user import CHROMIUM, CHROMIUM_ARGUMENTS, REFUSED
+from bench.harness.report import Check, at_least, at_most, parse_options, print_checks, within
+from bench.harness.running_kilocam import RunningKilocam
 from playwright.sync_api import Browser, sync_playwright
-from tests.acceptance.conftest import CHROMIUM, CHROMIUM_ARGUMENTS, REFUSED
-from tests.browsers import open_browser
-from tests.fakes.running_kilocam import RunningKilocam
-from tests.live_view import PLAYING, wait_for
 
 from kilocam.client import Client
 
@@ -61,7 +61,7 @@ def measure_wall(browser: Browser, it: RunningKilocam) -> list[Check]:
 
 
 def measure_screen(tab: Any, it: RunningKilocam, minutes: int, faster: int) -> list[Check]:
-    """`tab` is a Chromium of `tests.browsers`. Playwright would store each answer in its memory."""
+    """`tab` is a Chromium of `harness/browsers.py`; Playwright would hold each answer in memory."""
     with Client(it.url, it.token) as client:
         client.put_layout(id="four", name="Four", cameras=list(it.names[:4]), shared=True)
         link = client.invite_user(name="Hall", kind="screen", role="viewer")["link"]

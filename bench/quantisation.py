@@ -1,7 +1,7 @@
 """Compares the detector with 8 bits with its 32-bit original: accuracy, agreement and cost.
 
     python -m bench.quantisation                # compares both
-    python -m bench.quantisation --calibrate    # updates cli/setup/quantisation_ranges.json
+    python -m bench.quantisation --calibrate    # updates quantisation_ranges.json
 
 Both models come from the models directory. `--calibrate` needs `onnx`, which is a build dependency.
 
@@ -20,7 +20,7 @@ from itertools import cycle
 import numpy as np
 import onnx
 import onnxruntime
-from bench.report import parse_options
+from bench.harness.report import parse_options
 
 from kilocam.analysis import (
     DETECTOR_MODEL,
@@ -31,6 +31,7 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.canary.verdict import DetectorAgreement, compare_detections
 from kilocam.analysis.detection.detector import Pixels, SsdliteDetector
+from kilocam.analysis.models.setup.quantisation import RANGES, activations, simplify_model
 from kilocam.bench.quality.detector_accuracy import (
     detect_labelled_pictures,
     detector_section,
@@ -40,7 +41,6 @@ from kilocam.bench.quality.labelled_clips import clip_pictures
 from kilocam.bench.quality.labels import read_labels
 from kilocam.bench.quality.result_table import table
 from kilocam.bench.quality.run import FILMS, LABELS
-from kilocam.cli.setup.quantisation import RANGES, activations, simplify_model
 
 SHOWN = {
     "vtest.avi": range(129, 530, 8),

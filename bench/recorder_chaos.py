@@ -19,7 +19,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from bench.recorder_harness import (
+from bench.harness.recorder_harness import (
     RecorderProcess,
     camera_id,
     connection_of,
@@ -29,7 +29,7 @@ from bench.recorder_harness import (
     stored_packets,
     stored_sessions,
 )
-from bench.report import at_most, parse_options, print_result
+from bench.harness.report import at_most, parse_options, print_result
 
 from kilocam.core import Gap, GapCause, Piece
 from kilocam.media import PatternSpec

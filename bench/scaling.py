@@ -18,8 +18,8 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.line_plot import Line, draw_plot
-from bench.report import at_most, parse_options, print_result
+from bench.harness.line_plot import Line, draw_plot
+from bench.harness.report import at_most, parse_options, print_result
 
 from kilocam.bench.record import run_cameras, run_ffmpegs
 from kilocam.bench.recorder_process import recorder

@@ -21,11 +21,11 @@ from contextlib import closing
 from pathlib import Path
 
 import av
-from bench.cluster import Machine, running_cluster
-from bench.recorder_harness import wait_until
-from bench.report import load_average, parse_options, percentile, print_result, within
-from tests.fakes.footage import FootageSpec, store_footage
-from tests.fakes.s3 import S3Server
+from bench.harness.cluster import Machine, running_cluster
+from bench.harness.footage import FootageSpec, store_footage
+from bench.harness.recorder_harness import wait_until
+from bench.harness.report import load_average, parse_options, percentile, print_result, within
+from bench.harness.s3 import S3Server
 
 from kilocam.core import CameraKey, format_time, now_us, parse_time
 from kilocam.record import list_names, log_files

@@ -15,7 +15,7 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 
 import uvloop
-from bench.report import parse_options
+from bench.harness.report import parse_options
 
 from kilocam.bench.cpu_usage import UsageMeter
 from kilocam.media import PatternSpec

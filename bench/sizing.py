@@ -17,10 +17,10 @@ import urllib.request
 from collections.abc import Iterator, Sequence
 from contextlib import AsyncExitStack
 
-from bench.cluster import Machine, running_cluster
-from bench.recorder_harness import camera_id, simulated_cameras
-from bench.report import parse_options
-from tests.fakes.running_kilocam import between, running_kilocam
+from bench.harness.cluster import Machine, running_cluster
+from bench.harness.recorder_harness import camera_id, simulated_cameras
+from bench.harness.report import parse_options
+from bench.harness.running_kilocam import between, running_kilocam
 from websockets.asyncio.client import ClientConnection, connect
 
 from kilocam.bench.cpu_usage import UsageMeter

@@ -19,8 +19,8 @@ from contextlib import ExitStack, closing
 from functools import partial
 from pathlib import Path
 
-from bench.report import Check, at_least, at_most, load_average, parse_options, print_checks
-from tests.fakes.s3 import S3Server
+from bench.harness.report import Check, at_least, at_most, load_average, parse_options, print_checks
+from bench.harness.s3 import S3Server
 
 from kilocam.bench.cpu_usage import ProcessUsage, UsageMeter
 from kilocam.bench.record import run_cameras

@@ -20,9 +20,9 @@ from pathlib import Path
 
 import httpx
 import psutil
-from bench.recorder_harness import SimulatedCameras, simulated_cameras, wait_until
-from bench.report import Check, at_least, at_most, load_average, parse_options, print_result
-from tests.fakes.running_kilocam import RunningKilocam, between
+from bench.harness.recorder_harness import SimulatedCameras, simulated_cameras, wait_until
+from bench.harness.report import Check, at_least, at_most, load_average, parse_options, print_result
+from bench.harness.running_kilocam import RunningKilocam, between
 
 from kilocam.analysis import cache_directory
 from kilocam.bench.cpu_usage import UsageMeter
@@ -105,7 +105,7 @@ def measure(it: RunningKilocam, count: int, seconds: float, analysed: str) -> di
     time.sleep(SETTLE_S)  # thresholds and backgrounds are learnt
     analyst = next(it.pid(name) for name in it.children() if name.startswith("analyst"))
     workers = psutil.Process(analyst).children()
-    detectors = [p.pid for p in workers if "kilocam.roles.analysis_worker" in p.cmdline()]
+    detectors = [p.pid for p in workers if "kilocam.roles.analyst.worker" in p.cmdline()]
     meters = {
         "recorder": UsageMeter([it.pid("recorder-0")]),
         "detection": UsageMeter(detectors),

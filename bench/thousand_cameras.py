@@ -14,8 +14,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.recorder_harness import compare_with_ledger, recorder, simulated_cameras
-from bench.report import at_most, parse_options, print_result
+from bench.harness.recorder_harness import compare_with_ledger, recorder, simulated_cameras
+from bench.harness.report import at_most, parse_options, print_result
 
 from kilocam.media import PatternSpec
 from kilocam.rtsp import ServerQuirk

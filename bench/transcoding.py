@@ -20,7 +20,7 @@ from statistics import median
 import av
 from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
-from bench.report import parse_options
+from bench.harness.report import parse_options
 
 from kilocam.media import (
     UNALTERED_VIEW,

@@ -25,12 +25,12 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from bench.report import Check, at_least, at_most, parse_options, percentile, print_checks
-from bench.two_weeks_model import DAY_US, DAYS, FILE_US, MINUTE_US, Fleet
-from tests.fakes.clock import FakeClock
-from tests.fakes.event_times import FakeEventTimes
-from tests.fakes.footage import T0
-from tests.fakes.s3 import S3Server
+from bench.harness.clock import FakeClock
+from bench.harness.event_times import FakeEventTimes
+from bench.harness.footage import T0
+from bench.harness.report import Check, at_least, at_most, parse_options, percentile, print_checks
+from bench.harness.s3 import S3Server
+from bench.harness.two_weeks_model import DAY_US, DAYS, FILE_US, MINUTE_US, Fleet
 
 from kilocam.bench.recorder_process import wait_until
 from kilocam.core import CameraKey, GapCause

@@ -21,7 +21,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import av
-from bench.recorder_harness import (
+from bench.harness.recorder_harness import (
     RecorderProcess,
     camera_id,
     packets,

@@ -26,7 +26,7 @@ from dataclasses import asdict, dataclass
 from fractions import Fraction
 
 import numpy as np
-from bench.report import parse_options
+from bench.harness.report import parse_options
 
 from kilocam.analysis import DETECTOR_MODEL, cache_directory, load_model, models_directory
 from kilocam.analysis.detection.detector import THRESHOLD, SsdliteDetector

@@ -15,7 +15,7 @@ from itertools import count
 from multiprocessing.connection import Connection
 
 from aiortc import RTCConfiguration, RTCPeerConnection, RTCSessionDescription
-from bench.report import parse_options
+from bench.harness.report import parse_options
 
 from kilocam.bitstream import join_avcc
 from kilocam.media import MediaTrack, PatternSpec, Sample, h264_format, pattern_media

@@ -11,7 +11,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 if TYPE_CHECKING:
-    from tests.fakes.s3 import S3Server
+    from bench.harness.s3 import S3Server
 
 # Machines are shared, and no test asserts on time.
 settings.register_profile("kilocam", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -105,7 +105,7 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
 @pytest.fixture(scope="session")
 def s3_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator["S3Server"]:
     """One object store for all tests of a worker; each test uses a prefix of its own."""
-    from tests.fakes.s3 import S3Server
+    from bench.harness.s3 import S3Server
 
     with closing(S3Server(tmp_path_factory.mktemp("s3"))) as server:
         server.start()

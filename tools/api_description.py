@@ -11,11 +11,11 @@ from unittest.mock import Mock
 from fastapi import FastAPI
 
 from kilocam.api import ApiServices, Catalogue, make_app, operations
-from kilocam.api.alert_notifications import AlertStreamRoute
-from kilocam.api.event_stream import EventStreamRoutes
-from kilocam.api.share_links import ShareLinkRoutes
-from kilocam.api.talk_websocket import TalkWebSocket
-from kilocam.api.user_sign_in import UserSignInRoutes
+from kilocam.api.routes.alert_stream import AlertStreamRoute
+from kilocam.api.routes.event_stream import EventStreamRoutes
+from kilocam.api.routes.share_links import ShareLinkRoutes
+from kilocam.api.routes.talk_websocket import TalkWebSocket
+from kilocam.api.routes.user_sign_in import UserSignInRoutes
 
 
 @cache

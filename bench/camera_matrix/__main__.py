@@ -17,9 +17,9 @@ from pathlib import Path
 
 from bench.camera_matrix.films import FPS, Film, compare_pictures, compare_sound, make_films
 from bench.camera_matrix.servers import SERVERS, TRANSPORTS, Programs, Source
-from bench.cluster import own_network
-from bench.recorder_harness import camera_id, recorder, stored_sessions
-from bench.report import parse_options
+from bench.harness.cluster import own_network
+from bench.harness.recorder_harness import camera_id, recorder, stored_sessions
+from bench.harness.report import parse_options
 
 from kilocam.core import CameraKey, KilocamError
 from kilocam.playback import FootageCache, FootageRange, export

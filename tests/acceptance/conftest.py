@@ -2,18 +2,12 @@
 
 import asyncio
 import json
-import os
-import re
 import signal
 import socket
-import subprocess
-import sys
-import threading
 import time
-import tty
 from collections.abc import Callable, Coroutine, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeVar
@@ -21,72 +15,23 @@ from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 import pytest
+from bench.harness.footage import Change, FootageSpec, Loss, Outage, Truth, store_footage
+from bench.harness.page_user import BOOT_S, CHROMIUM, CHROMIUM_ARGUMENTS, REFUSED, KilocamProcess
+from bench.harness.postgres import open_directory
+from bench.harness.process_tree import signal_processes
 from playwright.sync_api import Browser, BrowserContext, Page, expect, sync_playwright
-from tests.fakes.footage import Change, FootageSpec, Loss, Outage, Truth, store_footage
-from tests.fakes.postgres import open_directory
-from tests.fakes.process_tree import signal_processes
 
 from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
 from kilocam.database import TenantDatabase
 from kilocam.fleet import Keyring
-from kilocam.roles.installation import Installation
+from kilocam.installation.installation import Installation
 from kilocam.simulate import Ledger
 
 T = TypeVar("T")
 
-CHROMIUM = "/usr/bin/chromium"
-CHROMIUM_ARGUMENTS = [
-    "--no-sandbox", "--disable-gpu", "--disable-background-networking",
-    "--disable-component-update", "--no-first-run", "--disable-sync",
-]  # fmt: skip
-_KILOCAM = [sys.executable, "-m", "kilocam"]
-_BOOT_S = 180.0
 _HOUR_AGO_S = 3 * 3600
-REFUSED = "rtsp://127.0.0.1:9/nobody"
-"""Nobody listens at the discard port."""
-
-
-class KilocamProcess:
-    """A program that says line by line how far it is."""
-
-    def __init__(self, arguments: list[str], log: Path) -> None:
-        self._log = log
-        # Only a terminal outside of a pod gets a sign-in link.
-        self._screen, terminal = os.openpty()
-        tty.setraw(terminal)
-        env = {name: each for name, each in os.environ.items() if name != "KUBERNETES_SERVICE_HOST"}
-        with log.open("wb") as errors, os.fdopen(terminal, "wb") as output:
-            self._process = subprocess.Popen(
-                [*_KILOCAM, *arguments], stdout=output, stderr=errors, env=env
-            )
-        self._lines: list[str] = []
-        self._reader = threading.Thread(target=self._read)
-        self._reader.start()
-
-    def _read(self) -> None:
-        with os.fdopen(self._screen) as out, suppress(OSError):  # a closed terminal gives EIO
-            self._lines.extend(iter(out.readline, ""))
-
-    def wait_line(self, pattern: str) -> str:
-        """The first group of the first line that matches, as soon as it is printed."""
-        deadline = time.monotonic() + _BOOT_S
-        while time.monotonic() < deadline and self._process.poll() is None:
-            for line in list(self._lines):
-                if found := re.search(pattern, line):
-                    return found[1]
-            time.sleep(0.05)
-        raise AssertionError(f"never printed {pattern!r}: {self._log.read_text()[-2000:]}")
-
-    def stop(self) -> None:
-        self._process.send_signal(signal.SIGTERM)
-        try:
-            self._process.wait(40)
-        finally:
-            self._process.kill()
-            self._process.wait()
-            self._reader.join()
 
 
 @dataclass(frozen=True)
@@ -147,7 +92,7 @@ class RunningSystem:
         request = Request(
             f"{self.url}/v1/cameras", headers={"Authorization": f"Bearer {self.token}"}
         )
-        deadline = time.monotonic() + _BOOT_S
+        deadline = time.monotonic() + BOOT_S
         while True:
             try:
                 with urlopen(request, timeout=30):

@@ -6,8 +6,8 @@ import urllib.error
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from bench.recorder_harness import wait_until
-from tests.fakes.running_kilocam import PASSWORD, RunningKilocam, running_kilocam
+from bench.harness.recorder_harness import wait_until
+from bench.harness.running_kilocam import PASSWORD, RunningKilocam, running_kilocam
 from tests.fakes.trace_collector import TraceCollector, trace_collector
 
 from kilocam.core import CameraKey, now_us

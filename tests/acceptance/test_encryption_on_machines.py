@@ -6,9 +6,9 @@ import urllib.request
 from contextlib import suppress
 
 import pytest
-from bench.cluster import Machine, running_cluster
-from bench.recorder_harness import wait_until
-from tests.fakes.running_kilocam import between
+from bench.harness.cluster import Machine, running_cluster
+from bench.harness.recorder_harness import wait_until
+from bench.harness.running_kilocam import between
 
 from kilocam.core import CameraKey, now_us
 from kilocam.fleet import KeyFolder

@@ -7,11 +7,11 @@ from contextlib import ExitStack, contextmanager
 from types import SimpleNamespace
 
 import pytest
+from bench.harness.accessibility import find_serious_faults
+from bench.harness.page_user import CHROMIUM, CHROMIUM_ARGUMENTS, KilocamProcess
+from bench.harness.postgres import open_directory
 from playwright.sync_api import Page, expect, sync_playwright
-from tests.acceptance.conftest import CHROMIUM, CHROMIUM_ARGUMENTS, KilocamProcess
 from tests.acceptance.test_page import PHONE, SHOWS
-from tests.accessibility import find_serious_faults
-from tests.fakes.postgres import open_directory
 from tests.fakes.ptz_camera import decode, pitch_of, tone
 
 from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator

@@ -5,9 +5,9 @@ import subprocess
 import sys
 
 import pytest
+from bench.harness.page_user import SIZES, Person
 from bench.onvif_camera import LOGIN, empty_installation, find_cameras
 from playwright.sync_api import expect
-from tests.acceptance.test_page_first_day import SIZES, Person
 
 pytestmark = pytest.mark.full
 

@@ -4,82 +4,30 @@ With KILOCAM_PICTURES=FOLDER, each step leaves a picture there, as in docs/tutor
 """
 
 import json
-import os
 import re
 import subprocess
 from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from bench.recorder_harness import wait_until
+from bench.harness.page_user import (
+    CHROMIUM,
+    CHROMIUM_ARGUMENTS,
+    PASSWORD,
+    SIZES,
+    VIDEOS,
+    KilocamProcess,
+    Person,
+)
+from bench.harness.postgres import open_directory
+from bench.harness.recorder_harness import wait_until
 from playwright.sync_api import expect
-from tests.acceptance.conftest import CHROMIUM, CHROMIUM_ARGUMENTS, KilocamProcess
-from tests.accessibility import find_serious_faults
-from tests.fakes.postgres import open_directory
 
 from kilocam.analysis import cache_directory
 from kilocam.simulate.demo_cameras import DemoFootage
 from kilocam.web import page_directory
 
-PASSWORD = "correct horse"
-SIZES = {"desktop": {"width": 1100, "height": 760}, "phone": {"width": 390, "height": 844}}
 PLAN = Path(__file__).parents[2] / "src/kilocam/web/page/icon.png"
-VIDEOS = "[...document.querySelectorAll('video')]"
-PATIENCE_MS = 180_000
-
-
-class Person:
-    """A browser of its own. `faults` gets script errors and the findings of axe."""
-
-    def __init__(self, context, size, faults):
-        context.set_default_timeout(60_000)
-        self.page, self._size, self._faults = context.new_page(), size, faults
-        self.page.on("pageerror", lambda error: faults.append(str(error)))
-
-    @property
-    def front(self):
-        return self.page.locator("dialog[open], body:not(:has(dialog[open]))")
-
-    def click(self, *names):
-        for name in names:
-            button, link = (
-                self.front.get_by_role(role, name=name, exact=True) for role in ("button", "link")
-            )
-            button.or_(link).first.click()
-
-    def sign_out(self):
-        self.sees("Sign out")
-        self.page.wait_for_load_state()
-        with self.page.expect_event("load"):
-            self.click("Sign out")
-
-    def field(self, label):
-        return self.front.get_by_label(label, exact=True).first
-
-    def submit(self, button, values):
-        for label, value in values.items():
-            self.field(label).fill(value)
-        self.click(button)
-
-    def sees(self, text):
-        expect(self.page.locator("body")).to_contain_text(text, timeout=PATIENCE_MS)
-
-    def is_refused_at(self, label, text):
-        expect(self.field(label)).to_have_accessible_description(
-            re.compile(text), timeout=PATIENCE_MS
-        )
-
-    def wait(self, script):
-        return wait_until(lambda: self.page.evaluate(script), PATIENCE_MS / 1000, script)
-
-    def wait_playing(self, count):
-        self.wait(f"{VIDEOS}.filter(v => v.currentTime > 0 && v.readyState > 1).length == {count}")
-
-    def check(self, step):
-        if folder := os.environ.get("KILOCAM_PICTURES"):
-            self.page.wait_for_timeout(1500)  # until videos have stopped their animations
-            self.page.screenshot(path=f"{folder}/{self._size}-{step}.jpg", quality=60)
-        self._faults += [f"{step}: {each}" for each in find_serious_faults(self.page)]
 
 
 @pytest.fixture

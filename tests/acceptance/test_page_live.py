@@ -5,11 +5,11 @@ from collections.abc import Iterator
 from urllib.parse import urlsplit
 
 import pytest
-from tests.browsers import ENGINES, Browser, open_browser
-from tests.fakes.live_cameras import FPS, live_cameras
-from tests.fakes.running_kilocam import RunningKilocam, running_kilocam
-from tests.fakes.tcp_relay import TcpRelay, tcp_relay
-from tests.live_view import NUMBER_OF, open_wall, wait_for
+from bench.harness.browsers import ENGINES, Browser, open_browser
+from bench.harness.live_cameras import FPS, live_cameras
+from bench.harness.live_view import NUMBER_OF, open_wall, wait_for
+from bench.harness.running_kilocam import RunningKilocam, running_kilocam
+from bench.harness.tcp_relay import TcpRelay, tcp_relay
 
 from kilocam.core import format_time
 from kilocam.simulate import CameraGroup

@@ -7,8 +7,8 @@ import urllib.error
 import urllib.request
 
 import pytest
-from bench.cluster import Machine, running_cluster
-from bench.recorder_harness import camera_id, wait_until
+from bench.harness.cluster import Machine, running_cluster
+from bench.harness.recorder_harness import camera_id, wait_until
 from playwright.sync_api import Browser, expect
 from websockets.sync.client import connect
 

@@ -11,14 +11,14 @@ from pathlib import Path
 import av
 import numpy as np
 import pytest
-from bench.recorder_harness import (
+from bench.harness.audio_samples import Codec, film_with_sound, onset, pitch
+from bench.harness.recorder_harness import (
     EVER,
     compare_with_ledger,
     recorder,
     simulated_cameras,
     wait_until,
 )
-from tests.fakes.audio_samples import Codec, film_with_sound, onset, pitch
 from tests.fakes.media_samples import check_decodes, probe_packets
 
 from kilocam.analysis.audio.audio_reader import AudioReader, AudioSegment, has_decodable_audio

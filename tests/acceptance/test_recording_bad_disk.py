@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from bench.recorder_harness import EVER, recorder, simulated_cameras, wait_until
+from bench.harness.recorder_harness import EVER, recorder, simulated_cameras, wait_until
 
 from kilocam.core import CameraKey
 from kilocam.media import PatternSpec

@@ -18,7 +18,8 @@ from pathlib import Path
 from random import Random
 
 import pytest
-from bench.recorder_harness import (
+from bench.harness.postgres import open_directory
+from bench.harness.recorder_harness import (
     EVER,
     RecorderProcess,
     recorder,
@@ -26,7 +27,6 @@ from bench.recorder_harness import (
     stop,
     wait_until,
 )
-from tests.fakes.postgres import open_directory
 from tests.integration.ingest.test_bad_cameras import plays, server
 from tests.unit.ingest.rtp_frames import P, RtpSender
 

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
-from bench.recorder_harness import EVER, process, recorder, wait_until
+from bench.harness.recorder_harness import EVER, process, recorder, wait_until
 from tests.acceptance.live555_film import live555_film
 
 from kilocam.bitstream import H264NalKind, h264_nal_kind

@@ -9,18 +9,12 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from bench.cluster import running_cluster
+from bench.harness.cluster import running_cluster
+from bench.harness.footage import GATE, FootageSpec, store_footage
+from bench.harness.page_user import REFUSED, KilocamProcess
+from bench.harness.postgres import open_directory
+from bench.harness.sample_windows import T0, VERSION, S, make_contribution, make_result
 from playwright.sync_api import Browser, Page, expect
-from tests.acceptance.conftest import REFUSED, KilocamProcess
-from tests.fakes.footage import GATE, FootageSpec, store_footage
-from tests.fakes.postgres import open_directory
-from tests.integration.events.sample_windows import (
-    T0,
-    VERSION,
-    S,
-    make_contribution,
-    make_result,
-)
 
 from kilocam.core import format_time
 from kilocam.core.data_dir import DataDir
@@ -28,7 +22,7 @@ from kilocam.core.settings import Settings
 from kilocam.database import TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import load_camera_rules
-from kilocam.roles.installation import Installation
+from kilocam.installation.installation import Installation
 
 pytestmark = pytest.mark.full
 

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import httpx
 import pytest
-from bench.recorder_harness import wait_until
+from bench.harness.recorder_harness import wait_until
+from bench.harness.running_kilocam import between
 from bench.sub_stream import started
 from playwright.sync_api import Browser, expect
-from tests.fakes.running_kilocam import between
 
 pytestmark = pytest.mark.full
 SETTINGS = "[storage]\nencrypt = true\n[machine]\nrecorders = 2\n"

@@ -13,9 +13,9 @@ from http.cookiejar import CookieJar
 from pathlib import Path
 
 import pytest
-from bench.recorder_harness import wait_until
-from tests.acceptance.conftest import KilocamProcess
-from tests.fakes.postgres import open_directory
+from bench.harness.page_user import KilocamProcess
+from bench.harness.postgres import open_directory
+from bench.harness.recorder_harness import wait_until
 
 from kilocam.core.data_dir import DataDir
 from kilocam.engines.postgres import EmbeddedPostgres

@@ -10,8 +10,8 @@ from itertools import count
 from pathlib import Path
 
 import pytest
+from bench.harness.footage import FootageSpec, loop_of
 from tests.cameras.test_dialogues import CAMERAS
-from tests.fakes.footage import FootageSpec, loop_of
 
 from kilocam.ingest import TcpDialler, connect_camera
 from kilocam.media import GStreamerPipelines

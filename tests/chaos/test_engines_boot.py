@@ -4,7 +4,7 @@ import stat
 from pathlib import Path
 
 import pytest
-from tests.fakes.running_kilocam import running_kilocam
+from bench.harness.running_kilocam import running_kilocam
 
 
 def _occupy(data: Path) -> None:

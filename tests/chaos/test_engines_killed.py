@@ -3,8 +3,8 @@
 import urllib.error
 
 import pytest
-from bench.recorder_harness import wait_until
-from tests.fakes.running_kilocam import ENGINES, RunningKilocam, running_kilocam
+from bench.harness.recorder_harness import wait_until
+from bench.harness.running_kilocam import ENGINES, RunningKilocam, running_kilocam
 
 STRANGER = "kct._system.0123456789.nobody-has-made-this-token-before-so-it-is-unknown"
 

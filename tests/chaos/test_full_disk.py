@@ -2,8 +2,8 @@
 
 import pytest
 from bench.full_disk import kilocam_on_small_disk
-from bench.recorder_harness import wait_until
-from tests.fakes.small_disk import filled
+from bench.harness.recorder_harness import wait_until
+from bench.harness.small_disk import filled
 
 from kilocam.media import PatternSpec
 from kilocam.simulate import CameraGroup

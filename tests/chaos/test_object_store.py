@@ -6,10 +6,10 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from bench.recorder_harness import wait_until
-from tests.fakes.running_kilocam import RunningKilocam, between, running_kilocam
-from tests.fakes.s3 import S3Server
-from tests.fakes.s3_proxy import s3_proxy
+from bench.harness.recorder_harness import wait_until
+from bench.harness.running_kilocam import RunningKilocam, between, running_kilocam
+from bench.harness.s3 import S3Server
+from bench.harness.s3_proxy import s3_proxy
 from tests.fakes.stored_site import objects
 
 from kilocam.record import list_names

@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from bench.recorder_harness import RecorderProcess, stop, wait_until
+from bench.harness.recorder_harness import RecorderProcess, stop, wait_until
 
 
 def _full_pipe() -> tuple[int, int]:

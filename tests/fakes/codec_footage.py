@@ -7,8 +7,8 @@ from pathlib import Path
 
 import av
 import numpy as np
+from bench.harness.footage import open_log
 from tests.fakes.encoded_footage import T0, Recording
-from tests.fakes.footage import open_log
 
 from kilocam.core import CameraKey, CameraSession, Piece, Track
 from kilocam.ingest.packet_scanner import PieceScanner, activity_meter_for

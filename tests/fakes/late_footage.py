@@ -3,11 +3,11 @@
 from collections.abc import Iterable
 from pathlib import Path
 
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.pieces import GATE, START_US, piece, session
 
 from kilocam.core import CameraSession, Gap, GapCause, Piece, PieceFlag
-from kilocam.core.late_footage import LATE_EPOCH
+from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.record import Archive, LateFootageWriter, LogOptions, LogWriter
 
 PICTURE_US = 100_000

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.fakes.footage import GATE, T0, FootageSpec, Truth, store_footage
+from bench.harness.footage import GATE, T0, FootageSpec, Truth, store_footage
 
 from kilocam.playback import FootageCache, FootageRange
 from kilocam.record import Archive

@@ -11,13 +11,10 @@ from pathlib import Path
 from typing import Any
 
 import httpx
-from fastapi import FastAPI
-from pydantic import BaseModel
-from tests.fakes.clock import FakeClock
-from tests.fakes.footage import FootageSpec, Outage, store_footage
-from tests.fakes.image_files import no_picture
-from tests.fakes.postgres import Installation, PostgresServer
-from tests.integration.events.sample_windows import (
+from bench.harness.clock import FakeClock
+from bench.harness.footage import FootageSpec, Outage, store_footage
+from bench.harness.postgres import Installation, PostgresServer
+from bench.harness.sample_windows import (
     GATE,
     T0,
     VERSION,
@@ -26,8 +23,12 @@ from tests.integration.events.sample_windows import (
     make_result,
     make_skipped_window,
 )
+from fastapi import FastAPI
+from pydantic import BaseModel
+from tests.fakes.image_files import no_picture
 
 from kilocam.accounts import UserDirectory
+from kilocam.accounts.sessions import SessionManager
 from kilocam.analysis import Contribution, SkipReason, TimedBox
 from kilocam.api import CameraLookup, Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
@@ -56,20 +57,11 @@ from kilocam.events import (
     WindowWriter,
 )
 from kilocam.events.ask import AskService
-from kilocam.fleet import (
-    CameraInput,
-    Fleet,
-    Keyring,
-    KeyUse,
-    Principal,
-    Role,
-    SessionManager,
-    load_camera_rules,
-)
+from kilocam.fleet import CameraInput, Fleet, Keyring, KeyUse, Principal, Role, load_camera_rules
 from kilocam.ingest.tenant_networks import TenantNetworks
+from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.playback import MediaUrlKeys, Playback
 from kilocam.record import Archive
-from kilocam.roles.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 YARD = CameraKey("default", "yard")
 VAULT = CameraKey("other", "vault")

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import asyncpg
-from tests.fakes.postgres import SECRETS, Installation
+from bench.harness.postgres import SECRETS, Installation
 
 from kilocam.database.credentials import ADMIN, APP
 from kilocam.database.tenant_database import TenantProofSigner

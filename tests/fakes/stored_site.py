@@ -5,8 +5,8 @@ from contextlib import closing
 from functools import partial
 from pathlib import Path
 
-from tests.fakes.clock import FakeClock
-from tests.fakes.event_times import FakeEventTimes
+from bench.harness.clock import FakeClock
+from bench.harness.event_times import FakeEventTimes
 from tests.fakes.pieces import GATE, START_US, YARD, piece, session
 
 from kilocam.core import CameraKey

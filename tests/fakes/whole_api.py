@@ -11,17 +11,10 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 
 import httpx
+from bench.harness.footage import FootageSpec, store_footage
+from bench.harness.postgres import Installation as Database
+from bench.harness.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
 from prometheus_client import CollectorRegistry
-from tests.fakes.footage import FootageSpec, store_footage
-from tests.fakes.postgres import Installation as Database
-from tests.integration.events.sample_windows import (
-    GATE,
-    T0,
-    VERSION,
-    S,
-    make_contribution,
-    make_result,
-)
 
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.core import CameraKey, format_time
@@ -31,9 +24,9 @@ from kilocam.core.settings import Settings
 from kilocam.database import TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import SYSTEM, Principal, Role, load_camera_rules
-from kilocam.roles.api_application import ApiApplication, build_application
-from kilocam.roles.api_stores import ApiStores, open_stores
-from kilocam.roles.installation import ROOMS, Installation
+from kilocam.installation.installation import ROOMS, Installation
+from kilocam.roles.api.application import ApiApplication, build_application
+from kilocam.roles.api.stores import ApiStores, open_stores
 
 YARD, VAULT = CameraKey("default", "yard"), CameraKey("other", "vault")
 PASSWORD = "correct horse"

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
-from tests.fakes.postgres import Installation, PostgresServer, running_postgres
+from bench.harness.postgres import Installation, PostgresServer, running_postgres
 from tests.fakes.whole_api import WholeApi, store_ten_seconds, whole_api
 
 _SHARED: list[PostgresServer] = []

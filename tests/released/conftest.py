@@ -7,8 +7,8 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from tests.fakes.postgres import open_directory
-from tests.fakes.s3 import S3Server
+from bench.harness.postgres import open_directory
+from bench.harness.s3 import S3Server
 from tests.released.make_data import STORE_SETTINGS, store_settings
 from tests.released.server import running
 

@@ -19,7 +19,7 @@ from contextlib import closing
 from datetime import UTC, datetime
 from pathlib import Path
 
-from tests.fakes.s3 import S3Server
+from bench.harness.s3 import S3Server
 from tests.released.server import running
 from tests.released.stored import PASSWORD, TENANTS, describe, describe_access
 
@@ -31,8 +31,8 @@ from kilocam.core.settings import load_settings
 from kilocam.database import ControlDatabase, TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import load_camera_rules
+from kilocam.installation.installation import Installation
 from kilocam.object_store import Bucket
-from kilocam.roles.installation import Installation
 
 HERE = Path(__file__).parent
 PORT = 18998

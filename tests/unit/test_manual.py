@@ -11,8 +11,8 @@ import pytest
 
 from kilocam.cli.main import cli
 from kilocam.cli.settings_check import check_settings
-from kilocam.core.rules import parse_rule
 from kilocam.core.settings import load_settings
+from kilocam.core.types.camera_rules import parse_rule
 
 ROOT = Path(__file__).parents[2]
 PAGES = [ROOT / "docs/tutorial.md", *sorted((ROOT / "docs/how-to").glob("*.md"))]

@@ -12,13 +12,13 @@ from kilocam.accounts.passwords import (
     hash_password,
     verify_password,
 )
+from kilocam.accounts.sessions import SessionManager
 from kilocam.accounts.user import User, user_id
 from kilocam.core import Clock, SystemClock
 from kilocam.fleet import (
     AddressCipher,
     InvalidField,
     Principal,
-    SessionManager,
     Unauthenticated,
     hash_secret,
     random_id,

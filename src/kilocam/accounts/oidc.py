@@ -23,10 +23,11 @@ from kilocam.accounts.oidc_groups import (
     list_names,
 )
 from kilocam.accounts.oidc_provider import Json, OidcProvider, ProviderFailed, provider_refusal
+from kilocam.accounts.sessions import SessionManager
 from kilocam.accounts.user import Grant, User
 from kilocam.core import now_us
 from kilocam.core.settings import OidcSettings
-from kilocam.fleet import Principal, SessionManager, Unauthenticated
+from kilocam.fleet import Principal, Unauthenticated
 
 _FLOW_US = 600_000_000
 _log = logging.getLogger(__name__)

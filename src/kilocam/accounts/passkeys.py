@@ -11,9 +11,10 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from kilocam.accounts.directory import UserDirectory
+from kilocam.accounts.sessions import SessionManager
 from kilocam.accounts.user import Passkey, User
 from kilocam.core import now_us
-from kilocam.fleet import InvalidField, Principal, SessionManager, Unauthenticated
+from kilocam.fleet import InvalidField, Principal, Unauthenticated
 
 MAX_PASSKEYS = 20
 _CHALLENGE_US = 300_000_000

@@ -61,7 +61,7 @@ from kilocam.analysis.workers.worker_pool import (
     TextEmbeddingPool,
     worker_command,
 )
-from kilocam.core.analysis_results import (
+from kilocam.core.types.analysis_results import (
     SPEECH,
     TEXT,
     BackfillResult,

@@ -7,15 +7,15 @@ from kilocam.analysis.detection.motion_detection import Grey
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks
 from kilocam.bus import LeaseChange, StreamBacklog, StreamPosition
 from kilocam.core import CameraKey, GopRef, Window
-from kilocam.core.analysis_results import (
+from kilocam.core.light_values import light_value
+from kilocam.core.types.analysis_results import (
     Contribution,
     ResumePoint,
     SkippedWindow,
     UnwrittenResults,
     WindowResult,
 )
-from kilocam.core.geometry import Box
-from kilocam.core.light_values import light_value
+from kilocam.core.types.geometry import Box
 
 TaskT_contra = TypeVar("TaskT_contra", contravariant=True)
 OutcomeT_co = TypeVar("OutcomeT_co", covariant=True)

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from kilocam.analysis.errors import FootageError
 from kilocam.core import CameraKey, CameraSession, Piece
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 TOLERANCE_US = 20_000
 """Largest rounding difference between the time of a window or a box and that of its picture."""

@@ -23,7 +23,7 @@ from kilocam.analysis.types import PIPELINE_VERSION
 from kilocam.analysis.window_spans import storing_spans, trace_skipped
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Clock
-from kilocam.core.analysis_results import (
+from kilocam.core.types.analysis_results import (
     ResultDeferred,
     ResultRejected,
     SkippedWindow,

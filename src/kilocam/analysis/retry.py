@@ -12,7 +12,7 @@ from typing import Final, TypeVar
 from kilocam.analysis.errors import FootageAwayError, FootageError
 from kilocam.analysis.pictures import PieceSource, StoredPieces
 from kilocam.core import CameraKey, KilocamError, RetryDelay
-from kilocam.core.analysis_results import ResultDeferred, ResultRejected
+from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
 
 _log = logging.getLogger(__name__)
 

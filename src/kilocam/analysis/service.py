@@ -49,9 +49,9 @@ from kilocam.bus import (
     StreamPosition,
 )
 from kilocam.core import CameraKey, Clock, GopRef
-from kilocam.core.analysis_results import ResumePoint, SkipReason, StageCount
-from kilocam.core.streams import MAX_KEY_FRAME_DISTANCE_US
 from kilocam.core.token_bucket import TokenBucket
+from kilocam.core.types.analysis_results import ResumePoint, SkipReason, StageCount
+from kilocam.core.types.sub_streams import MAX_KEY_FRAME_DISTANCE_US
 
 KEY_FRAME_ARRIVAL_US = 4_000_000
 """A key frame older than this should have been stored already, so a missing one is an error."""

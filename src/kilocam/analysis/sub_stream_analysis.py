@@ -9,8 +9,8 @@ from kilocam.analysis.pictures import PictureSource
 from kilocam.analysis.streams.alignment import MAX_OFFSET_US
 from kilocam.analysis.streams.comparison import FootageLookup, compare_streams
 from kilocam.analysis.streams.measurement import StreamMeasurement
-from kilocam.core.analysis_results import StageCount
-from kilocam.core.streams import sub_stream_key
+from kilocam.core.types.analysis_results import StageCount
+from kilocam.core.types.sub_streams import sub_stream_key
 
 
 def analyse_sub_stream(

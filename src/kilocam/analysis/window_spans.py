@@ -7,8 +7,8 @@ from kilocam.analysis.detection.pipeline import AnalysisOutcome
 from kilocam.analysis.scheduling.types import ScheduledWindow
 from kilocam.bus import StreamPosition
 from kilocam.core import GopRef
-from kilocam.core.analysis_results import SkippedWindow, WindowResult
 from kilocam.core.tracing import describe_span, is_tracing, window_span
+from kilocam.core.types.analysis_results import SkippedWindow, WindowResult
 
 
 def trace_received(refs: Iterable[GopRef], partition: int, position: StreamPosition) -> None:

@@ -11,7 +11,7 @@ from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, Operation
 from kilocam.api.problems import Problem
 from kilocam.api.rate_limit import RateLimit
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 
 __all__ = [
     "ApiModel",

@@ -18,12 +18,12 @@ from typing_extensions import override
 
 from kilocam import __version__
 from kilocam.accounts import ProviderFailed, UserDirectory
+from kilocam.accounts.sessions import SessionManager
 from kilocam.api.access_log import MEDIA_PATH, AccessLogMiddleware, RequestMetrics
 from kilocam.api.authentication import CallerAuthenticator, client_address
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.draining import Drain, DrainMiddleware
-from kilocam.api.live_websocket import LiveWebSocket
 from kilocam.api.mcp_endpoint import McpEndpoint
 from kilocam.api.middleware import (
     BodyLimitMiddleware,
@@ -39,12 +39,13 @@ from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem, ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
 from kilocam.api.rest import mount_operations
-from kilocam.api.sign_in import mount_sign_in
+from kilocam.api.routes.live_websocket import LiveWebSocket
+from kilocam.api.routes.sign_in import mount_sign_in
+from kilocam.api.routes.whep import mount_whep
 from kilocam.api.text_limits import RequestTextLimits
-from kilocam.api.whep import mount_whep
 from kilocam.core import CameraKey, KilocamError
-from kilocam.core.api_model import ApiModel
 from kilocam.core.metrics import Metrics, collect_metrics
+from kilocam.core.types.api_model import ApiModel
 from kilocam.evidence import ClipUnavailable
 from kilocam.fleet import (
     DEFAULT_TENANT,
@@ -57,7 +58,6 @@ from kilocam.fleet import (
     Forbidden,
     InvalidFleetRequest,
     Role,
-    SessionManager,
     TokenStore,
     Unauthenticated,
 )

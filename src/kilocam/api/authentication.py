@@ -13,20 +13,12 @@ from starlette.requests import HTTPConnection
 from starlette.responses import Response
 
 from kilocam.accounts import UserDirectory
+from kilocam.accounts.sessions import LoginSession, SessionManager
 from kilocam.api.catalogue import Caller
 from kilocam.api.problems import Problem, unauthenticated_problem
 from kilocam.api.rate_limit import RateLimit
 from kilocam.core import check_id
-from kilocam.fleet import (
-    SYSTEM,
-    AuditLog,
-    FleetUnavailable,
-    LoginSession,
-    Principal,
-    SessionManager,
-    TokenStore,
-    Unauthenticated,
-)
+from kilocam.fleet import SYSTEM, AuditLog, FleetUnavailable, Principal, TokenStore, Unauthenticated
 
 SESSION_COOKIE = "kilocam_session"
 _SAFE_METHODS = frozenset({"GET", "HEAD"})

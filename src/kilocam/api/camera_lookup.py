@@ -13,9 +13,9 @@ from kilocam.api.mask_access import MaskAccess, sees_unmasked
 from kilocam.api.problems import Problem
 from kilocam.api.stream_choice import StreamChooser, StreamRequest
 from kilocam.core import CameraKey, check_id
-from kilocam.core.geometry import overlaps
 from kilocam.core.names import NamedCamera
-from kilocam.core.rules import Redactions
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.geometry import overlaps
 from kilocam.events import (
     AccessFilter,
     Alert,

@@ -24,7 +24,7 @@ from pydantic_core import to_json
 from kilocam.api.byte_ranges import SizedBody
 from kilocam.api.problems import Problem
 from kilocam.core import format_time
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import (
     DEFAULT_TENANT,
     SYSTEM,

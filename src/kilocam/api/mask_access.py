@@ -13,8 +13,8 @@ from kilocam.api.catalogue import Caller, role_allows
 from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, KilocamError, redact_url_paths
 from kilocam.core.files import write_atomic
-from kilocam.core.rules import REDACT_ALL, Redactions
-from kilocam.core.streams import camera_of
+from kilocam.core.types.camera_rules import REDACT_ALL, Redactions
+from kilocam.core.types.sub_streams import camera_of
 from kilocam.fleet import FleetNotFound, Role
 from kilocam.playback import UNALTERED_VIEW, UNMASKED_VIEW, ViewOptions, masked_view
 

@@ -12,9 +12,9 @@ from pydantic import Field
 
 from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, Span, now_us
-from kilocam.core.api_model import ApiModel
-from kilocam.core.geometry import Box
-from kilocam.core.streams import StreamFit, sub_stream_key
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.geometry import Box
+from kilocam.core.types.sub_streams import StreamFit, sub_stream_key
 from kilocam.playback import Playback, ViewOptions
 
 STORED_AFTER_US = 3_000_000

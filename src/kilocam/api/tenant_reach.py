@@ -6,8 +6,8 @@ from functools import partial
 from typing import Protocol
 
 from kilocam.api.catalogue import Caller
-from kilocam.core.camera_address import connected_host
 from kilocam.core.network_rule import AddressClosed
+from kilocam.core.types.camera_address import connected_host
 from kilocam.fleet import InvalidField
 from kilocam.fleet.fleet import AddressCheck
 

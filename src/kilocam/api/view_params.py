@@ -7,7 +7,7 @@ from pydantic import Field
 
 from kilocam.api.problems import Problem
 from kilocam.api.stream_choice import StreamParams
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.media.fisheye import DewarpedArea
 from kilocam.playback import ViewOptions
 

@@ -23,8 +23,8 @@ from kilocam.analysis.scheduling.activity_threshold import ActivityThreshold
 from kilocam.bench.cpu_usage import ProcessUsage, UsageMeter, busy_percent
 from kilocam.bench.looped_windows import LoopedWindows
 from kilocam.core import ConfigError
-from kilocam.core.accelerators import Accelerator, with_accelerator
-from kilocam.core.analysis_results import StageCount
+from kilocam.core.types.accelerators import Accelerator, with_accelerator
+from kilocam.core.types.analysis_results import StageCount
 from kilocam.media import FileTrack, StillSpec, VideoEncoding, open_media, still_media
 from kilocam.simulate.demo_cameras import DemoFootage
 

@@ -6,9 +6,9 @@ from typing import NamedTuple
 
 from kilocam.analysis import StoredPieces
 from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag, Track, Window
-from kilocam.ingest.frame_complexity import KEY, NO_COMPLEXITY, OTHER
-from kilocam.ingest.h264_activity import H264ActivityMeter
-from kilocam.ingest.h265_activity import H265ActivityMeter
+from kilocam.ingest.activity.frame_complexity import KEY, NO_COMPLEXITY, OTHER
+from kilocam.ingest.activity.h264 import H264ActivityMeter
+from kilocam.ingest.activity.h265 import H265ActivityMeter
 from kilocam.media import FileTrack
 from kilocam.record.gop_tracker import GopTracker
 from kilocam.rtsp import frame, packetize_h264

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.workers.worker import load_analyser, prepare_process, serve_tasks
-from kilocam.core.accelerators import split_accelerator
+from kilocam.core.types.accelerators import split_accelerator
 
 
 def main() -> None:

@@ -31,8 +31,8 @@ from kilocam.core.files import write_atomic
 from kilocam.engines.postgres import EmbeddedPostgres
 from kilocam.engines.postgres_backup import back_up_database, restore_database, running_database
 from kilocam.evidence import copy_clips
+from kilocam.installation.installation import Installation
 from kilocam.record import list_names, prepare_paths
-from kilocam.roles.installation import Installation
 from kilocam.supervisor.status import DataLock
 
 FORMAT = 2

@@ -14,7 +14,7 @@ from kilocam.database.dump_import import (
     plan_migrations,
     set_data_aside,
 )
-from kilocam.roles.installation import ROOMS, Installation
+from kilocam.installation.installation import ROOMS, Installation
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Never
 
-from kilocam.analysis.detection.compiled_layers import load_layers
 from kilocam.analysis.detection.plugins import check_detector
+from kilocam.analysis.detection.ssdlite.compiled_layers import load_layers
 from kilocam.analysis.embeddings.image_model import check_embedding_model
 from kilocam.analysis.errors import ModelError, WorkerError
 from kilocam.analysis.models.manifest import (
@@ -27,16 +27,16 @@ from kilocam.cli.check_result import CheckResult
 from kilocam.cli.doctor_outputs import examine_outputs
 from kilocam.cli.startup import check_cameras, choose_address, listen_address
 from kilocam.core import ConfigError, url_scheme
-from kilocam.core.accelerators import Accelerator, with_accelerator
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import LlmSettings, Settings
+from kilocam.core.types.accelerators import Accelerator, with_accelerator
 from kilocam.ingest import scanner_name
+from kilocam.installation.installation import Installation
 from kilocam.llm import llm_endpoint
 from kilocam.media.gstreamer_process import INSTALL_COMMAND, is_installed
 from kilocam.media.hwaccel import DeviceTrial, try_devices
 from kilocam.outputs import check_outputs
 from kilocam.record import DiskIdentities
-from kilocam.roles.installation import Installation
 from kilocam.supervisor.status import running_supervisor
 
 _MIN_OPEN_FILES = 4096

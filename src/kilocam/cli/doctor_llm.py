@@ -14,7 +14,7 @@ from kilocam.llm import LlmError, LlmFailure, PictureQuestion, llm_endpoint
 from kilocam.llm.client import LanguageModel
 from kilocam.llm.conversation import Conversation, Tool
 from kilocam.media import encode_jpeg
-from kilocam.roles.question_answering import MAX_TURN_S
+from kilocam.roles.api.question_answering import MAX_TURN_S
 
 _WORDS = 6000
 """Length of the test question. Real questions are as long, and Ollama keeps only 4096 tokens."""

@@ -5,8 +5,8 @@ import asyncio
 from kilocam.cli.check_result import CheckResult
 from kilocam.core import ConfigError, SystemClock
 from kilocam.core.settings import StreamSettings
+from kilocam.installation.installation import Installation
 from kilocam.outputs import OutputUnavailable, check_outputs, create_output
-from kilocam.roles.installation import Installation
 from kilocam.supervisor.status import read_readiness, running_supervisor
 
 _REMEDIES = {

@@ -23,12 +23,12 @@ from kilocam.fleet import (
     InvalidFleetRequest,
     check_camera_url,
 )
+from kilocam.installation.assignment_file import declared_camera
+from kilocam.installation.installation import RECORDER_NAME, Installation
+from kilocam.installation.local_assignments import LocalAssignments
+from kilocam.installation.machine_identity import log_names, prepare_to_join
+from kilocam.installation.onvif_demand import OnvifDemand
 from kilocam.record import DiskIdentities, prepare_paths
-from kilocam.roles.installation import RECORDER_NAME, Installation
-from kilocam.roles.local_assignments import LocalAssignments
-from kilocam.roles.machine_identity import log_names, prepare_to_join
-from kilocam.roles.onvif_demand import OnvifDemand
-from kilocam.roles.recorder_assignment import declared_camera
 from kilocam.supervisor.child_spec import ChildSpec, ChildTimeouts, RoleChild
 from kilocam.supervisor.logging_setup import set_up_logging
 from kilocam.supervisor.open_file_limit import raise_file_limit
@@ -317,8 +317,14 @@ def check_cameras(settings: Settings) -> None:
             raise ConfigError(str(error)) from None
 
 
-_MODULES = {"streams": "outputs", "keys": "footage_keys"}
-"""Modules of roles that have another name than the role, which users know."""
+_MODULES = {
+    "streams": "outputs",
+    **{
+        role: f"{role}.main"
+        for role in ("analyst", "api", "control", "machine", "onvif", "recorder")
+    },
+}
+"""The entry module of a role in `kilocam.roles`, unless it has the name of the role."""
 
 
 def _role(name: str, role: str, config: dict[str, object]) -> RoleChild:

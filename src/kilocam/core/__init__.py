@@ -1,9 +1,16 @@
 """Code that several packages share: ids, times, settings, camera rules, errors and small tools.
 
-Code that only one package needs belongs there. Start reading at `footage_types.py`.
+Code that only one package needs belongs there. Start reading at `types/footage.py`.
 """
 
-from kilocam.core.camera_url import (
+from kilocam.core.circuit_breaker import CircuitBreaker
+from kilocam.core.clock import Clock, SystemClock
+from kilocam.core.confidence_interval import wilson_interval
+from kilocam.core.errors import ConfigError, KilocamError
+from kilocam.core.ids import CameraKey, check_id, make_timed_id, parse_timed_id
+from kilocam.core.retry import RetryDelay
+from kilocam.core.spans import merge_spans
+from kilocam.core.types.camera_url import (
     AMBIGUOUS_URL_HINT,
     LOCAL_SCHEMES,
     REMOTE_SCHEMES,
@@ -15,11 +22,7 @@ from kilocam.core.camera_url import (
     url_login,
     url_scheme,
 )
-from kilocam.core.circuit_breaker import CircuitBreaker
-from kilocam.core.clock import Clock, SystemClock
-from kilocam.core.confidence_interval import wilson_interval
-from kilocam.core.errors import ConfigError, KilocamError
-from kilocam.core.footage_types import (
+from kilocam.core.types.footage import (
     CameraSession,
     Detection,
     Gap,
@@ -33,10 +36,11 @@ from kilocam.core.footage_types import (
     Track,
     Window,
 )
-from kilocam.core.gstreamer_pipeline import URL_PLACEHOLDER, GStreamerElement, GStreamerPipeline
-from kilocam.core.ids import CameraKey, check_id, make_timed_id, parse_timed_id
-from kilocam.core.retry import RetryDelay
-from kilocam.core.spans import merge_spans
+from kilocam.core.types.gstreamer_pipeline import (
+    URL_PLACEHOLDER,
+    GStreamerElement,
+    GStreamerPipeline,
+)
 from kilocam.core.units import (
     format_duration,
     format_time,

@@ -29,15 +29,15 @@ from pydantic_settings import (
     SettingsError,
 )
 
-from kilocam.core.accelerators import Accelerator
-from kilocam.core.camera_options import CameraOptions, Transport
-from kilocam.core.camera_url import is_loopback
 from kilocam.core.errors import ConfigError
 from kilocam.core.ids import check_id
 from kilocam.core.network_rule import check_network
-from kilocam.core.retention_rule import check_margin
 from kilocam.core.settings_file import SettingsFile
-from kilocam.core.store_url import parse_store_url
+from kilocam.core.types.accelerators import Accelerator
+from kilocam.core.types.camera_options import CameraOptions, Transport
+from kilocam.core.types.camera_url import is_loopback
+from kilocam.core.types.retention_rule import check_margin
+from kilocam.core.types.store_url import parse_store_url
 from kilocam.core.units import find_timezone, parse_duration, parse_size
 
 

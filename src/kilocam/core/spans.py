@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from kilocam.core.footage_types import Span
+from kilocam.core.types.footage import Span
 
 
 def merge_spans(spans: Iterable[Span]) -> list[Span]:

@@ -35,7 +35,6 @@ from kilocam.database.errors import (
 )
 from kilocam.database.long_transactions import LongTransactionCheck
 from kilocam.database.migration_runner import MigrationPackage
-from kilocam.database.named_queries import load_queries
 from kilocam.database.outbox import Outbox, OutboxMessage
 from kilocam.database.pool import PoolLimits, ping
 from kilocam.database.tenant_database import TenantDatabase
@@ -88,7 +87,6 @@ __all__ = [
     "has_other_keys",
     "integer_array",
     "last_migrations",
-    "load_queries",
     "map_database_errors",
     "ping",
     "redact_url",

@@ -10,7 +10,7 @@ KilocamError
         └── NoVectorSupport      the database has no pgvector
 
 The writers of analysis results raise `ResultDeferred` and `ResultRejected`
-(`kilocam.core.analysis_results`).
+(`kilocam.core.types.analysis_results`).
 """
 
 from collections.abc import Iterator
@@ -18,7 +18,7 @@ from contextlib import contextmanager
 
 from kilocam import database
 from kilocam.core import ConfigError, KilocamError
-from kilocam.core.analysis_results import ResultRejected
+from kilocam.core.types.analysis_results import ResultRejected
 from kilocam.database import NoPartition, RowRejected, UnknownShard, UnknownTenant
 
 

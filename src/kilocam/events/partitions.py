@@ -18,8 +18,8 @@ from kilocam.database import (
     SchemaLocation,
     StatementTimeout,
     TenantDatabase,
-    load_queries,
 )
+from kilocam.database.named_queries import load_queries
 
 _SQL = load_queries("kilocam.events")
 

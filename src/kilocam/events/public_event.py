@@ -6,7 +6,7 @@ from urllib.parse import quote
 from pydantic import Field
 
 from kilocam.core import format_time
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.events.types import Event
 
 CLIP_MARGIN_US = 2_000_000
@@ -127,4 +127,5 @@ def clip_url(event: Event) -> str:
 
 
 def box_out(box: tuple[float, float, float, float]) -> list[float]:
+    """A box in the form of the API."""
     return [round(part, 5) for part in box]

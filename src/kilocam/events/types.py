@@ -7,9 +7,9 @@ from enum import StrEnum
 from typing import Any, Generic, TypeVar
 from uuid import UUID
 
-from kilocam.core.analysis_results import EmbeddingOutcome, StageCount
-from kilocam.core.geometry import Box
 from kilocam.core.ids import EventSource, source_of_event
+from kilocam.core.types.analysis_results import EmbeddingOutcome, StageCount
+from kilocam.core.types.geometry import Box
 from kilocam.database import Row
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase

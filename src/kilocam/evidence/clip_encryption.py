@@ -7,7 +7,7 @@ from contextlib import aclosing
 from kilocam.evidence.cases import KeptClip
 from kilocam.evidence.clip_copies import ClipUnavailable
 from kilocam.fleet import DecryptionFailed, FootageKeys
-from kilocam.fleet.blob_encryption import (
+from kilocam.fleet.keys.blob_encryption import (
     BLOB_OVERHEAD,
     decrypt_blob,
     encrypt_blob,

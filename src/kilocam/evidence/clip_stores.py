@@ -5,7 +5,8 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
-from kilocam.database import BATCH_BLOBS, Row, TenantDatabase, delete_in_batches, load_queries
+from kilocam.database import BATCH_BLOBS, Row, TenantDatabase, delete_in_batches
+from kilocam.database.named_queries import load_queries
 from kilocam.fleet import tenant_transaction
 
 if TYPE_CHECKING:

@@ -1,14 +1,13 @@
-"""Tenants, cameras, rules, API tokens and sign-in sessions.
+"""Tenants, cameras, rules, API tokens and keys.
 
-Owns: tenants, cameras with their encrypted addresses and their rules, API tokens, sessions, the key
-file, the event store (`fleet_event`) with its projections, documents, the audit log.
+Owns: tenants, cameras with their encrypted addresses and their rules, API tokens, the key file, the
+event store (`fleet_event`) with its projections, documents, the audit log.
 Never does: HTTP; connect to a camera; show a credential.
 Start reading at: `fleet.py`, then `event_sourcing.py`.
 """
 
 from kilocam.database import SYSTEM
 from kilocam.fleet.audit_log import AuditEntry, AuditLog
-from kilocam.fleet.camera_brands import brand_url
 from kilocam.fleet.camera_csv import read_camera_csv, write_camera_csv
 from kilocam.fleet.camera_details import (
     CameraDetails,
@@ -21,7 +20,6 @@ from kilocam.fleet.camera_logins import share_login, with_login
 from kilocam.fleet.camera_urls import check_camera_url
 from kilocam.fleet.control_operations import Assignments, DeclaredChanges, FleetControl
 from kilocam.fleet.documents import Document, DocumentStore, missing_document, random_id
-from kilocam.fleet.encryption import AddressCipher
 from kilocam.fleet.errors import (
     DecryptionFailed,
     FleetConflict,
@@ -35,11 +33,10 @@ from kilocam.fleet.errors import (
 )
 from kilocam.fleet.event_sourcing import tenant_transaction
 from kilocam.fleet.fleet import Fleet, load_camera_classes, load_camera_weights
-from kilocam.fleet.footage_keys import FootageKeys, KeyFolder
-from kilocam.fleet.keyring import Keyring, KeyUse, SecretKey
-from kilocam.fleet.revocations import Revocations
+from kilocam.fleet.keys.address_cipher import AddressCipher
+from kilocam.fleet.keys.footage_keys import FootageKeys, KeyFolder
+from kilocam.fleet.keys.keyring import Keyring, KeyUse, SecretKey
 from kilocam.fleet.rules import CameraRuleStore, load_camera_rules, load_zone_names
-from kilocam.fleet.sessions import LoginSession, SessionManager
 from kilocam.fleet.site_cameras import FootageRequest, SiteCameras
 from kilocam.fleet.tokens import TokenStore, hash_secret
 from kilocam.fleet.types import (
@@ -96,14 +93,11 @@ __all__ = [
     "KeyUse",
     "Keyring",
     "ListPage",
-    "LoginSession",
     "NewToken",
     "OptionalName",
     "Principal",
-    "Revocations",
     "Role",
     "SecretKey",
-    "SessionManager",
     "SiteCameras",
     "StoredRule",
     "Tags",
@@ -112,7 +106,6 @@ __all__ = [
     "TokenStore",
     "Unauthenticated",
     "Unset",
-    "brand_url",
     "check_camera_url",
     "hash_secret",
     "id_from_name",

@@ -14,7 +14,8 @@ from itertools import chain
 
 from kilocam.core import now_us
 from kilocam.core.retry import RetryDelay
-from kilocam.database import TenantDatabase, load_queries
+from kilocam.database import TenantDatabase
+from kilocam.database.named_queries import load_queries
 from kilocam.fleet.camera_names import load_camera_names
 from kilocam.fleet.errors import FleetError, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import tenant_transaction

@@ -7,7 +7,7 @@ mark these places.
 import re
 from urllib.parse import quote, unquote
 
-from kilocam.core.camera_url import redact_camera_url, url_login
+from kilocam.core.types.camera_url import redact_camera_url, url_login
 from kilocam.fleet.errors import InvalidField
 
 _NAMES = {"{user}": "user(?:name)?|usr|login", "{password}": "pass(?:word|wd)?|pwd"}

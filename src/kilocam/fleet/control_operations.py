@@ -8,14 +8,15 @@ from dataclasses import dataclass, replace
 
 from kilocam.core import CameraKey
 from kilocam.core.settings import CameraSettings
-from kilocam.database import ControlDatabase, Row, SchemaLocation, Transaction, load_queries
+from kilocam.database import ControlDatabase, Row, SchemaLocation, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.fleet.camera_rows import CameraRows
-from kilocam.fleet.encryption import AddressCipher
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.errors import DecryptionFailed, map_fleet_errors
 from kilocam.fleet.event_sourcing import update_projections
 from kilocam.fleet.fleet import Fleet, UndeclaredFate
-from kilocam.fleet.keyring import Keyring
+from kilocam.fleet.keys.address_cipher import AddressCipher
+from kilocam.fleet.keys.keyring import Keyring
 from kilocam.fleet.types import DEFAULT_TENANT, Assignment, CameraInput, FleetEvent
 
 _SQL = load_queries("kilocam.fleet")

@@ -14,8 +14,8 @@ from kilocam.database import (
     Row,
     SchemaLocation,
     Transaction,
-    load_queries,
 )
+from kilocam.database.named_queries import load_queries
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, map_fleet_errors
 from kilocam.fleet.types import DEFAULT_TENANT
 

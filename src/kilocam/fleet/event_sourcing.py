@@ -8,7 +8,8 @@ from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from typing import Any
 
-from kilocam.database import DatabaseConflict, TenantDatabase, Transaction, load_queries
+from kilocam.database import DatabaseConflict, TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.fleet.errors import FleetConflict, map_fleet_errors
 from kilocam.fleet.types import FleetEvent
 

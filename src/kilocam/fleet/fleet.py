@@ -6,14 +6,14 @@ from functools import partial
 from typing import Literal
 
 from kilocam.core import CameraKey, Clock, SystemClock, check_id
-from kilocam.core.camera_address import CameraHosts, connected_hosts
 from kilocam.core.names import NamedCamera
-from kilocam.database import SYSTEM, Row, TenantDatabase, Transaction, UnknownTenant, load_queries
+from kilocam.core.types.camera_address import CameraHosts, connected_hosts
+from kilocam.database import SYSTEM, Row, TenantDatabase, Transaction, UnknownTenant
+from kilocam.database.named_queries import load_queries
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.camera_names import load_camera_names
 from kilocam.fleet.camera_rows import CameraRows, camera_from_row
 from kilocam.fleet.documents import DocumentStore
-from kilocam.fleet.encryption import AddressCipher
 from kilocam.fleet.errors import (
     DecryptionFailed,
     FleetConflict,
@@ -29,7 +29,8 @@ from kilocam.fleet.event_sourcing import (
     append_event,
     tenant_transaction,
 )
-from kilocam.fleet.keyring import Keyring
+from kilocam.fleet.keys.address_cipher import AddressCipher
+from kilocam.fleet.keys.keyring import Keyring
 from kilocam.fleet.pagination import check_limit, make_page, read_all_pages
 from kilocam.fleet.rules import CameraRuleStore
 from kilocam.fleet.tokens import TokenStore

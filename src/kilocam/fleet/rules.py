@@ -12,7 +12,7 @@ from functools import lru_cache
 from typing import Any
 
 from kilocam.core import ConfigError
-from kilocam.core.rules import (
+from kilocam.core.types.camera_rules import (
     REDACT_ALL,
     REDACTION_KINDS,
     Blur,
@@ -23,7 +23,8 @@ from kilocam.core.rules import (
     parse_rule,
     rules_using_zone,
 )
-from kilocam.database import TenantDatabase, Transaction, load_queries
+from kilocam.database import TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import (
     RULE_PUT,

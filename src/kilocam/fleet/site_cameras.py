@@ -12,7 +12,8 @@ from itertools import chain, count
 from typing import Any
 
 from kilocam.core import SITE_SCHEME, CameraKey, check_id, now_us, url_scheme
-from kilocam.database import TenantDatabase, load_queries
+from kilocam.database import TenantDatabase
+from kilocam.database.named_queries import load_queries
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest, map_fleet_errors
 from kilocam.fleet.event_sourcing import tenant_transaction

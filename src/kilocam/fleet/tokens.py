@@ -15,7 +15,8 @@ from collections import OrderedDict
 from dataclasses import dataclass
 
 from kilocam.core import Clock, ConfigError, check_id
-from kilocam.database import SYSTEM, Row, TenantDatabase, load_queries
+from kilocam.database import SYSTEM, Row, TenantDatabase
+from kilocam.database.named_queries import load_queries
 from kilocam.fleet.errors import (
     FleetConflict,
     FleetNotFound,

@@ -6,7 +6,7 @@ from enum import Enum, StrEnum
 from typing import Any, Generic, TypeVar
 
 from kilocam.core import CameraKey
-from kilocam.core.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
+from kilocam.core.types.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
 from kilocam.database import SYSTEM
 from kilocam.fleet.errors import Forbidden
 
@@ -124,7 +124,7 @@ class StoredRule:
     camera: str
     name: str
     definition: Mapping[str, Any]
-    """JSON, as `kilocam.core.rules` reads it."""
+    """JSON, as `kilocam.core.types.camera_rules` reads it."""
     version: int
     updated_us: int
 

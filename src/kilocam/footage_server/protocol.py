@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from kilocam.core import CameraKey, CameraSession, ConfigError, Piece, check_id
-from kilocam.core.streams import SUB_STREAM_SUFFIX
+from kilocam.core.types.sub_streams import SUB_STREAM_SUFFIX
 from kilocam.footage_server.errors import InvalidResponseError, RequestRefusedError
 from kilocam.record import DiskStatus, IndexEntry, LogStatus, UnsealedFile, UnsealedFileList
 from kilocam.record.format import HeaderTemplate, PackedSession, RecordKind, pack_piece, pack_record

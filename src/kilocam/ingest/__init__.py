@@ -6,7 +6,6 @@ It knows neither files nor the message queue, and decodes nothing. Start reading
 """
 
 from kilocam.ingest.camera_status import CameraSpec, CameraState, CameraStatus
-from kilocam.ingest.certificate_pins import CertificatePins
 from kilocam.ingest.compiled_loop import scanner_name
 from kilocam.ingest.connect import CameraConnection, Dialler, PipelineHandle, TcpDialler, connect
 from kilocam.ingest.connection_manager import ConnectionManager
@@ -21,7 +20,8 @@ from kilocam.ingest.probe import (
     probe,
     sample_camera,
 )
-from kilocam.ingest.transport_choice import TransportChoice
+from kilocam.ingest.transport.certificate_pins import CertificatePins
+from kilocam.ingest.transport.choice import TransportChoice
 
 __all__ = [
     "CameraConnection",

@@ -4,8 +4,7 @@ from collections.abc import Callable
 from typing import TypeAlias
 
 from kilocam.core import CameraSession
-from kilocam.core.camera_options import Transport
-from kilocam.ingest.certificate_pins import CertificatePins
+from kilocam.core.types.camera_options import Transport
 from kilocam.ingest.connect import HANDSHAKE_S, CameraConnection, Dialler
 from kilocam.ingest.errors import ConnectFailed
 from kilocam.ingest.gstreamer_source import PipelineRunner, connect_camera
@@ -14,7 +13,8 @@ from kilocam.ingest.piece_sink import PieceSink
 from kilocam.ingest.rtsp_session import RtspSession
 from kilocam.ingest.snapshot_address import SnapshotAddress, parse_snapshot_address
 from kilocam.ingest.snapshot_session import SnapshotConnection, SnapshotSession
-from kilocam.ingest.transport_choice import TransportChoice
+from kilocam.ingest.transport.certificate_pins import CertificatePins
+from kilocam.ingest.transport.choice import TransportChoice
 
 AnyConnection: TypeAlias = CameraConnection | SnapshotConnection
 AnySession: TypeAlias = RtspSession | SnapshotSession

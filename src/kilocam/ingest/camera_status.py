@@ -5,7 +5,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from kilocam.core import CameraKey, GapCause
-from kilocam.core.camera_options import Transport
+from kilocam.core.types.camera_options import Transport
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -12,16 +12,16 @@ from functools import partial
 from typing import Protocol
 
 from kilocam.core import GapCause, SystemClock, Track
-from kilocam.core.camera_options import Transport
 from kilocam.core.network_rule import AddressClosed, NetworkRule
-from kilocam.ingest.certificate_pins import CertificatePins
-from kilocam.ingest.dns import Address, DnsResolver, system_lookup
+from kilocam.core.types.camera_options import Transport
 from kilocam.ingest.errors import ConnectFailed, NotRtsp, TransportRefused
-from kilocam.ingest.link_opener import LinkOpener
-from kilocam.ingest.links import Link, receive, send_all
-from kilocam.ingest.srtp_link import SrtpLink
-from kilocam.ingest.transport_choice import TransportChoice
-from kilocam.ingest.udp import UdpLink, UdpPorts
+from kilocam.ingest.transport.certificate_pins import CertificatePins
+from kilocam.ingest.transport.choice import TransportChoice
+from kilocam.ingest.transport.dns import Address, DnsResolver, system_lookup
+from kilocam.ingest.transport.link_opener import LinkOpener
+from kilocam.ingest.transport.links import Link, receive, send_all
+from kilocam.ingest.transport.srtp_link import SrtpLink
+from kilocam.ingest.transport.udp import UdpLink, UdpPorts
 from kilocam.rtsp import (
     LIVE_MEDIA,
     NEED_DATA,

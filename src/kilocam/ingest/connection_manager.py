@@ -21,7 +21,6 @@ from kilocam.ingest.any_camera import (
     start_session,
 )
 from kilocam.ingest.camera_status import CameraSpec, CameraState, CameraStatus
-from kilocam.ingest.certificate_pins import CertificatePins
 from kilocam.ingest.connect import (
     HANDSHAKE_S,
     Dialler,
@@ -34,7 +33,8 @@ from kilocam.ingest.media_clock import ArrivalClock
 from kilocam.ingest.piece_sink import PieceSink
 from kilocam.ingest.poll_wheel import PollWheel
 from kilocam.ingest.reconnect import ReconnectLimiter, backoff_s, failures_after_session
-from kilocam.ingest.transport_choice import TransportChoice
+from kilocam.ingest.transport.certificate_pins import CertificatePins
+from kilocam.ingest.transport.choice import TransportChoice
 
 log = logging.getLogger(__name__)
 

@@ -24,9 +24,8 @@ from kilocam.core import (
     url_login,
     url_scheme,
 )
-from kilocam.core.camera_options import Transport
 from kilocam.core.network_rule import AddressClosed, NetworkRule
-from kilocam.ingest.certificate_pins import CertificatePins
+from kilocam.core.types.camera_options import Transport
 from kilocam.ingest.connect import (
     HANDSHAKE_S,
     CameraConnection,
@@ -37,7 +36,8 @@ from kilocam.ingest.connect import (
     limit_connections,
 )
 from kilocam.ingest.errors import ConnectFailed
-from kilocam.ingest.transport_choice import TransportChoice
+from kilocam.ingest.transport.certificate_pins import CertificatePins
+from kilocam.ingest.transport.choice import TransportChoice
 from kilocam.rtsp.access_unit_reader import is_known_codec
 
 _TIMEOUT_FACTOR = 2

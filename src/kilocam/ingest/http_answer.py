@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import h11
 
 from kilocam.ingest.errors import HttpAnswerTooLarge
-from kilocam.ingest.links import Link, receive
+from kilocam.ingest.transport.links import Link, receive
 
 _READ_BYTES = 1 << 16
 _MAX_HEAD_BYTES = 1 << 16

@@ -17,9 +17,7 @@ from typing import NamedTuple
 
 from kilocam.core import PieceFlag, Track
 from kilocam.core.compiled import shared_with
-from kilocam.ingest.compiled_loop import choose_loop, compiled_packet_loop
-from kilocam.ingest.errors import EndlessGarbage
-from kilocam.ingest.frame_complexity import (
+from kilocam.ingest.activity.frame_complexity import (
     BEGIN,
     NO_COMPLEXITY,
     NO_SKIPPABLE_PACKETS,
@@ -29,10 +27,12 @@ from kilocam.ingest.frame_complexity import (
     ComplexitySampler,
     SkippablePackets,
 )
-from kilocam.ingest.h264_activity import H264ActivityMeter
-from kilocam.ingest.h265_activity import H265ActivityMeter
-from kilocam.ingest.jpeg_key_frames import KEY_SPACING_S, JpegKeyFrames
-from kilocam.ingest.mpeg4_activity import Mpeg4ActivityMeter
+from kilocam.ingest.activity.h264 import H264ActivityMeter
+from kilocam.ingest.activity.h265 import H265ActivityMeter
+from kilocam.ingest.activity.jpeg import KEY_SPACING_S, JpegKeyFrames
+from kilocam.ingest.activity.mpeg4 import Mpeg4ActivityMeter
+from kilocam.ingest.compiled_loop import choose_loop, compiled_packet_loop
+from kilocam.ingest.errors import EndlessGarbage
 from kilocam.rtsp import (
     RTCP,
     TrackPacketFilter,

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from kilocam.core import CameraSession, Gap, GapCause, Piece, PieceFlag
 from kilocam.core.compiled import shared_with
-from kilocam.core.footage_types import MAX_PAUSE_US
+from kilocam.core.types.footage import MAX_PAUSE_US
 from kilocam.ingest.compiled_loop import compiled_stamps
 from kilocam.ingest.media_clock import ArrivalClock, MediaClock
 from kilocam.ingest.packet_scanner import ScannedPiece

@@ -13,8 +13,8 @@ from kilocam.bitstream import (
     parse_mpeg4_layer,
 )
 from kilocam.core import CameraSession, Gap, GapCause, Piece, SystemClock
-from kilocam.core.camera_options import Transport
-from kilocam.core.streams import ANALYSED_CODECS
+from kilocam.core.types.camera_options import Transport
+from kilocam.core.types.sub_streams import ANALYSED_CODECS
 from kilocam.ingest.any_camera import (
     AnyConnection,
     AnySession,
@@ -22,13 +22,13 @@ from kilocam.ingest.any_camera import (
     quirks_of,
     start_session,
 )
-from kilocam.ingest.certificate_pins import CertificatePins
 from kilocam.ingest.connect import TcpDialler
 from kilocam.ingest.errors import ConnectFailed
 from kilocam.ingest.gstreamer_source import PipelineRunner
 from kilocam.ingest.media_clock import ArrivalClock
 from kilocam.ingest.poll_wheel import PollWheel
 from kilocam.ingest.rtsp_session import reference_track
+from kilocam.ingest.transport.certificate_pins import CertificatePins
 from kilocam.rtsp import AccessUnit, AccessUnitReader, UnitKind
 
 _PLAY_S = 6.0

@@ -12,10 +12,10 @@ from collections.abc import Callable
 
 from kilocam.core import CameraSession, GapCause, PieceFlag, Track
 from kilocam.core.compiled import shared_with
+from kilocam.ingest.activity.frame_complexity import ActivityMeter
 from kilocam.ingest.compiled_loop import compiled_stamps
 from kilocam.ingest.connect import CameraConnection
 from kilocam.ingest.errors import ConnectFailed
-from kilocam.ingest.frame_complexity import ActivityMeter
 from kilocam.ingest.media_clock import ArrivalClock
 from kilocam.ingest.packet_scanner import (
     MAX_PIECE_S,

@@ -14,13 +14,13 @@ import h11
 from kilocam.bitstream import BitstreamError, jpeg_size, split_jpeg
 from kilocam.bitstream.jpeg import END_OF_IMAGE
 from kilocam.core import GapCause
-from kilocam.ingest.certificate_pins import CertificatePins
 from kilocam.ingest.connect import Dialler
 from kilocam.ingest.errors import ConnectFailed, HttpAnswerTooLarge
 from kilocam.ingest.http_answer import HttpAnswerReader
-from kilocam.ingest.links import Link, send_all
 from kilocam.ingest.snapshot_address import SnapshotAddress
-from kilocam.ingest.tls import open_tls
+from kilocam.ingest.transport.certificate_pins import CertificatePins
+from kilocam.ingest.transport.links import Link, send_all
+from kilocam.ingest.transport.tls import open_tls
 from kilocam.rtsp.auth import Authenticator
 from kilocam.rtsp.depacketize_jpeg import MAX_JPEG_BYTES
 

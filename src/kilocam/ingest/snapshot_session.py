@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from kilocam.core import CameraSession, Gap, GapCause, Piece, PieceFlag, Track
+from kilocam.ingest.activity.jpeg import KEY_SPACING_S
 from kilocam.ingest.errors import ConnectFailed
-from kilocam.ingest.jpeg_key_frames import KEY_SPACING_S
 from kilocam.ingest.media_clock import ArrivalClock
 from kilocam.ingest.piece_sink import PieceSink
 from kilocam.rtsp import RtpPacket, SdpMedia, build_rtp, build_sdp, frame

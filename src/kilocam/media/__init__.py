@@ -5,7 +5,7 @@ nor wall time.
 Start reading at `samples.py`, then `fmp4.py`.
 """
 
-from kilocam.core.rules import Redactions
+from kilocam.core.types.camera_rules import Redactions
 from kilocam.media.audio_decoder import (
     DECODED_AUDIO_RATE,
     AudioChunk,

@@ -9,7 +9,7 @@ import numpy as np
 from av.video.frame import VideoFrame
 from numpy.typing import NDArray
 
-from kilocam.core.geometry import Point
+from kilocam.core.types.geometry import Point
 from kilocam.media.yuv420 import Plane, array_to_frame, frame_to_array, planes
 
 Box: TypeAlias = tuple[float, float, float, float]

@@ -13,7 +13,7 @@ import numpy as np
 from av.video.frame import VideoFrame
 from numpy.typing import NDArray
 
-from kilocam.core.rules import Redactions
+from kilocam.core.types.camera_rules import Redactions
 from kilocam.media.image_mask import Box, paint_polygons, pixelate_boxes
 
 ObjectFinder: TypeAlias = Callable[

@@ -4,7 +4,7 @@ import re
 from dataclasses import dataclass
 from typing import Self
 
-from kilocam.core.rules import Redactions
+from kilocam.core.types.camera_rules import Redactions
 from kilocam.media.fisheye import DewarpedArea
 
 _NAME = re.compile(r"([a-z0-9]*)(_low)?(_h265)?(?:_([0-9.,]+))?")

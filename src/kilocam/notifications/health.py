@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Protocol
 
 from kilocam.core import CameraKey
-from kilocam.core.footage_types import NOT_STORED
+from kilocam.core.types.footage import NOT_STORED
 from kilocam.events import EventQueries
 from kilocam.fleet import DEFAULT_TENANT, Fleet
 from kilocam.notifications.rules import FaultKind, Occurrence

@@ -4,7 +4,8 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
-from kilocam.database import Row, TenantDatabase, load_queries
+from kilocam.database import Row, TenantDatabase
+from kilocam.database.named_queries import load_queries
 from kilocam.fleet import Principal, tenant_transaction
 from kilocam.notifications.rules import NotificationRule, Occurrence
 

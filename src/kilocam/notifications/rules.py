@@ -8,8 +8,8 @@ from typing import Annotated, Literal
 from pydantic import BaseModel, ConfigDict, Field
 
 from kilocam.core import now_us
-from kilocam.core.reported_events import FAULT_LABELS, SIGNAL_LABELS, FaultLabel
-from kilocam.core.rules import Hours, Schedule
+from kilocam.core.types.camera_rules import Hours, Schedule
+from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS, FaultLabel
 from kilocam.events import Event, EventFilter, matches_filter
 from kilocam.fleet import DisplayName, Document, OptionalName, Tags
 

@@ -9,8 +9,8 @@ from functools import partial
 
 from kilocam.accounts import UserDirectory
 from kilocam.core import Clock, SystemClock
-from kilocam.core.reported_events import FAULT_LABELS
 from kilocam.core.retry import RetryDelay
+from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.events import ChangeCursor, Event, EventQueries, SavedSearchStore
 from kilocam.fleet import Document, DocumentStore, InvalidFleetRequest, Principal
 from kilocam.notifications.health import HealthMonitor

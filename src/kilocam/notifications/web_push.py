@@ -22,8 +22,8 @@ from cryptography.hazmat.primitives.serialization import (
 from pydantic import Field
 
 from kilocam.core import Clock, SystemClock, parse_retry_after
-from kilocam.core.camera_url import is_loopback
 from kilocam.core.settings import PushSettings
+from kilocam.core.types.camera_url import is_loopback
 from kilocam.fleet import Document, InvalidField, Keyring, KeyUse
 from kilocam.notifications.message import NotificationMessage
 

@@ -17,7 +17,7 @@ from obstore.exceptions import AlreadyExistsError, BaseError, PreconditionError
 from obstore.store import S3Store
 
 from kilocam.core.settings import StorageSettings
-from kilocam.core.store_url import StoreUrl, parse_store_url
+from kilocam.core.types.store_url import StoreUrl, parse_store_url
 from kilocam.object_store.causes import (
     CHANGED,
     KEYS,

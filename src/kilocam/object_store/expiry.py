@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from kilocam.core import CameraKey
-from kilocam.core.retention_rule import FootageParts
+from kilocam.core.types.retention_rule import FootageParts
 from kilocam.object_store.bucket import Bucket
 from kilocam.object_store.catalogue.describe import describe
 from kilocam.object_store.catalogue.format import PageHead, PageRef, StoredFile, camera_key

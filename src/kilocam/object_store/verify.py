@@ -7,7 +7,7 @@ from pathlib import Path
 
 from kilocam.core import CameraKey
 from kilocam.core.settings import StorageSettings
-from kilocam.core.streams import sub_stream_key
+from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.object_store.bucket import Bucket
 from kilocam.object_store.catalogue.format import (
     FOOTAGE,

@@ -14,7 +14,7 @@ from pathlib import Path
 from urllib.parse import parse_qsl, urlsplit
 
 from kilocam.core import CameraKey, KilocamError
-from kilocam.core.camera_options import Transport
+from kilocam.core.types.camera_options import Transport
 from kilocam.fleet import Assignment
 from kilocam.fleet.camera_logins import split_login, with_login
 from kilocam.ingest import CameraConnection, CertificatePins, TcpDialler, connect

@@ -12,7 +12,7 @@ from collections import deque
 from dataclasses import dataclass, field, replace
 
 from kilocam.core import CameraKey
-from kilocam.core.reported_events import EventSource, ReportedEvent
+from kilocam.core.types.reported_events import EventSource, ReportedEvent
 from kilocam.onvif.detections import DOORBELL, INPUT, CameraDetection
 
 JOIN_US = 5_000_000

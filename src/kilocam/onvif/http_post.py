@@ -14,8 +14,8 @@ import h11
 from kilocam.ingest import CertificatePins, TcpDialler
 from kilocam.ingest.errors import HttpAnswerTooLarge
 from kilocam.ingest.http_answer import HttpAnswerReader
-from kilocam.ingest.links import Link, send_all
-from kilocam.ingest.tls import open_tls
+from kilocam.ingest.transport.links import Link, send_all
+from kilocam.ingest.transport.tls import open_tls
 from kilocam.onvif.errors import OnvifAnswerError
 
 MAX_ANSWER_BYTES = 2 << 20

@@ -6,7 +6,8 @@ from typing import Any, Literal
 
 from kilocam.core import now_us
 from kilocam.core.settings import StreamSettings
-from kilocam.database import TenantDatabase, load_queries, map_database_errors
+from kilocam.database import TenantDatabase, map_database_errors
+from kilocam.database.named_queries import load_queries
 from kilocam.outputs.errors import CursorConflict, OutputNotFound, OutputStatusUnavailable
 from kilocam.outputs.interfaces import OutgoingEvent
 

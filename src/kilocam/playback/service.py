@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import ParamSpec, TypeVar
 
 from kilocam.core import CameraKey, Clock, SystemClock
-from kilocam.core.rules import Redactions
+from kilocam.core.types.camera_rules import Redactions
 from kilocam.media import (
     UNALTERED_VIEW,
     DecoderFactory,

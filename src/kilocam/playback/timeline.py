@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from kilocam.core import CameraKey, Gap, GapCause, Span, merge_spans
-from kilocam.core.footage_types import MAX_PAUSE_US
+from kilocam.core.types.footage import MAX_PAUSE_US
 from kilocam.playback.errors import NoFootage
 from kilocam.playback.footage_source import MAX_JITTER_US, FootageSource
 

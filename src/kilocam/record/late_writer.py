@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from kilocam.core import CameraKey, CameraSession, Piece, now_us
-from kilocam.core.late_footage import LATE_EPOCH
+from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.record.disk import Disk, lock_if_free, write_all
 from kilocam.record.disk_identity import DiskIdentities
 from kilocam.record.encryption import NO_KEYS, RecordCipher

@@ -18,8 +18,13 @@ from kilocam.core import (
     Piece,
     SystemClock,
 )
-from kilocam.core.footage_types import NOT_STORED
-from kilocam.core.streams import ANALYSIS_KEEP_US, camera_of, is_sub_stream, sub_stream_key
+from kilocam.core.types.footage import NOT_STORED
+from kilocam.core.types.sub_streams import (
+    ANALYSIS_KEEP_US,
+    camera_of,
+    is_sub_stream,
+    sub_stream_key,
+)
 from kilocam.record.disk import Disk
 from kilocam.record.disk_identity import DiskIdentities
 from kilocam.record.file_names import check_recorder, unusable_path_error

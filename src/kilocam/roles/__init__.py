@@ -1,1 +1,5 @@
-"""One module for each role, which connects the packages that the role needs."""
+"""One folder or one file for each process, which connects the packages that the process needs.
+
+A folder begins at its `main.py`. No role imports another or holds SQL: shared state is in
+`kilocam.installation`.
+"""

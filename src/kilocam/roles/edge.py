@@ -28,13 +28,13 @@ from kilocam.events import (
     thin_positions,
 )
 from kilocam.fleet import CameraRuleStore
+from kilocam.installation.archives import open_archive, watch_machines
+from kilocam.installation.camera_status_reader import CameraStatusReader
+from kilocam.installation.installation import Installation
 from kilocam.outputs import ChangeSource, Delivery, OutgoingBatch, OutgoingEvent, OutputCursorStore
 from kilocam.outputs.errors import OutputRefused
 from kilocam.outputs.sources import EventChangeSource
 from kilocam.record import Archive, coverage_records
-from kilocam.roles.archives import open_archive, watch_machines
-from kilocam.roles.camera_status_reader import CameraStatusReader
-from kilocam.roles.installation import Installation
 from kilocam.sites.central_client import CentralClient
 from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput, FootageUpload, SiteSync
 from kilocam.supervisor.role_process import RoleProcess

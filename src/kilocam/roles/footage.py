@@ -9,14 +9,14 @@ import logging
 from contextlib import AsyncExitStack
 
 from kilocam.core import RetryDelay
-from kilocam.core.local_machine import footage_address
 from kilocam.footage_server import CameraFollower, UnsealedFileClient
 from kilocam.footage_server.network import FootageMapBuilder, MachineServer, MachineWatcher
 from kilocam.footage_server.network.footage_map import FootageMap
+from kilocam.installation.archives import machine_tls, recorder_followers, recorder_sockets
+from kilocam.installation.installation import Installation
+from kilocam.installation.local_machine import footage_address
+from kilocam.installation.site_uploads import upload_receiver
 from kilocam.record.read.local_files import LocalFiles
-from kilocam.roles.archives import machine_tls, recorder_followers, recorder_sockets
-from kilocam.roles.installation import Installation
-from kilocam.roles.site_uploads import upload_receiver
 from kilocam.supervisor.role_process import RoleProcess
 
 _MAP_EVERY_S = 0.5

@@ -18,6 +18,7 @@ from kilocam.events import (
     SavedSearchStore,
 )
 from kilocam.fleet import Fleet
+from kilocam.installation.installation import Installation
 from kilocam.outputs import (
     ChangeSource,
     Delivery,
@@ -27,7 +28,6 @@ from kilocam.outputs import (
     cursor_name,
 )
 from kilocam.outputs.sources import AlertSource, EventChangeSource
-from kilocam.roles.installation import Installation
 from kilocam.supervisor.role_process import RoleProcess
 
 _REPORT_S = 1.0

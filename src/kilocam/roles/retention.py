@@ -20,13 +20,17 @@ from kilocam.core import KilocamError, RetryDelay, now_us
 from kilocam.core.files import write_atomic
 from kilocam.database import SYSTEM, ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.fleet import DocumentStore
-from kilocam.fleet.storage_reports import FootageAge, read_local_reports
+from kilocam.installation.installation import ROOMS, Installation
 from kilocam.record import Thinner
 from kilocam.record.maintain.retention import retention_time
-from kilocam.roles.event_times import DatabaseEventTimes
-from kilocam.roles.installation import ROOMS, Installation
-from kilocam.roles.retention_rules import RetentionRuleCopy, RetentionRuleFile
-from kilocam.roles.storage_report import ThinningStatus, read_thinning_status, thinning_status_file
+from kilocam.retention.event_times import DatabaseEventTimes
+from kilocam.retention.report_builder import (
+    ThinningStatus,
+    read_thinning_status,
+    thinning_status_file,
+)
+from kilocam.retention.rule_file import RetentionRuleCopy, RetentionRuleFile
+from kilocam.retention.storage_reports import FootageAge, read_local_reports
 from kilocam.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.supervisor.exec_wrapper import die_with_parent
 from kilocam.supervisor.logging_setup import set_up_logging

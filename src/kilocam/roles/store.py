@@ -17,16 +17,16 @@ from kilocam.core.status_file import StatusFile
 from kilocam.core.units import format_size
 from kilocam.database import SYSTEM, ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.fleet import AddressCipher, DocumentStore, FleetUnavailable
-from kilocam.fleet.storage_reports import FootageAge
-from kilocam.fleet.store_reports import StoreReport, store_report_file
+from kilocam.installation.assignment_file import read_assignment
+from kilocam.installation.installation import ROOMS, Installation
 from kilocam.object_store import StoreMachine, StoreService, Thinning
 from kilocam.record import BootTimeClock, RetentionPolicy
 from kilocam.record.disk_timeout import start_in_thread
 from kilocam.record.maintain.rewrite import rewrite_file
-from kilocam.roles.event_times import DatabaseEventTimes
-from kilocam.roles.installation import ROOMS, Installation
-from kilocam.roles.recorder_assignment import read_assignment
-from kilocam.roles.retention_rules import RetentionRuleFile
+from kilocam.retention.event_times import DatabaseEventTimes
+from kilocam.retention.rule_file import RetentionRuleFile
+from kilocam.retention.storage_reports import FootageAge
+from kilocam.retention.store_reports import StoreReport, store_report_file
 from kilocam.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.supervisor.role_process import RoleProcess
 

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from tests.property.object_store.test_catalogue import described
 
 from kilocam.core import ConfigError
-from kilocam.core.store_url import StoreUrl, parse_store_url
+from kilocam.core.types.store_url import StoreUrl, parse_store_url
 from kilocam.object_store.catalogue.format import Page, Root, pack_root, unpack_head, unpack_root
 from kilocam.object_store.errors import CatalogueError
 

@@ -4,7 +4,7 @@ import contextlib
 from pathlib import Path
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.pieces import GATE, START_US, YARD, session, stretch
 
 from kilocam.core import CameraKey, Gap, GapCause, KilocamError, Piece, PieceFlag

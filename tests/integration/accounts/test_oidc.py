@@ -7,14 +7,15 @@ from urllib.parse import unquote
 
 import httpx
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.whole_api import ok
 from tests.integration.api.test_proxies import free_port
 
+from kilocam.accounts.sessions import SessionManager
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.bench.recorder_process import process, wait_until
 from kilocam.core import now_us
-from kilocam.fleet import SessionManager, Unauthenticated
+from kilocam.fleet import Unauthenticated
 
 pytestmark = pytest.mark.asyncio
 

@@ -17,7 +17,7 @@ from kilocam.analysis.streams.measurement import MEASURE_EVERY_US, StreamMeasure
 from kilocam.analysis.sub_stream_analysis import analyse_sub_stream
 from kilocam.analysis.workers.worker import load_analyser
 from kilocam.core import CameraKey, Window
-from kilocam.core.geometry import iou
+from kilocam.core.types.geometry import iou
 
 S = 1_000_000
 KEY = CameraKey("default", "street")

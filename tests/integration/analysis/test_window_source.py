@@ -7,8 +7,8 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import pytest
+from bench.harness.nats import Server
 from tests.fakes.encoded_footage import T0, Recording
-from tests.fakes.nats import Server
 
 from kilocam.analysis import (
     LEASE_GROUP,
@@ -27,7 +27,7 @@ from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.result_writer import ResultWriterOptions
 from kilocam.bus import Bus, Schema, StreamPosition
 from kilocam.core import CameraKey, GopRef
-from kilocam.core.analysis_results import ResumePoint, UnwrittenResults
+from kilocam.core.types.analysis_results import ResumePoint, UnwrittenResults
 
 pytestmark = pytest.mark.asyncio
 SCHEMAS = [Schema("gop", 1, GopRef)]

@@ -11,13 +11,15 @@ import httpx
 import pytest
 import pytest_asyncio
 import uvicorn
+from bench.harness.footage import Change, FootageSpec, Loss, Outage, Truth, store_footage
+from bench.harness.postgres import SECRETS
 from fastapi import FastAPI
 from prometheus_client import CollectorRegistry
-from tests.fakes.footage import Change, FootageSpec, Loss, Outage, Truth, store_footage
 from tests.fakes.image_files import no_picture
-from tests.fakes.postgres import SECRETS
 
 from kilocam.accounts import UserDirectory
+from kilocam.accounts.revocations import Revocations
+from kilocam.accounts.sessions import SessionManager
 from kilocam.api import ApiServices, CameraLookup, Catalogue, HealthSources, RateLimit, make_app
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.api.mask_access import MaskAccess
@@ -29,20 +31,11 @@ from kilocam.api.operations.similarity import SimilarityOperations
 from kilocam.api.operations.tokens import TokenOperations
 from kilocam.core import CameraKey, CameraSession, GapCause, Piece
 from kilocam.core.metrics import Metrics
-from kilocam.core.reported_status import ReportedCameraStatus
-from kilocam.core.rules import Redactions
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.database import Shard, TenantDatabase
 from kilocam.events import EventQueries, SimilarityIndex
-from kilocam.fleet import (
-    Fleet,
-    FleetUnavailable,
-    Keyring,
-    KeyUse,
-    Principal,
-    Revocations,
-    Role,
-    SessionManager,
-)
+from kilocam.fleet import Fleet, FleetUnavailable, Keyring, KeyUse, Principal, Role
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.playback import MediaUrlKeys, Playback
 from kilocam.record import Archive

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
-from tests.fakes.postgres import Installation
+from bench.harness.postgres import Installation
 from tests.integration.api.conftest import SPEC, Stored, open_gateway
 from tests.integration.api.test_events import GatewayFixture, gateway, served
 

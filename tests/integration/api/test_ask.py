@@ -11,9 +11,10 @@ from urllib.parse import urlsplit
 
 import pytest
 import pytest_asyncio
+from bench.harness.clock import FakeClock
+from bench.harness.postgres import PostgresServer
+from bench.harness.sample_windows import T0, S, make_result, make_skipped_window
 from click.testing import CliRunner
-from tests.fakes.clock import FakeClock
-from tests.fakes.postgres import PostgresServer
 from tests.fakes.question_gateway import (
     NOW,
     YARD,
@@ -24,7 +25,6 @@ from tests.fakes.question_gateway import (
 )
 from tests.integration.api.test_events import served
 from tests.integration.events.rules.test_hits import LINE
-from tests.integration.events.sample_windows import T0, S, make_result, make_skipped_window
 
 from kilocam.analysis import SkipReason
 from kilocam.api.operations.ask import ANSWER_TOOLS, MAX_QUESTIONS_PER_CALLER

@@ -10,7 +10,9 @@ from typing import Any
 
 import pytest
 import pytest_asyncio
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
+from bench.harness.postgres import PostgresServer
+from bench.harness.sample_windows import make_contribution, make_result
 from tests.fakes.llm_server import (
     Act,
     ModelServer,
@@ -22,13 +24,11 @@ from tests.fakes.llm_server import (
     never_ends,
     says,
 )
-from tests.fakes.postgres import PostgresServer
 from tests.fakes.question_gateway import NOW, QuestionGateway, question_gateway, store_two_minutes
-from tests.integration.events.sample_windows import make_contribution, make_result
 
 from kilocam.api.operations.ask import ANSWER_TOOLS
 from kilocam.core import CameraKey
-from kilocam.core.geometry import expand_box
+from kilocam.core.types.geometry import expand_box
 from kilocam.events.ask import AnswerModel, AskService
 from kilocam.fleet import CameraInput
 from kilocam.llm import Endpoint

@@ -4,9 +4,9 @@ import re
 from pathlib import Path
 
 import pytest
-from tests.fakes.postgres import PostgresServer
+from bench.harness.postgres import PostgresServer
+from bench.harness.sample_windows import T0, S, make_result, make_skipped_window
 from tests.fakes.question_gateway import YARD, question_gateway, store_two_minutes
-from tests.integration.events.sample_windows import T0, S, make_result, make_skipped_window
 
 from kilocam.events.ask.text_format import format_clock
 

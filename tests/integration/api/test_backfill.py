@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
-from tests.fakes.postgres import PostgresServer
+from bench.harness.postgres import PostgresServer
+from bench.harness.sample_windows import GATE, T0, S, window_at
 from tests.fakes.question_gateway import QuestionGateway, question_gateway, store_two_minutes
-from tests.integration.events.sample_windows import GATE, T0, S, window_at
 
 from kilocam.core import format_time
 from kilocam.events import DisabledClassLog

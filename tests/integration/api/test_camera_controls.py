@@ -11,7 +11,7 @@ from tests.fakes.whole_api import ok, refused_field
 from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
 
-from kilocam.api import talk_websocket
+from kilocam.api.routes import talk_websocket
 
 pytestmark = pytest.mark.asyncio
 GATE = "/v1/cameras/gate"

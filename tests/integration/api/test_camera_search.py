@@ -7,7 +7,7 @@ from tests.fakes.whole_api import ok, refused_field
 
 from kilocam.fleet import AddressCipher
 from kilocam.media import PatternSpec
-from kilocam.roles import camera_probe
+from kilocam.roles.api import camera_probe
 from kilocam.rtsp import Credentials
 from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
 from kilocam.simulate.onvif.fleet import serve_devices, with_sub_streams

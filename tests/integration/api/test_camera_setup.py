@@ -3,13 +3,13 @@
 from types import SimpleNamespace
 
 import pytest
+from bench.harness.sample_windows import window_at
 from tests.fakes.whole_api import GATE, YARD, ok, refused_field
-from tests.integration.events.sample_windows import window_at
 
 from kilocam.core import now_us
 from kilocam.events import BackfillRequestStore, DisabledClassLog
 from kilocam.fleet import AddressCipher, CameraInput
-from kilocam.roles.camera_analysis import CameraAnalysisSettings
+from kilocam.roles.analyst.camera_settings import CameraAnalysisSettings
 
 pytestmark = pytest.mark.asyncio
 LIST = (

@@ -7,14 +7,14 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
+from bench.harness.postgres import Installation
 from starlette.requests import HTTPConnection
-from tests.fakes.postgres import Installation
 from tests.integration.api.conftest import GatewayFixture, Stored, open_gateway
 
 from kilocam.api import RateLimit
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.core import CameraKey, format_time
-from kilocam.core.reported_status import ReportedCameraStatus
+from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.fleet import SYSTEM, Role, Unauthenticated
 
 pytestmark = pytest.mark.asyncio

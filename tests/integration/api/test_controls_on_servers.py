@@ -8,7 +8,7 @@ from tests.fakes.whole_api import ok
 from tests.integration.api.test_several_servers import pair  # noqa: F401 - a fixture
 from websockets.asyncio.client import connect
 
-from kilocam.api import talk_websocket
+from kilocam.api.routes import talk_websocket
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.full]
 GATE = "/v1/cameras/gate"

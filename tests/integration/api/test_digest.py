@@ -9,9 +9,10 @@ from pathlib import Path
 import httpx
 import pytest
 import pytest_asyncio
+from bench.harness.clock import FakeClock
+from bench.harness.postgres import Installation, PostgresServer
+from bench.harness.sample_windows import GATE, VERSION, S
 from fastapi import FastAPI
-from tests.fakes.clock import FakeClock
-from tests.fakes.postgres import Installation, PostgresServer
 from tests.fakes.sql_injection import run_as_admin
 from tests.integration.events.camera_days import (
     BERLIN,
@@ -22,8 +23,8 @@ from tests.integration.events.camera_days import (
     site_time_us,
     week_before,
 )
-from tests.integration.events.sample_windows import GATE, VERSION, S
 
+from kilocam.accounts.sessions import SessionManager
 from kilocam.api import CameraLookup, Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
@@ -32,8 +33,8 @@ from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time
 from kilocam.events import DigestService, WindowWriter
-from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role, SessionManager
-from kilocam.roles.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role
+from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
 NEXT = DAY + timedelta(days=1)

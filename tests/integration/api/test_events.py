@@ -13,10 +13,8 @@ import httpx
 import pytest
 import pytest_asyncio
 import uvicorn
-from fastapi import FastAPI
-from tests.fakes.postgres import Installation, PostgresServer
-from tests.fakes.sql_injection import run_as_admin
-from tests.integration.events.sample_windows import (
+from bench.harness.postgres import Installation, PostgresServer
+from bench.harness.sample_windows import (
     GATE,
     T0,
     VERSION,
@@ -26,16 +24,17 @@ from tests.integration.events.sample_windows import (
     make_skipped_window,
     window_at,
 )
+from fastapi import FastAPI
+from tests.fakes.sql_injection import run_as_admin
 from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
 
 from kilocam import events
+from kilocam.accounts.sessions import SessionManager
 from kilocam.analysis import ObjectEmbedding, SkipReason, StageCount, TimedBox
 from kilocam.api import CameraLookup, Catalogue, RateLimit
-from kilocam.api.alert_notifications import AlertStreamRoute
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.event_stream import EventStreamRoutes
 from kilocam.api.operations.analysis_stats import AnalysisOperations
 from kilocam.api.operations.events import EVENT_PROBLEMS, EventOperations
 from kilocam.api.operations.saved_searches import SavedSearchOperations
@@ -46,6 +45,8 @@ from kilocam.api.operations.similarity import (
 )
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
+from kilocam.api.routes.alert_stream import AlertStreamRoute
+from kilocam.api.routes.event_stream import EventStreamRoutes
 from kilocam.core import CameraKey, format_time
 from kilocam.events import (
     BackfillRequestStore,
@@ -57,9 +58,9 @@ from kilocam.events import (
     SimilarityIndex,
     WindowWriter,
 )
-from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role, SessionManager
+from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role
 from kilocam.fleet.rules import CameraRuleStore
-from kilocam.roles.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
 SPAN = "from=2026-11-24T12:00:01Z&to=2026-11-24T12:00:00Z"

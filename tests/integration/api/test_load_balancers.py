@@ -11,9 +11,9 @@ from pathlib import Path
 import httpx
 import pytest
 import uvicorn
+from bench.harness.clock import FakeClock
+from bench.harness.load_balancer import load_balancer
 from starlette.responses import StreamingResponse
-from tests.fakes.clock import FakeClock
-from tests.fakes.load_balancer import load_balancer
 from tests.integration.api import test_proxies
 from tests.integration.api.conftest import GatewayFixture
 from websockets.asyncio.client import connect

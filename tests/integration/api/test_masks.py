@@ -22,7 +22,7 @@ from kilocam.api import mask_access
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.api.mask_access import FRESH_S, MaskAccess
 from kilocam.core import CameraKey
-from kilocam.core.rules import Redactions
+from kilocam.core.types.camera_rules import Redactions
 from kilocam.fleet import Role
 from kilocam.media import Pixels, read_frame_number
 

@@ -15,25 +15,19 @@ import httpx
 import httpx2
 import pytest
 import pytest_asyncio
+from bench.harness.footage import FootageSpec, Outage, store_footage
+from bench.harness.postgres import Installation, PostgresServer
+from bench.harness.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
 from fastapi import FastAPI
 from mcp import Client, MCPError
 from mcp.client.streamable_http import streamable_http_client
 from mcp.types import BlobResourceContents, ImageContent, ResourceLink, TextContent
 from PIL import Image
-from tests.fakes.footage import FootageSpec, Outage, store_footage
-from tests.fakes.postgres import Installation, PostgresServer
 from tests.integration.api.conftest import FakeCameraStatuses, Replay
 from tests.integration.api.test_events import served
-from tests.integration.events.sample_windows import (
-    GATE,
-    T0,
-    VERSION,
-    S,
-    make_contribution,
-    make_result,
-)
 
 from kilocam.accounts import UserDirectory
+from kilocam.accounts.sessions import SessionManager
 from kilocam.api import CameraLookup, Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
@@ -46,12 +40,12 @@ from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time
 from kilocam.events import ChangeFeed, EventQueries, WindowWriter
-from kilocam.fleet import CameraInput, Fleet, Keyring, KeyUse, Role, SessionManager
+from kilocam.fleet import CameraInput, Fleet, Keyring, KeyUse, Role
 from kilocam.ingest.tenant_networks import TenantNetworks
+from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.media import read_frame_number
 from kilocam.playback import MediaUrlKeys, Playback
 from kilocam.record import Archive
-from kilocam.roles.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
 VAULT = CameraKey("other", "vault")

@@ -8,11 +8,12 @@ from typing import Any
 import httpx
 import pytest
 import pytest_asyncio
+from bench.harness.postgres import Installation, PostgresServer
+from bench.harness.sample_windows import T0, VERSION, S, make_result
 from fastapi import FastAPI
-from tests.fakes.postgres import Installation, PostgresServer
 from tests.integration.events.rules.test_hits import HALL, LINE, at, walk
-from tests.integration.events.sample_windows import T0, VERSION, S, make_result
 
+from kilocam.accounts.sessions import SessionManager
 from kilocam.api import CameraLookup, Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
@@ -22,17 +23,9 @@ from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time
 from kilocam.events import ChangeFeed, EventQueries, RuleHitStore, WindowWriter
-from kilocam.fleet import (
-    CameraInput,
-    Fleet,
-    Keyring,
-    Principal,
-    Role,
-    SessionManager,
-    load_camera_rules,
-)
+from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role, load_camera_rules
 from kilocam.fleet.rules import find_cameras_with_rules
-from kilocam.roles.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
 RULES = "/v1/cameras/gate/rules"

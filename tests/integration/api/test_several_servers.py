@@ -10,9 +10,9 @@ from uuid import uuid4
 import httpx
 import pytest
 import pytest_asyncio
+from bench.harness.nats import Server
+from bench.harness.postgres import Installation as Database
 from prometheus_client import CollectorRegistry
-from tests.fakes.nats import Server
-from tests.fakes.postgres import Installation as Database
 from tests.fakes.whole_api import PASSWORD, SPAN, WholeApi, ok, store_ten_seconds
 
 from kilocam.api import RateLimit
@@ -23,14 +23,14 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.metrics import Metrics
 from kilocam.core.settings import Settings
 from kilocam.fleet import SYSTEM, Principal, Role
+from kilocam.installation.first_token import create_first_token
+from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.shared_models import share_models
 from kilocam.notifications import Inbox
 from kilocam.playback import NoSuchSession
-from kilocam.roles.api_application import build_application
-from kilocam.roles.api_shared_state import SharedApiState
-from kilocam.roles.api_stores import open_stores
-from kilocam.roles.first_token import create_first_token
-from kilocam.roles.installation import ROOMS, Installation
-from kilocam.roles.shared_models import share_models
+from kilocam.roles.api.application import build_application
+from kilocam.roles.api.shared_state import SharedApiState
+from kilocam.roles.api.stores import open_stores
 
 pytestmark = pytest.mark.asyncio
 VIEWER = Principal(tenant="default", role=Role.VIEWER, subject="link/viewer")
@@ -91,8 +91,8 @@ async def pair(postgres, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     # On a busy machine a server must not give up on the other one.
     monkeypatch.setattr("kilocam.bus.peers._ANSWER_S", 30)
     monkeypatch.setattr("kilocam.bus.peers._GONE_US", 60_000_000)
-    monkeypatch.setattr("kilocam.roles.shared_revocations._CLAIM_S", 30)
-    monkeypatch.setattr("kilocam.roles.api_shared_state._START_S", 60)
+    monkeypatch.setattr("kilocam.roles.api.shared_revocations._CLAIM_S", 30)
+    monkeypatch.setattr("kilocam.roles.api.shared_state._START_S", 60)
     database, nats = Database(postgres, ROOMS), Server(tmp_path)
     await database.prepare(partitions=True)
     await asyncio.to_thread(nats.start)

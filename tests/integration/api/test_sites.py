@@ -9,10 +9,11 @@ from uuid import uuid4
 import httpx
 import pytest
 import pytest_asyncio
+from bench.harness.postgres import Installation, PostgresServer
 from fastapi import FastAPI
-from tests.fakes.postgres import Installation, PostgresServer
 
 from kilocam.accounts import UserDirectory
+from kilocam.accounts.sessions import SessionManager
 from kilocam.api import Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
@@ -21,20 +22,12 @@ from kilocam.api.operations.sites import SiteCameraStatuses, SiteOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time, make_timed_id, now_us
-from kilocam.core.reported_status import ReportedCameraStatus
+from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import Event, EventFilter, EventQueries, SiteEventStore
-from kilocam.fleet import (
-    CameraInput,
-    Fleet,
-    Keyring,
-    Role,
-    SessionManager,
-    SiteCameras,
-    load_camera_rules,
-)
+from kilocam.fleet import CameraInput, Fleet, Keyring, Role, SiteCameras, load_camera_rules
 from kilocam.ingest.tenant_networks import TenantNetworks
+from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.record import FootageImporter, prepare_paths
-from kilocam.roles.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

@@ -17,8 +17,8 @@ from kilocam.cli.stream_table import stream_lines
 from kilocam.core import CameraKey, format_time
 from kilocam.fleet import Principal, Role
 from kilocam.ingest import CameraState, CameraStatus
-from kilocam.roles.camera_status_writer import CameraStatusWriter
-from kilocam.roles.recorded_cameras import SubStreamStatus
+from kilocam.roles.recorder.camera_status_writer import CameraStatusWriter
+from kilocam.roles.recorder.recorded_cameras import SubStreamStatus
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

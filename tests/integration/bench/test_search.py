@@ -4,7 +4,7 @@ import json
 from dataclasses import replace
 
 import pytest
-from tests.fakes.postgres import open_directory
+from bench.harness.postgres import open_directory
 
 from kilocam.bench.record import BenchError
 from kilocam.bench.search.measure import measure_search

@@ -1,4 +1,4 @@
-"""The bus on a real NATS server (`tests.fakes.nats`)."""
+"""The bus on a real NATS server (`bench.harness.nats`)."""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping
@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 import uvloop
-from tests.fakes.nats import Server
+from bench.harness.nats import Server
 
 from kilocam.bus import Bus, BusTarget, Schema
 

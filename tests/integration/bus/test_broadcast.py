@@ -3,17 +3,17 @@
 import asyncio
 
 import pytest
-from tests.fakes.clock import FakeClock
-from tests.fakes.nats import Server
+from bench.harness.clock import FakeClock
+from bench.harness.nats import Server
 from tests.integration.bus.conftest import connected, until
 
-from kilocam.core.device_reports import DeviceReport, DeviceReports
-from kilocam.roles.device_report_exchange import DeviceReportSender, receive_device_reports
+from kilocam.core.types.device_reports import DeviceReport, DeviceReports
+from kilocam.installation.device_report_exchange import DeviceReportSender, receive_device_reports
 
 
 @pytest.mark.asyncio
 async def test_reports_reach_a_listener_that_starts_later(server: Server, monkeypatch) -> None:
-    monkeypatch.setattr("kilocam.roles.device_report_exchange.REPORT_EVERY_S", 0.1)
+    monkeypatch.setattr("kilocam.installation.device_report_exchange.REPORT_EVERY_S", 0.1)
     sent = [DeviceReport(tenant="t", camera=f"c{n}", spans=((1, 2),)) for n in range(150)]
     sender, received = DeviceReportSender(), DeviceReports(FakeClock())
     for report in sent:

@@ -8,9 +8,9 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from bench.harness.nats import Server
 from nats.aio.client import Client
 from nats.js.api import StreamConfig
-from tests.fakes.nats import Server
 
 from kilocam.bus import (
     EVENTS_STREAM,

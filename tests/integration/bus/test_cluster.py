@@ -6,7 +6,7 @@ from pathlib import Path
 
 import nats
 import pytest
-from tests.fakes.nats import NatsCluster
+from bench.harness.nats import NatsCluster
 from tests.integration.bus.conftest import NOTES, Note
 
 from kilocam.bus import EVENTS_STREAM, Bus, BusError, BusTarget

@@ -11,7 +11,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 import pytest
-from tests.fakes.nats import Server
+from bench.harness.nats import Server
 
 from kilocam.bus import Bus, LeaseGranted, LeaseReturnRequested, LeaseRevoked
 

@@ -4,8 +4,8 @@ import asyncio
 from contextlib import asynccontextmanager
 
 import pytest
-from tests.fakes.clock import FakeClock
-from tests.fakes.nats import Server
+from bench.harness.clock import FakeClock
+from bench.harness.nats import Server
 from tests.integration.bus.conftest import connected, until
 
 pytestmark = pytest.mark.asyncio

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import asyncpg
 import pytest
-from tests.fakes.postgres import open_directory
+from bench.harness.postgres import open_directory
 
 from kilocam.cli.backup import copy_footage, make_backup, read_backup, restore_backup
 from kilocam.core import ConfigError
@@ -18,7 +18,7 @@ from kilocam.core.settings import DatabaseSettings, Settings
 from kilocam.database import ADMIN
 from kilocam.engines.postgres_backup import running_database
 from kilocam.fleet import AddressCipher
-from kilocam.roles.installation import Installation
+from kilocam.installation.installation import Installation
 from kilocam.supervisor.status import DataLock
 
 

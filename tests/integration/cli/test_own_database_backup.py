@@ -13,8 +13,8 @@ from types import SimpleNamespace
 import asyncpg
 import pytest
 import pytest_asyncio
+from bench.harness.postgres import PostgresServer, running_postgres
 from click.testing import CliRunner
-from tests.fakes.postgres import PostgresServer, running_postgres
 
 from kilocam.cli.main import cli
 from kilocam.core import now_us
@@ -31,7 +31,7 @@ from kilocam.database import (
     socket_url,
 )
 from kilocam.fleet import CameraInput, Fleet
-from kilocam.roles.installation import ROOMS, Installation
+from kilocam.installation.installation import ROOMS, Installation
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 ROWS = r"""

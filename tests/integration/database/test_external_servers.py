@@ -5,9 +5,9 @@ from typing import Any
 
 import asyncpg
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
+from bench.harness.postgres import SECRETS, Installation, PostgresServer
 from tests.fakes.pooler import pooler
-from tests.fakes.postgres import SECRETS, Installation, PostgresServer
 from typing_extensions import override
 
 from kilocam.database import ADMIN, DatabaseUnavailable, LongTransactionCheck, bootstrap

@@ -4,7 +4,7 @@ import asyncio
 
 import asyncpg
 import pytest
-from tests.fakes.postgres import SECRETS, Installation, PostgresServer, running_postgres
+from bench.harness.postgres import SECRETS, Installation, PostgresServer, running_postgres
 from tests.fakes.sql_injection import run_as_admin
 
 from kilocam.database import (

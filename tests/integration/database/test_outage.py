@@ -6,7 +6,7 @@ from contextlib import suppress
 
 import pytest
 import pytest_asyncio
-from tests.fakes.postgres import Installation, PostgresServer, open_directory, running_postgres
+from bench.harness.postgres import Installation, PostgresServer, open_directory, running_postgres
 from tests.fakes.sql_injection import run_as_admin
 
 from kilocam.database import (

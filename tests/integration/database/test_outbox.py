@@ -7,7 +7,7 @@ from contextlib import suppress
 
 import pytest
 import pytest_asyncio
-from tests.fakes.postgres import Installation, running_postgres
+from bench.harness.postgres import Installation, running_postgres
 
 from kilocam.database import DatabaseUnavailable, Outbox, OutboxMessage, PoolLimits, TenantDatabase
 

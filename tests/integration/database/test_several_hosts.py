@@ -8,7 +8,7 @@ from urllib.parse import quote
 import asyncpg
 import pytest
 import pytest_asyncio
-from tests.fakes.postgres import SECRETS, Installation, PostgresServer, running_postgres
+from bench.harness.postgres import SECRETS, Installation, PostgresServer, running_postgres
 
 from kilocam.database import (
     ADMIN,

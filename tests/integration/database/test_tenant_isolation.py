@@ -4,7 +4,7 @@ import time
 
 import asyncpg
 import pytest
-from tests.fakes.postgres import SECRETS, Installation
+from bench.harness.postgres import SECRETS, Installation
 from tests.fakes.sql_injection import (
     ATTACKER,
     VICTIM,

@@ -1,7 +1,7 @@
 """Arrays that are passed as text arrive unchanged."""
 
 import pytest
-from tests.fakes.postgres import Installation
+from bench.harness.postgres import Installation
 
 from kilocam.database import integer_array, text_array
 

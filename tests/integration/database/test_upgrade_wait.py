@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import asyncpg
 import pytest
-from tests.fakes.clock import FakeClock
-from tests.fakes.postgres import PATIENT, ROOMS, SECRETS
+from bench.harness.clock import FakeClock
+from bench.harness.postgres import PATIENT, ROOMS, SECRETS
 
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
@@ -17,7 +17,7 @@ from kilocam.database import (
     TenantDatabase,
     last_migrations,
 )
-from kilocam.roles.installation import Installation
+from kilocam.installation.installation import Installation
 
 pytestmark = pytest.mark.asyncio
 UNDO = """

@@ -10,8 +10,7 @@ from functools import cache
 
 import pytest
 import yaml
-from kubernetes_validate import validate
-from tests.fakes.helm_chart import (
+from bench.harness.helm_chart import (
     CHART,
     DEPLOY,
     ChartRefused,
@@ -20,6 +19,7 @@ from tests.fakes.helm_chart import (
     rendered_secrets,
     workloads,
 )
+from kubernetes_validate import validate
 
 from kilocam import __version__
 from kilocam.cli.commands.up import parse_roles, up
@@ -27,7 +27,7 @@ from kilocam.cli.settings_check import check_settings
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.fleet import Keyring, KeyUse
-from kilocam.roles.installation import Installation
+from kilocam.installation.installation import Installation
 
 MANUAL = (DEPLOY.parent / "docs/how-to/kubernetes.md").read_text()
 CUSTOM_KINDS = {"ScaledObject", "ServiceMonitor", "PrometheusRule"}

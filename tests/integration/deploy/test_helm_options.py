@@ -3,8 +3,8 @@
 import subprocess
 
 import pytest
+from bench.harness.helm_chart import CHART, ChartRefused, render, workloads
 from kubernetes_validate import validate
-from tests.fakes.helm_chart import CHART, ChartRefused, render, workloads
 
 
 def test_extra_variable_replaces_that_of_the_chart():

@@ -14,8 +14,8 @@ from pathlib import Path
 import nats
 import nats.errors
 import pytest
+from bench.harness.small_disk import filled, small_disk
 from nats.js import JetStreamContext
-from tests.fakes.small_disk import filled, small_disk
 
 from kilocam.core import KilocamError
 from kilocam.engines.nats import NatsEngine, find_server

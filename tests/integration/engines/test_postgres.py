@@ -10,7 +10,7 @@ from pathlib import Path
 
 import asyncpg
 import pytest
-from tests.fakes.postgres import SECRETS, PostgresServer, open_directory
+from bench.harness.postgres import SECRETS, PostgresServer, open_directory
 
 from kilocam.core import ConfigError
 from kilocam.database import ADMIN, DatabaseUnavailable, socket_url

@@ -5,7 +5,7 @@ from datetime import date, datetime, time, timedelta
 from itertools import count
 from zoneinfo import ZoneInfo
 
-from tests.integration.events.sample_windows import VERSION, S
+from bench.harness.sample_windows import VERSION, S
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
 from kilocam.bus import StreamPosition

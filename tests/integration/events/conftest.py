@@ -4,12 +4,12 @@ from collections.abc import AsyncIterator
 from dataclasses import dataclass
 
 import pytest_asyncio
-from tests.fakes.postgres import Installation, PostgresServer
-from tests.integration.events.sample_windows import VERSION
+from bench.harness.postgres import Installation, PostgresServer
+from bench.harness.sample_windows import VERSION
 
 from kilocam.database import ControlDatabase, TenantDatabase
 from kilocam.events import EventQueries, WindowWriter, continue_change_numbers
-from kilocam.roles.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 ROOMS = (FLEET_MIGRATIONS, EVENTS_MIGRATIONS)
 

@@ -4,8 +4,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 import pytest
+from bench.harness.sample_windows import NOW_US, S, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import NOW_US, S, make_contribution, make_result
 
 from kilocam.database import StatementTimeout
 from kilocam.events import EventFilter, create_partitions, drop_partitions

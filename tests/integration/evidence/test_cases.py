@@ -8,8 +8,8 @@ import zipfile
 
 import av
 import pytest
-from tests.fakes.clock import FakeClock
-from tests.fakes.small_disk import filled, small_disk
+from bench.harness.clock import FakeClock
+from bench.harness.small_disk import filled, small_disk
 from tests.fakes.whole_api import PASSWORD, SPAN, ok, refused_field, whole_api
 
 from kilocam.core import SystemClock, now_us, parse_time

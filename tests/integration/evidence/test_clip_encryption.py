@@ -15,9 +15,9 @@ from kilocam.evidence.cases import KeptClip
 from kilocam.evidence.clip_copies import ClipCopies
 from kilocam.evidence.clip_stores import BucketClips
 from kilocam.fleet import KeyFolder
+from kilocam.installation.installation import Installation
 from kilocam.object_store import Bucket
-from kilocam.roles.erased_tenants import delete_kept_clips
-from kilocam.roles.installation import Installation
+from kilocam.roles.control.erased_tenants import delete_kept_clips
 
 pytestmark = pytest.mark.asyncio
 PART = 256 << 10

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
-from tests.fakes.postgres import Installation
+from bench.harness.postgres import Installation
 
 from kilocam.database import ControlDatabase, TenantDatabase
 from kilocam.fleet import Fleet, FleetControl, Keyring

@@ -19,8 +19,8 @@ from kilocam.fleet import (
     Unauthenticated,
 )
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.fleet.key_exchange import KeyExchange
-from kilocam.fleet.retention_rules import RetentionRuleReader, default_rule
+from kilocam.fleet.keys.key_exchange import KeyExchange
+from kilocam.retention.rule_store import RetentionRuleReader, default_rule
 
 pytestmark = pytest.mark.asyncio
 DOOR = CameraInput(id="door", url="rtsp://10.0.0.1/door")

@@ -4,13 +4,13 @@ import asyncio
 import time
 
 import pytest
-from tests.fakes.postgres import Installation
+from bench.harness.postgres import Installation
 
 from kilocam.database import BATCH_BLOBS, BATCH_ROWS, SchemaLocation
 from kilocam.events import EventQueries, SavedSearchStore
 from kilocam.evidence.clip_stores import DatabaseClips
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.roles.installation import ROOMS
+from kilocam.installation.installation import ROOMS
 
 pytestmark = pytest.mark.asyncio
 WATCH = """

@@ -3,7 +3,7 @@
 import pytest
 from tests.integration.fleet.conftest import FleetFixture
 
-from kilocam.core.rules import parse_rule
+from kilocam.core.types.camera_rules import parse_rule
 from kilocam.fleet import (
     CameraInput,
     FleetConflict,

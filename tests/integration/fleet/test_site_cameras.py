@@ -14,7 +14,7 @@ from kilocam.api.operations.sites import (
     SiteOperations,
     SiteReport,
 )
-from kilocam.core.rules import Redactions
+from kilocam.core.types.camera_rules import Redactions
 from kilocam.database import TenantDatabase
 from kilocam.fleet import CameraRuleStore, Principal, Role, SiteCameras, StoredRule
 

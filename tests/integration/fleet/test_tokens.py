@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 import pytest
-from tests.fakes.postgres import SECRETS, Installation, running_postgres
+from bench.harness.postgres import SECRETS, Installation, running_postgres
 from tests.integration.fleet.conftest import FleetFixture
 from typing_extensions import override
 

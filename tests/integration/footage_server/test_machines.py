@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.pieces import GATE, START_US, YARD, piece, session, stretch
 
 from kilocam.core import CameraKey, Gap, GapCause, Piece, Span
@@ -24,9 +24,9 @@ from kilocam.footage_server.network import (
     frames,
 )
 from kilocam.footage_server.network.footage_map import FootageMap
+from kilocam.installation.camera_status_reader import CameraStatusReader
 from kilocam.record import Archive, FootageAway, LogOptions, LogWriter
 from kilocam.record.read.local_files import LocalFiles
-from kilocam.roles.camera_status_reader import CameraStatusReader
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

@@ -12,8 +12,8 @@ from tests.integration.footage_server.test_machines import END_US, Machines, unt
 from kilocam.core import CameraKey
 from kilocam.fleet import FleetConflict
 from kilocam.fleet.site_cameras import SiteCameraNames
+from kilocam.installation.site_uploads import UploadForwarder, UploadReceiver
 from kilocam.record import Archive, FootageImporter, FormatError
-from kilocam.roles.site_uploads import UploadForwarder, UploadReceiver
 
 pytestmark = pytest.mark.asyncio
 NAMES = SiteCameraNames("default", "shop", ())

@@ -22,8 +22,8 @@ from kilocam.ingest import (
     probe,
 )
 from kilocam.ingest.connect import ADDRESS_S
-from kilocam.ingest.dns import Address, DnsResolver
 from kilocam.ingest.rtsp_session import MEDIA_SILENCE_US
+from kilocam.ingest.transport.dns import Address, DnsResolver
 from kilocam.rtsp import frame
 
 

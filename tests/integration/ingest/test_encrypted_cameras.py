@@ -19,7 +19,7 @@ from tests.integration.ingest.test_transports import (
     url_of,
 )
 
-from kilocam.core.camera_options import Transport
+from kilocam.core.types.camera_options import Transport
 from kilocam.ingest import CertificatePins, ConnectFailed, TcpDialler, connect, connect_camera
 from kilocam.media import GStreamerPipelines
 from kilocam.rtsp import AccessUnitReader

@@ -38,9 +38,9 @@ from kilocam.ingest import (
     connect_camera,
 )
 from kilocam.ingest.gstreamer_source import gstreamer_pipeline_for
+from kilocam.installation.camera_status_reader import CameraStatusReader
 from kilocam.media import GStreamerPipelines, decode_pictures, open_media
-from kilocam.roles.camera_status_reader import CameraStatusReader
-from kilocam.roles.camera_status_writer import CameraStatusWriter
+from kilocam.roles.recorder.camera_status_writer import CameraStatusWriter
 from kilocam.rtsp import AccessUnit, AccessUnitReader, Credentials, UnitKind
 from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
 

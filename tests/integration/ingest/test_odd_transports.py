@@ -14,10 +14,10 @@ from tests.unit.rtsp.conftest import ANSWERS, SDP
 
 from kilocam.core import GapCause
 from kilocam.ingest import ConnectFailed, TcpDialler, TransportChoice, connect
-from kilocam.ingest.links import receive
-from kilocam.ingest.srtp_link import MAX_REJECTED, SrtpLink
-from kilocam.ingest.tunnels import HttpTunnel
-from kilocam.ingest.udp import MIN_INTERVAL_US, UdpLink, UdpPorts
+from kilocam.ingest.transport.links import receive
+from kilocam.ingest.transport.srtp_link import MAX_REJECTED, SrtpLink
+from kilocam.ingest.transport.tunnels import HttpTunnel
+from kilocam.ingest.transport.udp import MIN_INTERVAL_US, UdpLink, UdpPorts
 from kilocam.rtsp import SrtpChannels, SrtpCipher, SrtpKey, frame
 
 OLD_LIVE555 = SDP.replace("m=", "a=tool:LIVE555 Streaming Media v2013.04.08\r\nm=", 1)

@@ -14,14 +14,14 @@ from kilocam.core import CameraKey, SystemClock
 from kilocam.core.network_rule import AddressClosed
 from kilocam.fleet import AddressCipher, Keyring
 from kilocam.ingest import CameraState, ConnectFailed, ConnectionManager, TcpDialler
-from kilocam.ingest.dns import DnsResolver
 from kilocam.ingest.gstreamer_source import connect_camera
 from kilocam.ingest.tenant_networks import TenantNetworks
+from kilocam.ingest.transport.dns import DnsResolver
+from kilocam.installation.assignment_file import AssignedCamera, read_assignment, write_assignment
+from kilocam.installation.local_assignments import recorded_elsewhere
 from kilocam.media import GStreamerPipelines
 from kilocam.onvif import OnvifDevice, OnvifError
-from kilocam.roles.local_assignments import recorded_elsewhere
-from kilocam.roles.recorded_cameras import RecordedCameras
-from kilocam.roles.recorder_assignment import AssignedCamera, read_assignment, write_assignment
+from kilocam.roles.recorder.recorded_cameras import RecordedCameras
 
 pytestmark = pytest.mark.asyncio
 OPEN, CLOSED = "127.0.0.2", "127.0.0.1"

@@ -8,7 +8,7 @@ from pathlib import Path
 from random import Random
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.codec_footage import samples_in, store
 from tests.fakes.encoded_footage import T0
 from tests.fakes.memory_sink import MemoryPieceSink
@@ -18,10 +18,10 @@ from tests.integration.playback.test_h265 import KEYS, shown
 from kilocam.core import CameraKey, CameraSession, GapCause, PieceFlag, SystemClock
 from kilocam.ingest import CameraSpec, ConnectFailed, ConnectionManager, TcpDialler
 from kilocam.ingest.any_camera import open_camera, start_session
-from kilocam.ingest.certificate_pins import CertificatePins
 from kilocam.ingest.media_clock import ArrivalClock
 from kilocam.ingest.probe import probe
 from kilocam.ingest.snapshot_address import parse_snapshot_address
+from kilocam.ingest.transport.certificate_pins import CertificatePins
 from kilocam.playback import Playback
 from kilocam.simulate.transports import self_signed_certificate
 

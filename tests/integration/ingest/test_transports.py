@@ -14,7 +14,7 @@ from bench.udp_loss import compare_session
 from tests.fakes.memory_sink import MemoryPieceSink
 
 from kilocam.core import GapCause, SystemClock
-from kilocam.core.camera_options import Transport
+from kilocam.core.types.camera_options import Transport
 from kilocam.ingest import (
     CameraSpec,
     CameraState,

@@ -4,7 +4,7 @@ import asyncio
 import json
 
 import pytest
-from tests.fakes import postgres as fakes
+from bench.harness import postgres as fakes
 from tests.fakes.whole_api import WholeApi, ok
 
 from kilocam.core.settings import CameraSettings

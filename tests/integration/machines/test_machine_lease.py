@@ -4,8 +4,8 @@ import asyncio
 from contextlib import asynccontextmanager
 
 import pytest
+from bench.harness.nats import Server
 from tests.fakes.machines import KEYS, report
-from tests.fakes.nats import Server
 
 from kilocam.bus import Bus
 from kilocam.core import SystemClock

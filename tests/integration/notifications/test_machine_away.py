@@ -4,13 +4,13 @@ from dataclasses import replace
 from datetime import UTC
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.whole_api import ok
 
 from kilocam.core import now_us
 from kilocam.machines import MachineState, MachineStates
 from kilocam.notifications.message import compose_message
-from kilocam.roles.machine_admin import MachineAdmin
+from kilocam.roles.api.machine_admin import MachineAdmin
 
 pytestmark = pytest.mark.asyncio
 

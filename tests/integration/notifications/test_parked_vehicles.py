@@ -4,8 +4,8 @@ import asyncio
 from dataclasses import replace
 
 import pytest
+from bench.harness.sample_windows import VERSION, make_contribution, make_result
 from tests.fakes.whole_api import GATE, T0, YARD, S, ok
-from tests.integration.events.sample_windows import VERSION, make_contribution, make_result
 from tests.integration.notifications.test_service import inbox, put_rule
 
 from kilocam.core import now_us

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.whole_api import T0, S, ok, refused_field
 from tests.integration.notifications.test_service import inbox, put_rule
 

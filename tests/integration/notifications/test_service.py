@@ -6,7 +6,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import GATE, T0, YARD, S, ok, refused_field
 

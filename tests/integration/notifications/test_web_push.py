@@ -4,7 +4,7 @@ import logging
 
 import jwt
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import ok
 from tests.integration.notifications.test_service import inbox, put_rule

@@ -4,10 +4,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
+from bench.harness.s3 import S3Server
+from bench.harness.s3_proxy import S3Proxy, s3_proxy
 from tests.fakes.pieces import START_US
-from tests.fakes.s3 import S3Server
-from tests.fakes.s3_proxy import S3Proxy, s3_proxy
 from tests.fakes.stored_site import CopyingMachine
 
 from kilocam.core.settings import StorageSettings

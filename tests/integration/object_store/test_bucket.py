@@ -4,8 +4,8 @@ import os
 import socket
 
 import pytest
-from tests.fakes.s3 import S3Server
-from tests.fakes.s3_proxy import S3Proxy
+from bench.harness.s3 import S3Server
+from bench.harness.s3_proxy import S3Proxy
 
 from kilocam.cli.doctor_store import examine_store
 from kilocam.core.settings import StorageSettings

@@ -6,9 +6,9 @@ import shutil
 from contextlib import closing
 
 import pytest
+from bench.harness.s3 import S3Server
+from bench.harness.s3_proxy import S3Proxy
 from tests.fakes.pieces import YARD
-from tests.fakes.s3 import S3Server
-from tests.fakes.s3_proxy import S3Proxy
 from tests.fakes.stored_site import CopyingMachine, S, damages, objects, payloads, stored_archive
 
 from kilocam.object_store import Bucket, parts

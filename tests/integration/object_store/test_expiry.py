@@ -5,9 +5,9 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from tests.fakes.footage import T0, FootageSpec, store_footage
+from bench.harness.footage import T0, FootageSpec, store_footage
+from bench.harness.s3_proxy import S3Proxy
 from tests.fakes.pieces import GATE, START_US, YARD
-from tests.fakes.s3_proxy import S3Proxy
 from tests.fakes.stored_site import (
     DAY,
     FOREVER,
@@ -21,7 +21,7 @@ from tests.fakes.stored_site import (
 )
 
 from kilocam.core import Span
-from kilocam.core.retention_rule import RetentionRule
+from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.object_store import Bucket
 from kilocam.object_store.catalogue import writer as catalogue_writer
 from kilocam.record import Archive, EventTimes, RetentionPolicy, Thinner

@@ -6,7 +6,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from tests.fakes.s3_proxy import Answer, Request, S3Proxy, refusal
+from bench.harness.s3_proxy import Answer, Request, S3Proxy, refusal
 from tests.fakes.stored_site import CopyingMachine, damages, objects, payloads, stored_archive
 
 from kilocam.cli.doctor_store import examine_store

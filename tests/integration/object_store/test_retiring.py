@@ -4,7 +4,7 @@ from contextlib import closing
 from unittest.mock import AsyncMock
 
 import pytest
-from bench.recorder_harness import wait_until
+from bench.harness.recorder_harness import wait_until
 from click.testing import CliRunner
 from tests.fakes.machines import KEYS, join, settle, view_of
 from tests.fakes.stored_site import CopyingMachine
@@ -20,7 +20,7 @@ from kilocam.machines import (
 )
 from kilocam.machines.records import MachineOrder
 from kilocam.record import list_names, log_files
-from kilocam.roles.uncopied_files import UncopiedFiles
+from kilocam.roles.machine.uncopied_files import UncopiedFiles
 
 SOME = UncopiedFootage(size=31_000_000, first_us=1, last_us=2, is_being_copied=True)
 SERVER = ["--server", "http://127.0.0.1:1", "--token", "t"]

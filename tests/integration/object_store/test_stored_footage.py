@@ -4,8 +4,8 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from bench.harness.s3_proxy import S3Proxy
 from tests.fakes.pieces import GATE, START_US, YARD
-from tests.fakes.s3_proxy import S3Proxy
 from tests.fakes.stored_site import (
     FOREVER,
     CopyingMachine,

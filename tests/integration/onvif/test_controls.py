@@ -9,7 +9,7 @@ from tests.fakes.onvif_schema import check_answers
 from tests.fakes.ptz_camera import PtzCamera, until
 
 from kilocam.core import CameraKey
-from kilocam.core.camera_options import CameraOptions
+from kilocam.core.types.camera_options import CameraOptions
 from kilocam.fleet import Assignment, FleetUnavailable
 from kilocam.onvif import MediaProfile, OnvifFaultError, OnvifUnsupportedError, ptz_driver
 from kilocam.onvif.controls import CameraControls, own_profiles

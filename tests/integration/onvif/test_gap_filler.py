@@ -8,7 +8,7 @@ from pathlib import Path
 
 import av
 import pytest
-from tests.fakes.card_camera import (
+from bench.harness.card_camera import (
     GATE,
     KEEP_US,
     LOGIN,
@@ -22,9 +22,9 @@ from tests.fakes.footage_keys import record_cipher
 from tests.fakes.onvif_schema import check_answers
 
 from kilocam.core import GapCause, now_us
-from kilocam.core.card_fills import CardLedger, FillState
-from kilocam.core.late_footage import LATE_EPOCH
-from kilocam.core.retention_rule import RetentionRule
+from kilocam.core.types.card_fills import CardLedger, FillState
+from kilocam.core.types.late_footage import LATE_EPOCH
+from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.onvif.card import transfer
 from kilocam.onvif.card.gap_filler import RETRY_US
 from kilocam.playback import FootageCache, FootageRange, export

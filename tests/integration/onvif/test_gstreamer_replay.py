@@ -4,9 +4,9 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from tests.fakes.card_camera import GATE, card_camera
+from bench.harness.card_camera import GATE, card_camera
 
-from kilocam.core.card_fills import FillState
+from kilocam.core.types.card_fills import FillState
 from kilocam.playback import FootageCache, FootageRange, export
 from kilocam.rtsp import AccessUnitReader
 

@@ -7,11 +7,11 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from kilocam.camera_setup.stream_finder import StreamFinder, open_player
 from kilocam.ingest import ConnectFailed
 from kilocam.onvif import OnvifLoginError, connect_device, read_profiles
 from kilocam.onvif.http_post import HttpPoster
 from kilocam.onvif.subscription import LIFETIME_S, PullPoint, SubscriptionBackoff
-from kilocam.roles.stream_finder import StreamFinder, open_player
 from kilocam.simulate.onvif import DeviceProfile, SimulatedDevice
 
 TIME_PARTS = ("Year", "Month", "Day", "Hour", "Minute", "Second")

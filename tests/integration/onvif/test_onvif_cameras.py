@@ -9,17 +9,17 @@ import pytest
 from tests.fakes.onvif_schema import check_answers
 
 from kilocam.core import CameraKey, SystemClock
-from kilocam.core.analysis_results import ResultDeferred, ResultRejected
-from kilocam.core.camera_options import CameraOptions
 from kilocam.core.data_dir import DataDir
-from kilocam.core.reported_events import EventSource, ReportedEvent
-from kilocam.roles.camera_event_writer import CameraEventWriter
-from kilocam.roles.device_report_exchange import DeviceReportSender
-from kilocam.roles.installation import Installation
-from kilocam.roles.local_assignments import recorded_elsewhere
-from kilocam.roles.onvif_cameras import OnvifCameras, OnvifServices
-from kilocam.roles.onvif_demand import OnvifDemand
-from kilocam.roles.recorder_assignment import AssignedCamera, write_assignment
+from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
+from kilocam.core.types.camera_options import CameraOptions
+from kilocam.core.types.reported_events import EventSource, ReportedEvent
+from kilocam.installation.assignment_file import AssignedCamera, write_assignment
+from kilocam.installation.device_report_exchange import DeviceReportSender
+from kilocam.installation.installation import Installation
+from kilocam.installation.local_assignments import recorded_elsewhere
+from kilocam.installation.onvif_demand import OnvifDemand
+from kilocam.roles.onvif.cameras import OnvifCameras, OnvifServices
+from kilocam.roles.onvif.event_writer import CameraEventWriter
 from kilocam.simulate.onvif import DeviceProfile, SimulatedDevice
 
 KEY = CameraKey("default", "gate")

@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 import pytest_asyncio
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.ptz_camera import PtzCamera, decode, pitch_of, tone, until
 
 from kilocam.ingest import CertificatePins, TcpDialler, connect

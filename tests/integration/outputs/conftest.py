@@ -7,15 +7,15 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass
 
 import pytest_asyncio
-from tests.fakes.postgres import Installation, PostgresServer
-from tests.integration.events.sample_windows import VERSION, make_contribution, make_result
+from bench.harness.postgres import Installation, PostgresServer
+from bench.harness.sample_windows import VERSION, make_contribution, make_result
 
 from kilocam.core import CameraKey, SystemClock
 from kilocam.database import TenantDatabase
 from kilocam.events import EventQueries, WindowWriter
+from kilocam.installation.installation import ROOMS
 from kilocam.outputs import Delivery, Output, OutputCursorStore
 from kilocam.outputs.sources import EventChangeSource
-from kilocam.roles.installation import ROOMS
 
 
 @dataclass(frozen=True)

@@ -10,13 +10,14 @@ from fastapi import FastAPI
 from tests.fakes.memory_output import outgoing
 from tests.integration.outputs.conftest import OutputsFixture
 
+from kilocam.accounts.sessions import SessionManager
 from kilocam.api import Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.operations.outputs import OutputOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
-from kilocam.fleet import Fleet, Keyring, Principal, Role, SessionManager
+from kilocam.fleet import Fleet, Keyring, Principal, Role
 from kilocam.outputs import OutputCursorStore, OutputStatusReader
 from kilocam.outputs.cursors import make_dead_letter
 

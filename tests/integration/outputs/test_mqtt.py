@@ -11,7 +11,7 @@ from pathlib import Path
 
 import aiomqtt
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.memory_output import outgoing
 from tests.integration.outputs.conftest import OutputsFixture, caught_up, running, until
 

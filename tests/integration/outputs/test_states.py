@@ -4,7 +4,7 @@ import asyncio
 import socket
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.kafka import Brokers
 from tests.fakes.memory_output import MemoryOutput, MemorySource, away
 from tests.fakes.whole_api import ok
@@ -13,10 +13,10 @@ from tests.integration.outputs.test_mqtt import PASSWORD, Broker
 from kilocam.cli.doctor_outputs import examine_outputs
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings, StreamSettings
+from kilocam.installation.installation import Installation
 from kilocam.outputs import Delivery, OutputCursorStore, OutputStateWriter, OutputUnavailable
 from kilocam.outputs.kafka import KafkaOutput
 from kilocam.outputs.mqtt import MqttOutput
-from kilocam.roles.installation import Installation
 from kilocam.supervisor.status import DataLock, write_status
 
 pytestmark = pytest.mark.asyncio

@@ -9,7 +9,7 @@ from hashlib import sha256
 
 import pytest
 import pytest_asyncio
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.llm_server import Act, ModelServer, answers, hangs_up, keeps_silent, model_server
 from tests.fakes.memory_output import outgoing
 from tests.integration.outputs.conftest import OutputsFixture, caught_up, running, until

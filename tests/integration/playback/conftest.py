@@ -1,5 +1,5 @@
 import pytest
-from tests.fakes.footage import Change, FootageSpec, Loss, Outage
+from bench.harness.footage import Change, FootageSpec, Loss, Outage
 from tests.fakes.playable_log import PlayableLog, store_playable_log
 
 PLAIN = FootageSpec(seconds=24, sound=True)

@@ -2,7 +2,7 @@ from itertools import pairwise
 from pathlib import Path
 
 import pytest
-from tests.fakes.footage import SOUND_CLOCK, FootageSpec
+from bench.harness.footage import SOUND_CLOCK, FootageSpec
 from tests.fakes.playable_log import at, store_playable_log
 
 from kilocam.playback.footage_source import MAX_JITTER_US

@@ -6,7 +6,7 @@ from itertools import count
 from pathlib import Path
 
 import pytest
-from tests.fakes.footage import GATE, T0, FootageSpec, open_log, write_footage
+from bench.harness.footage import GATE, T0, FootageSpec, open_log, write_footage
 
 from kilocam.core import CameraSession, Gap, Piece, PieceFlag
 from kilocam.playback import FootageCache, TimedAccessUnitReader

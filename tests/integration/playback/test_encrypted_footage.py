@@ -5,15 +5,15 @@ from pathlib import Path
 
 import av
 import pytest
-from tests.fakes.clock import FakeClock
-from tests.fakes.event_times import FakeEventTimes
-from tests.fakes.footage import GATE, T0, FootageSpec, write_footage
+from bench.harness.clock import FakeClock
+from bench.harness.event_times import FakeEventTimes
+from bench.harness.footage import GATE, T0, FootageSpec, write_footage
+from bench.harness.sample_windows import T0 as API_START_US
 from tests.fakes.footage_keys import record_cipher
 from tests.fakes.stored_site import DAY, CopyingMachine, S, damages, stored_footage
 from tests.fakes.whole_api import SPAN, whole_api
-from tests.integration.events.sample_windows import T0 as API_START_US
 
-from kilocam.core.retention_rule import RetentionRule
+from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.fleet import KeyFolder
 from kilocam.playback import FootageCache, FootageRange, export
 from kilocam.record import (

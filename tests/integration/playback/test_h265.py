@@ -13,9 +13,9 @@ import pytest
 import pytest_asyncio
 from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
+from bench.harness.footage import open_log
 from tests.fakes.encoded_footage import T0, Recording, encode, record
-from tests.fakes.footage import open_log
 
 from kilocam.api.view_params import ViewParams
 from kilocam.bitstream import split_avcc

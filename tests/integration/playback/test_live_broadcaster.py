@@ -7,7 +7,7 @@ from itertools import pairwise
 from pathlib import Path
 
 import pytest
-from tests.fakes.footage import GATE, FootageSpec
+from bench.harness.footage import GATE, FootageSpec
 from tests.fakes.media_samples import check_decodes, probe_frames, probe_packets
 from tests.fakes.playable_log import PlayableLog, at, store_playable_log
 from tests.fakes.source_buffer import SourceBuffer

@@ -4,7 +4,7 @@ from pathlib import Path
 import av
 import numpy as np
 import pytest
-from tests.fakes.footage import GATE, FootageSpec, Outage, Truth
+from bench.harness.footage import GATE, FootageSpec, Outage, Truth
 from tests.fakes.media_samples import check_decodes, probe_packets
 from tests.fakes.playable_log import PlayableLog, at, store_playable_log
 

@@ -9,7 +9,8 @@ from pathlib import Path
 
 import av
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
+from bench.harness.event_times import FakeEventTimes
 from tests.fakes.codec_footage import (
     FPS,
     TONE_HZ,
@@ -21,7 +22,6 @@ from tests.fakes.codec_footage import (
     write_film,
 )
 from tests.fakes.encoded_footage import T0, Recording
-from tests.fakes.event_times import FakeEventTimes
 from tests.integration.playback.test_h265 import (
     KEYS,
     StoredLiveSource,
@@ -34,7 +34,7 @@ from kilocam.analysis.audio.audio_reader import AudioReader
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.types import has_supported_audio
 from kilocam.bitstream import split_jpeg
-from kilocam.core.retention_rule import RetentionRule
+from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.media import DECODED_AUDIO_RATE, decode_audio_file, open_media, read_frame_number
 from kilocam.playback import FootageCache, FootageRange, LiveInit, Playback, export, masked_view
 from kilocam.record import Archive, RetentionPolicy, Thinner

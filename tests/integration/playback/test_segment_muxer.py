@@ -4,7 +4,7 @@ from itertools import pairwise
 from pathlib import Path
 
 import pytest
-from tests.fakes.footage import GATE, T0, Change, FootageSpec, Loss, open_log, write_footage
+from bench.harness.footage import GATE, T0, Change, FootageSpec, Loss, open_log, write_footage
 from tests.fakes.media_samples import check_decodes, probe_frames, probe_packets
 from tests.fakes.playable_log import PlayableLog, at, store_playable_log
 from tests.fakes.source_buffer import SourceBuffer, boxes

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
-from tests.fakes.footage import GATE, T0, FootageSpec, open_log, write_footage
+from bench.harness.footage import GATE, T0, FootageSpec, open_log, write_footage
 from tests.fakes.media_samples import check_decodes, probe_frames
 from tests.fakes.playable_log import PlayableLog, at
 from tests.integration.playback.test_mp4_files import numbers_in
 
 from kilocam.core import CameraKey, CameraSession, Gap, GapCause, Piece, Span
-from kilocam.core.rules import Redactions
+from kilocam.core.types.camera_rules import Redactions
 from kilocam.playback import (
     Busy,
     ClipFile,

@@ -5,7 +5,7 @@ from itertools import pairwise
 from pathlib import Path
 
 import pytest
-from tests.fakes.footage import GATE, FootageSpec, open_log, write_footage
+from bench.harness.footage import GATE, FootageSpec, open_log, write_footage
 from tests.fakes.other_machine import OtherMachine
 from tests.fakes.playable_log import at
 from tests.integration.playback.test_mp4_files import numbers_in

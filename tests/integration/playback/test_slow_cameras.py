@@ -9,9 +9,9 @@ from pathlib import Path
 
 import av
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
+from bench.harness.event_times import FakeEventTimes
 from tests.fakes.encoded_footage import encode
-from tests.fakes.event_times import FakeEventTimes
 from tests.fakes.footage_keys import record_cipher
 from tests.fakes.stored_site import DAY, CopyingMachine, S, damages, stored_footage
 from tests.unit.ingest.socket_session import WALL_US, SessionOnFakeSocket
@@ -19,7 +19,7 @@ from tests.unit.ingest.socket_session import WALL_US, SessionOnFakeSocket
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.bitstream import split_annex_b
 from kilocam.core import CameraKey, CameraSession, GapCause, Piece, Span
-from kilocam.core.retention_rule import RetentionRule
+from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.media import UNALTERED_VIEW, PatternSpec, draw_pattern, read_frame_number
 from kilocam.playback import (
     FootageCache,

@@ -1,5 +1,5 @@
 import pytest
-from tests.fakes.footage import GATE
+from bench.harness.footage import GATE
 from tests.fakes.playable_log import PlayableLog, at
 
 from kilocam.core import GapCause

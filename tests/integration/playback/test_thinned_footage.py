@@ -7,14 +7,14 @@ from pathlib import Path
 
 import av
 import pytest
+from bench.harness.event_times import FakeEventTimes
+from bench.harness.footage import GATE, T0, FootageSpec, open_log
 from tests.fakes.encoded_footage import encode, record
-from tests.fakes.event_times import FakeEventTimes
-from tests.fakes.footage import GATE, T0, FootageSpec, open_log
 from tests.fakes.playable_log import PlayableLog, store_playable_log
 from tests.integration.playback.test_segment_muxer import groups_of, segments_of, write_group
 
 from kilocam.core import GapCause, Span
-from kilocam.core.retention_rule import RetentionRule
+from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.media import PatternSpec, draw_pattern, read_frame_number
 from kilocam.playback import FootageCache, FootageRange, NoFootage, clip, export, snapshot
 from kilocam.playback.timeline import footage

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import av
 import pytest
-from tests.fakes.footage import FootageSpec, loop_of, open_log, session_of
+from bench.harness.footage import FootageSpec, loop_of, open_log, session_of
 from tests.unit.ingest.rtp_frames import RATE, RtpSender
 from tests.unit.ingest.socket_session import SECOND, WALL_US, SessionOnFakeSocket
 

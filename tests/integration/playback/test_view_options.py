@@ -4,7 +4,7 @@ from pathlib import Path
 
 import av
 import pytest
-from tests.fakes.footage import GATE, FootageSpec
+from bench.harness.footage import GATE, FootageSpec
 from tests.fakes.playable_log import PlayableLog, at, store_playable_log
 from tests.integration.playback.test_mp4_files import numbers_in
 

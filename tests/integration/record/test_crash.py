@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.pieces import GATE, START_US, YARD, session, stretch
 from tests.integration.record.conftest import OpenLog
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.faulty_disk import FaultyDisk
 from tests.fakes.pieces import GATE, START_US, piece, session, stretch
 from tests.integration.record.conftest import OpenLog

@@ -9,7 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from tests.fakes.clock import FakeClock, SteppingClock
+from bench.harness.clock import FakeClock, SteppingClock
 from tests.fakes.faulty_disk import FaultyDisk
 from tests.fakes.pieces import GATE, START_US, piece, session, stretch
 from tests.integration.record.conftest import OpenLog

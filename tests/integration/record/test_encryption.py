@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.footage_keys import record_cipher
 from tests.fakes.pieces import GATE, START_US, piece, session
 from tests.integration.record.conftest import OpenLog
@@ -16,6 +16,8 @@ from kilocam.core import CameraKey, Gap, GapCause, Piece, PieceFlag
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
 from kilocam.fleet import KeyFolder
+from kilocam.installation.archives import open_local_archive
+from kilocam.installation.installation import Installation
 from kilocam.record import (
     NO_KEYS,
     Archive,
@@ -34,8 +36,6 @@ from kilocam.record import (
 from kilocam.record.disk import Disk
 from kilocam.record.file_names import parse_name
 from kilocam.record.maintain.compaction import remove_cameras
-from kilocam.roles.archives import open_local_archive
-from kilocam.roles.installation import Installation
 
 DOOR = CameraKey("acme", "door")
 ALL = (START_US, START_US + 60_000_000)

@@ -5,7 +5,7 @@ import shutil
 from pathlib import Path
 
 import pytest
-from tests.fakes.footage import GATE, FootageSpec, Outage, store_footage
+from bench.harness.footage import GATE, FootageSpec, Outage, store_footage
 
 from kilocam.core import CameraKey, GapCause
 from kilocam.record import (

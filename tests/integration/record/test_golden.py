@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.pieces import GATE, START_US, YARD, session, stretch
 
 from kilocam.core import CameraKey, Gap, GapCause, Span

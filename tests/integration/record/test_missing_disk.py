@@ -7,7 +7,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.pieces import GATE, START_US, stretch
 from tests.integration.record.test_disk_failures import (
     S,

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.pieces import GATE, START_US, YARD, session, stretch
 from tests.integration.record.conftest import OpenLog
 from tests.integration.record.test_disk_failures import eventually

@@ -3,13 +3,13 @@
 from pathlib import Path
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.pieces import GATE, START_US, YARD, session, stretch
 from tests.integration.record.conftest import OpenLog
 
 from kilocam.core import CameraKey
-from kilocam.core.retention_rule import FootageParts, RetentionRule
-from kilocam.core.streams import ANALYSIS_KEEP_US, sub_stream_key
+from kilocam.core.types.retention_rule import FootageParts, RetentionRule
+from kilocam.core.types.sub_streams import ANALYSIS_KEEP_US, sub_stream_key
 from kilocam.footage_server.errors import RequestRefusedError
 from kilocam.footage_server.protocol import key_of
 from kilocam.record import Archive, LogWriter, RetentionPolicy, list_names, log_files, verify_files

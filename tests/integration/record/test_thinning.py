@@ -7,12 +7,12 @@ from collections.abc import Iterable
 from pathlib import Path
 
 import pytest
-from tests.fakes.clock import FakeClock
-from tests.fakes.event_times import FakeEventTimes
+from bench.harness.clock import FakeClock
+from bench.harness.event_times import FakeEventTimes
 from tests.fakes.pieces import GATE, START_US, YARD, session, stretch
 
 from kilocam.core import CameraKey, GapCause, PieceFlag, Span, Track
-from kilocam.core.retention_rule import FootageParts, RetentionRule
+from kilocam.core.types.retention_rule import FootageParts, RetentionRule
 from kilocam.record import (
     NO_KEYS,
     Archive,

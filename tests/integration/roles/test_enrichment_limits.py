@@ -4,18 +4,18 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
+from bench.harness.sample_windows import GATE, NOW_US, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture, env
-from tests.integration.events.sample_windows import GATE, NOW_US, make_contribution, make_result
 
 from kilocam.core import CameraKey
-from kilocam.core.camera_options import CameraOptions
-from kilocam.core.retention_rule import RetentionRule
+from kilocam.core.types.camera_options import CameraOptions
+from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.events.ask.coverage import describe_disabled_classes
 from kilocam.events.backfill.requests import DisabledClassSpan
 from kilocam.fleet import CameraInput, Fleet, Keyring
-from kilocam.roles.enrichment_switches import EnrichmentSwitches
-from kilocam.roles.event_retention import EventRetention
+from kilocam.retention.event_expiry import EventRetention
+from kilocam.roles.analyst.enrichment_switches import EnrichmentSwitches
 
 __all__ = ["env"]
 YARD, DOOR = CameraKey("default", "yard"), CameraKey("default", "door")

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
+from bench.harness.postgres import Installation, PostgresServer
 from tests.fakes.encoded_footage import RATE, T0, Recording, encode, pictures_of, record
-from tests.fakes.postgres import Installation, PostgresServer
 
 from kilocam.analysis import (
     EMBEDDING_MODEL,
@@ -26,10 +26,10 @@ from kilocam.core import CameraKey, SystemClock, Window
 from kilocam.core.settings import AnalysisSettings, Settings
 from kilocam.database import TenantDatabase
 from kilocam.events import DisabledClassLog, EventFilter, SimilarityIndex, create_partitions
-from kilocam.roles.analyst import LiveResultStorage
-from kilocam.roles.enrichments import Enrichments, enrichment_services
-from kilocam.roles.image_embedding import image_encoder
-from kilocam.roles.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.roles.analyst.enrichments import Enrichments, enrichment_services
+from kilocam.roles.analyst.main import LiveResultStorage
+from kilocam.roles.api.image_embedding import image_encoder
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

@@ -6,15 +6,15 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from tests.fakes.footage import FootageSpec, store_footage
+from bench.harness.footage import FootageSpec, store_footage
 from tests.fakes.pieces import GATE, YARD, piece, session
 
 from kilocam.core import GopRef, now_us
-from kilocam.core.streams import sub_stream_key
+from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.record import Archive, LogPosition, LogWriter
-from kilocam.roles.analyst import ArchiveSound
-from kilocam.roles.window_publisher import WindowPublisher
-from kilocam.roles.window_selector import WindowSelector
+from kilocam.roles.analyst.main import ArchiveSound
+from kilocam.roles.recorder.window_publisher import WindowPublisher
+from kilocam.roles.recorder.window_selector import WindowSelector
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000

@@ -8,12 +8,12 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
-from bench.recorder_harness import wait_until
+from bench.harness.nats import Server
+from bench.harness.recorder_harness import wait_until
 from tests.fakes.llm_server import calls, model_server, says
-from tests.fakes.nats import Server
 from tests.fakes.trace_collector import TraceCollector, trace_collector
 from tests.fakes.whole_api import ok, whole_api
-from tests.integration.roles.test_window_publisher import RECORDER, Recording
+from tests.integration.roles.recorder.test_window_publisher import RECORDER, Recording
 from tests.unit.analysis.test_service import _running
 
 from kilocam.bus import Bus
@@ -21,8 +21,8 @@ from kilocam.core import ConfigError, Window
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings, load_settings
 from kilocam.core.tracing import begin_window_trace, is_tracing, set_backend, window_span
-from kilocam.roles.installation import Installation
-from kilocam.roles.message_schemas import SCHEMAS
+from kilocam.installation.installation import Installation
+from kilocam.installation.message_schemas import SCHEMAS
 from kilocam.supervisor.trace_export import OtlpTraces
 from kilocam.supervisor.trace_setup import exporting_traces
 
@@ -169,5 +169,5 @@ def test_wrong_setting_is_refused_without_its_secret(tmp_path: Path, line: str) 
 
 def test_recorder_without_an_endpoint_does_not_import_the_sdk(tmp_path: Path) -> None:
     assert "tracing" not in Installation(DataDir(tmp_path), Settings()).to_json()
-    script = "import sys, kilocam.roles.recorder; sys.exit('opentelemetry' in sys.modules)"
+    script = "import sys, kilocam.roles.recorder.main; sys.exit('opentelemetry' in sys.modules)"
     subprocess.run([sys.executable, "-c", script], timeout=120, check=True)

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from tests.fakes.audio_samples import Codec, film_with_sound, pitch
+from bench.harness.audio_samples import Codec, film_with_sound, pitch
 
 from kilocam.media import MediaFile, PatternSpec, pattern_media, read_frame_number
 from kilocam.rtsp import Credentials

@@ -15,11 +15,11 @@ from tests.fakes.packet_loops import needs_compiled_loop, python_loop
 from tests.unit.ingest.rtp_frames import RATE, split
 
 from kilocam.bitstream import split_annex_b
-from kilocam.ingest.frame_complexity import ActivityMeter, ComplexitySampler
-from kilocam.ingest.h264_activity import H264ActivityMeter
-from kilocam.ingest.h265_activity import H265ActivityMeter
-from kilocam.ingest.jpeg_key_frames import JpegKeyFrames
-from kilocam.ingest.mpeg4_activity import Mpeg4ActivityMeter
+from kilocam.ingest.activity.frame_complexity import ActivityMeter, ComplexitySampler
+from kilocam.ingest.activity.h264 import H264ActivityMeter
+from kilocam.ingest.activity.h265 import H265ActivityMeter
+from kilocam.ingest.activity.jpeg import JpegKeyFrames
+from kilocam.ingest.activity.mpeg4 import Mpeg4ActivityMeter
 from kilocam.ingest.packet_scanner import PieceScanner
 from kilocam.rtsp import TrackPacketFilter, frame, is_key_start, packetize_h264, packetize_h265
 

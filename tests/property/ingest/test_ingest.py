@@ -10,7 +10,7 @@ from tests.unit.ingest.rtp_frames import IDR, PPS, RATE, SPS, P, RtpSender, spli
 from tests.unit.ingest.socket_session import SECOND, SOUND, VIDEO, SessionOnFakeSocket
 
 from kilocam.core import PieceFlag
-from kilocam.ingest.h264_activity import H264ActivityMeter
+from kilocam.ingest.activity.h264 import H264ActivityMeter
 from kilocam.ingest.packet_scanner import PieceScanner, ScannedPiece
 from kilocam.ingest.rtsp_session import (
     LIVE_POLL_INTERVAL_US,

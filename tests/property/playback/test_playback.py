@@ -2,9 +2,9 @@ from itertools import pairwise
 from random import Random
 
 import pytest
+from bench.harness.footage import T0, FootageSpec, session_of
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
-from tests.fakes.footage import T0, FootageSpec, session_of
 
 from kilocam.media import H264Format, h264_format
 from kilocam.playback import (

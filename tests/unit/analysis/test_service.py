@@ -29,7 +29,7 @@ from kilocam.bus import (
     StreamPosition,
 )
 from kilocam.core import CameraKey, GopRef, SystemClock, Window, now_us
-from kilocam.core.analysis_results import (
+from kilocam.core.types.analysis_results import (
     Contribution,
     ResultDeferred,
     ResultRejected,

@@ -5,15 +5,15 @@ from typing import Annotated, Any
 from unittest.mock import Mock
 
 import pytest
+from bench.harness.clock import FakeClock
 from pydantic import Field
-from tests.fakes.clock import FakeClock
 
 from kilocam.api.app import PROBLEMS
 from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Operation
 from kilocam.api.operations.caller_data import AnswerSources, PermittedData
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.events.ask import ToolRefused, TooManyCalls
 from kilocam.fleet import FleetNotFound, Principal, Role
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kilocam.core.geometry import Point, overlaps
+from kilocam.core.types.geometry import Point, overlaps
 
 BOX = (0.4, 0.4, 0.2, 0.1)
 

@@ -8,7 +8,7 @@ import pytest
 from kilocam.api import mask_access
 from kilocam.api.mask_access import MaskAccess
 from kilocam.core import CameraKey
-from kilocam.core.rules import REDACT_ALL, Redactions
+from kilocam.core.types.camera_rules import REDACT_ALL, Redactions
 from kilocam.fleet import FleetUnavailable
 
 GATE = CameraKey("default", "gate")

@@ -11,6 +11,7 @@ import pytest
 from fastapi import FastAPI
 from pydantic import Field
 
+from kilocam.accounts.sessions import SessionManager
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, Operation
 from kilocam.api.mcp_endpoint import MAX_EXCHANGE_S, PATH, McpEndpoint
@@ -18,8 +19,8 @@ from kilocam.api.mcp_tools import MAX_FILE_BYTES, MAX_PICTURE_BYTES, MAX_TEXT_BY
 from kilocam.api.middleware import BodyLimitMiddleware
 from kilocam.api.problems import Problem, ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
-from kilocam.core.api_model import ApiModel
-from kilocam.fleet import SYSTEM, Keyring, Principal, Role, SessionManager
+from kilocam.core.types.api_model import ApiModel
+from kilocam.fleet import SYSTEM, Keyring, Principal, Role
 
 pytestmark = pytest.mark.asyncio
 

@@ -1,7 +1,7 @@
 import pytest
+from bench.harness.clock import FakeClock
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from tests.fakes.clock import FakeClock
 
 from kilocam.api.problems import Problem
 from kilocam.api.rate_limit import RateLimit

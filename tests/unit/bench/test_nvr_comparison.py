@@ -3,9 +3,9 @@
 import numpy as np
 import pytest
 from bench.ffmpeg_nvr import FIRST, FPS, HEIGHT, WIDTH, AverageMotionDetector, Grey
-from bench.measurements import ReportedEvent
+from bench.harness.measurements import ReportedEvent
+from bench.harness.people_scenes import CameraMix, events_per_minute
 from bench.nvr_comparison import small_mix, weighted_mean
-from bench.people_scenes import CameraMix, events_per_minute
 
 _SIDE = 60
 """Of a square that moves: a tenth of the picture's width."""

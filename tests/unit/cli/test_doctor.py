@@ -23,8 +23,8 @@ from kilocam.cli.doctor import (
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import CameraSettings, LlmSettings, Settings
+from kilocam.installation.installation import Installation
 from kilocam.media.hwaccel import Codec, DeviceTrial
-from kilocam.roles.installation import Installation
 
 
 def test_doctor_reports_an_invalid_camera_address() -> None:

@@ -13,8 +13,8 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import CameraSettings, Settings, StreamSettings
 from kilocam.engines.postgres import EmbeddedPostgres
 from kilocam.fleet import AddressCipher
-from kilocam.roles.installation import RECORDER_NAME, Installation
-from kilocam.roles.recorder_assignment import AssignedCamera, read_assignment, write_assignment
+from kilocam.installation.assignment_file import AssignedCamera, read_assignment, write_assignment
+from kilocam.installation.installation import RECORDER_NAME, Installation
 from kilocam.supervisor.child_spec import ChildSpec, RoleChild
 
 

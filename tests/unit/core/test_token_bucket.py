@@ -1,6 +1,6 @@
 """The token bucket for processor time."""
 
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 
 from kilocam.core.token_bucket import TokenBucket
 

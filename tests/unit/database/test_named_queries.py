@@ -2,9 +2,9 @@
 
 import pytest
 
-from kilocam.database import MigrationError, MigrationPackage, load_queries
+from kilocam.database import MigrationError, MigrationPackage
 from kilocam.database.migration_runner import Migration, sort_migrations
-from kilocam.database.named_queries import parse_queries
+from kilocam.database.named_queries import load_queries, parse_queries
 
 GOOD = """-- name: one
 -- Gives one.

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from kilocam.core.reported_events import EventSource
+from kilocam.core.types.reported_events import EventSource
 from kilocam.events import stored_labels
 from kilocam.events.ask.countable_events import countable_events
 

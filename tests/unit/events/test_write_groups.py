@@ -4,10 +4,10 @@ import asyncio
 from collections.abc import Sequence
 
 import pytest
-from tests.integration.events.sample_windows import make_result
+from bench.harness.sample_windows import make_result
 
 from kilocam.core import CameraKey
-from kilocam.core.analysis_results import WindowResult
+from kilocam.core.types.analysis_results import WindowResult
 from kilocam.database import DatabaseUnavailable
 from kilocam.events.store.write_groups import WriteGroups
 

@@ -9,7 +9,7 @@ from tests.unit.ingest.rtp_frames import RATE, RtpSender
 from kilocam.core.compiled import COMPILED_VARIABLE
 from kilocam.core.settings import Settings
 from kilocam.ingest import compiled_loop
-from kilocam.ingest.h264_activity import H264ActivityMeter
+from kilocam.ingest.activity.h264 import H264ActivityMeter
 from kilocam.ingest.packet_scanner import PieceScanner
 
 load_again = compiled_loop._load.__wrapped__

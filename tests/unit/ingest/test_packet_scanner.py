@@ -15,8 +15,8 @@ from tests.unit.ingest.rtp_frames import IDR, PPS, RATE, SPS, P, RtpSender, spli
 
 from kilocam.bitstream import split_annex_b
 from kilocam.core import PieceFlag
-from kilocam.ingest.h264_activity import H264ActivityMeter
-from kilocam.ingest.h265_activity import H265ActivityMeter
+from kilocam.ingest.activity.h264 import H264ActivityMeter
+from kilocam.ingest.activity.h265 import H265ActivityMeter
 from kilocam.ingest.packet_scanner import PieceScanner, ScannedPiece
 from kilocam.rtsp import TrackPacketFilter, frame, is_key_start, packetize_h265
 

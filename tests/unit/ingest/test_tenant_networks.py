@@ -5,10 +5,10 @@ import socket
 import pytest
 
 from kilocam.core import CameraKey
-from kilocam.core.camera_address import CameraHosts
+from kilocam.core.types.camera_address import CameraHosts
 from kilocam.ingest import tenant_networks
-from kilocam.ingest.dns import DnsResolver
 from kilocam.ingest.tenant_networks import TenantNetworks
+from kilocam.ingest.transport.dns import DnsResolver
 
 pytestmark = pytest.mark.asyncio
 

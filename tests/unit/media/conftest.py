@@ -1,7 +1,7 @@
 from itertools import pairwise
 
 import pytest
-from tests.fakes.audio_samples import encode_sound, tone
+from bench.harness.audio_samples import encode_sound, tone
 from tests.fakes.media_samples import Footage, audio_footage, video_footage
 
 from kilocam.media import MediaTrack, OpusFormat, PatternSpec, Sample

@@ -4,7 +4,15 @@ from itertools import pairwise
 
 import numpy as np
 import pytest
-from tests.fakes.audio_samples import Codec, EncodedSound, encode_sound, onset, pitch, silence, tone
+from bench.harness.audio_samples import (
+    Codec,
+    EncodedSound,
+    encode_sound,
+    onset,
+    pitch,
+    silence,
+    tone,
+)
 
 from kilocam.media import DECODED_AUDIO_RATE, AacFormat, AudioChunk, AudioDecoder, Waveform
 

@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 from av.audio.codeccontext import AudioCodecContext
 from av.audio.frame import AudioFrame
+from bench.harness.audio_samples import onset, pitch
 from numpy.typing import NDArray
-from tests.fakes.audio_samples import onset, pitch
 
 from kilocam.media import (
     AacFormat,

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from av.audio.stream import AudioStream
 from av.video.stream import VideoStream
-from tests.fakes.audio_samples import Codec, film_with_sound
+from bench.harness.audio_samples import Codec, film_with_sound
 
 from kilocam.core import ConfigError
 from kilocam.media.file_transcoder import H265Encoding, VideoEncoding

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from av.video.frame import VideoFrame
 
-from kilocam.core.rules import Redactions
+from kilocam.core.types.camera_rules import Redactions
 from kilocam.media import DecodedPicture, DewarpedArea, Pixels, ViewOptions
 from kilocam.media.image_mask import Box
 from kilocam.media.video_redaction import FINDER_INPUT_SIDE, VideoRedactor

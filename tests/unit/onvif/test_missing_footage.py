@@ -9,14 +9,19 @@ from tests.fakes.pieces import GATE
 from kilocam.analysis.scheduling.scheduler import Scheduler, SchedulerOptions
 from kilocam.bus import StreamPosition
 from kilocam.core import GapCause, Span
-from kilocam.core.camera_options import CameraOptions
-from kilocam.core.card_fills import CardLedger, FillState
 from kilocam.core.data_dir import DataDir
+from kilocam.core.types.camera_options import CameraOptions
+from kilocam.core.types.card_fills import CardLedger, FillState
+from kilocam.installation.assignment_file import AssignedCamera
+from kilocam.installation.card_ledgers import (
+    delete_other_ledgers,
+    ledger_file,
+    load_ledger,
+    save_ledger,
+)
 from kilocam.onvif.card.missing_footage import note_gaps
 from kilocam.record import Archive
-from kilocam.roles.card_filling import late_windows
-from kilocam.roles.card_ledgers import delete_other_ledgers, ledger_file, load_ledger, save_ledger
-from kilocam.roles.recorder_assignment import AssignedCamera
+from kilocam.roles.onvif.card_filling import late_windows
 
 DAY_US = 86_400_000_000
 

@@ -5,7 +5,7 @@ from itertools import pairwise
 from typing import Literal
 
 import pytest
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
 from tests.fakes.memory_output import MemoryCursors, MemoryOutput, MemorySource, away
 
 from kilocam.outputs import Delivery, OutputCursor, OutputUnavailable

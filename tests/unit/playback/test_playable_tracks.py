@@ -1,7 +1,7 @@
 from dataclasses import replace
 
 import pytest
-from tests.fakes.footage import T0, FootageSpec, session_of
+from bench.harness.footage import T0, FootageSpec, session_of
 
 from kilocam.media import AacFormat, OpusFormat
 from kilocam.playback import NotPlayable

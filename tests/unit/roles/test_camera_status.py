@@ -11,8 +11,8 @@ import pytest
 from kilocam.core import CameraKey
 from kilocam.core.status_file import StatusFile
 from kilocam.ingest import CameraState, CameraStatus
-from kilocam.roles.camera_status_reader import CameraStatusReader
-from kilocam.roles.camera_status_writer import CameraStatusWriter
+from kilocam.installation.camera_status_reader import CameraStatusReader
+from kilocam.roles.recorder.camera_status_writer import CameraStatusWriter
 
 GATE = CameraKey("default", "gate")
 STATUS = CameraStatus(

@@ -10,10 +10,10 @@ from kilocam.core import CameraKey, Gap, Span
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
 from kilocam.database import TenantDatabase
+from kilocam.installation.installation import Installation
 from kilocam.outputs.errors import OutputRefused
 from kilocam.record import Archive
 from kilocam.roles.edge import LocalSiteStatus
-from kilocam.roles.installation import Installation
 from kilocam.sites.central_client import CentralClient
 
 

@@ -5,25 +5,25 @@ import socket
 from dataclasses import replace
 
 import pytest
-from tests.fakes.clock import SteppingClock
+from bench.harness.clock import SteppingClock
 from tests.fakes.machines import join, view_of
 
 from kilocam.cli.startup import Startup
 from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
-from kilocam.core.local_machine import announced_address, footage_address
 from kilocam.core.settings import CameraSettings, Settings
 from kilocam.fleet import AddressCipher
+from kilocam.installation import corrected_clock
+from kilocam.installation.assignment_file import AssignedCamera, camera_item, read_assignment
+from kilocam.installation.corrected_clock import ClockCorrection
+from kilocam.installation.installation import Installation
+from kilocam.installation.local_assignments import LocalAssignments
+from kilocam.installation.local_machine import announced_address, footage_address
+from kilocam.installation.machine_identity import log_names, prepare_to_join, remember_declared
 from kilocam.machines import ListedCamera, PlacementPlan
-from kilocam.roles import corrected_clock
-from kilocam.roles.clock_check import ClockCheck
-from kilocam.roles.corrected_clock import ClockCorrection
-from kilocam.roles.declared_cameras import make_declaration, merge_declarations
-from kilocam.roles.installation import Installation
-from kilocam.roles.local_assignments import LocalAssignments
-from kilocam.roles.machine_identity import log_names, prepare_to_join, remember_declared
-from kilocam.roles.machine_recording import MachineRecording
-from kilocam.roles.recorder_assignment import AssignedCamera, camera_item, read_assignment
+from kilocam.machines.declared_cameras import make_declaration, merge_declarations
+from kilocam.roles.machine.clock_check import ClockCheck
+from kilocam.roles.machine.recording import MachineRecording
 
 SHARED = {"bus": {"url": "nats://127.0.0.1:1"}, "database": {"url": "postgresql://db/kilocam"}}
 MINUTE = 60_000_000

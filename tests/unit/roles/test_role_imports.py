@@ -5,7 +5,7 @@ import sys
 
 
 def loaded_by(role: str) -> set[str]:
-    script = f"import sys, kilocam.roles.{role}; print(*sys.modules)"
+    script = f"import sys, kilocam.roles.{role}.main; print(*sys.modules)"
     done = subprocess.run(
         [sys.executable, "-c", script], capture_output=True, text=True, timeout=60, check=True
     )

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
 from kilocam.core import CameraKey
-from kilocam.core.analysis_results import AudioProgress
+from kilocam.core.types.analysis_results import AudioProgress
 
 _S = 1_000_000
 

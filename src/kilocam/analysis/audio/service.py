@@ -24,7 +24,7 @@ from kilocam.analysis.retry import FAILED, Retry, read_footage
 from kilocam.analysis.throttled_service import ThrottledService
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Clock
-from kilocam.core.analysis_results import SPEECH, Contribution, ResultRejected
+from kilocam.core.types.analysis_results import SPEECH, Contribution, ResultRejected
 
 _log = logging.getLogger(__name__)
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from kilocam.analysis.audio.types import DetectedSound, Transcript
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey
-from kilocam.core.analysis_results import SOUND, Contribution, TimedBox
+from kilocam.core.types.analysis_results import SOUND, Contribution, TimedBox
 
 WHOLE_PICTURE = (0.0, 0.0, 1.0, 1.0)
 """Sounds have no position, so their box is the whole picture."""

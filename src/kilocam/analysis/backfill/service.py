@@ -18,7 +18,7 @@ from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.analysis.retry import FAILED, Retry
 from kilocam.analysis.throttled_service import ThrottledService, throttle
 from kilocam.core import CameraKey, Clock, SystemClock, Window
-from kilocam.core.analysis_results import (
+from kilocam.core.types.analysis_results import (
     BackfillRange,
     BackfillResult,
     Contribution,

@@ -17,7 +17,7 @@ from blake3 import blake3
 from kilocam.analysis.detection.detector import KIND_OF, THRESHOLD
 from kilocam.analysis.detection.object_tracker import CONFIDENT_SCORE
 from kilocam.core import CameraKey, Detection, wilson_interval
-from kilocam.core.geometry import iou
+from kilocam.core.types.geometry import iou
 
 MIN_OVERLAP = 0.5
 """Boxes of one kind, from two models or two pictures, show the same object if they overlap more."""

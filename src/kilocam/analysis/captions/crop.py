@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from kilocam.analysis.pictures import PictureSource, StoredPieces, box_slices, picture_at
 from kilocam.core import CameraKey
-from kilocam.core.geometry import Box, expand_box
+from kilocam.core.types.geometry import Box, expand_box
 from kilocam.media import encode_jpeg
 
 MAX_SIDE = 768

@@ -12,8 +12,8 @@ from dataclasses import dataclass, field
 from kilocam.analysis.detection.object_tracker import MOVED_OVERLAP
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey
-from kilocam.core.analysis_results import Contribution, TimedBox
-from kilocam.core.geometry import iou
+from kilocam.core.types.analysis_results import Contribution, TimedBox
+from kilocam.core.types.geometry import iou
 
 _S = 1_000_000
 

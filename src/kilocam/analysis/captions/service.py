@@ -23,7 +23,7 @@ from kilocam.analysis.pictures import PieceSource
 from kilocam.analysis.retry import FAILED, AttemptOutcome, Retry, read_footage
 from kilocam.analysis.throttled_service import ThrottledService
 from kilocam.core import CameraKey, CircuitBreaker, Clock
-from kilocam.core.analysis_results import CaptionReservation, ResultRejected
+from kilocam.core.types.analysis_results import CaptionReservation, ResultRejected
 from kilocam.llm import LlmError, LlmFailure, PictureQuestion
 
 _log = logging.getLogger(__name__)

@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis.detection.motion_detection import PIXEL_LOOPS
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 COLOURS = (
     "black", "grey", "white", "red", "orange", "brown", "yellow", "green", "blue", "purple", "pink",

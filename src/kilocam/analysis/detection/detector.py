@@ -1,7 +1,7 @@
 """The built-in object detector: SSDLite-MobileNetV2, in compiled layers or in ONNX Runtime.
 
-It runs on one thread, because there is one worker per core. The network decodes its own boxes
-(`cli/setup/tfjs_to_onnx.py`). This module applies the threshold, removes duplicates and corrects
+It runs on one thread, because workers are processes. The network decodes its own boxes
+(`models/setup/tfjs_to_onnx.py`). This module applies the threshold, removes duplicates and corrects
 two known errors of the model.
 """
 
@@ -18,11 +18,11 @@ from kilocam.analysis.models.execution_providers import PROVIDERS
 from kilocam.analysis.models.manifest import FLOAT_DETECTOR_MODEL, Model, ModelManifest
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core import Detection
-from kilocam.core.accelerators import Accelerator
-from kilocam.core.geometry import Box, iou
+from kilocam.core.types.accelerators import Accelerator
+from kilocam.core.types.geometry import Box, iou
 
 if TYPE_CHECKING:
-    from kilocam.analysis.detection.compiled_network import CompiledNetwork
+    from kilocam.analysis.detection.ssdlite.compiled_network import CompiledNetwork
 
 MIN_SCORE = 0.2
 """Detections below are noise. Those between here and `THRESHOLD` only continue known objects."""
@@ -114,8 +114,8 @@ def _faster_network(
 ) -> "CompiledNetwork | OnnxSession | None":
     """A network with the same numbers, whose scores begin with these columns, if there is one."""
     # Processes that only need this module's constants save the import of `onnx`.
-    from kilocam.analysis.detection.compiled_network import compile_network
-    from kilocam.analysis.detection.network_rewrite import rewrite_network
+    from kilocam.analysis.detection.ssdlite.compiled_network import compile_network
+    from kilocam.analysis.detection.ssdlite.network_rewrite import rewrite_network
 
     if compiled and accelerator == "cpu" and (network := compile_network(model, columns)):
         return network

@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 
 from kilocam.analysis.pictures import box_slices
 from kilocam.core.compiled import load_compiled
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 WIDTH, HEIGHT = 96, 54
 LEARN_US = 30_000_000

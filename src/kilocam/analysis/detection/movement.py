@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 from kilocam.analysis.detection.places import Place, Scene
 from kilocam.core import Detection
-from kilocam.core.geometry import Box, iou
+from kilocam.core.types.geometry import Box, iou
 
 THING_KINDS = frozenset({"vehicle", "cycle", "bag"})
 """People and animals count without moving."""

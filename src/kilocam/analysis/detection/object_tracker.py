@@ -18,8 +18,8 @@ from kilocam.analysis.detection.movement import THING_KINDS, Movement
 from kilocam.analysis.detection.places import Scene
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection
-from kilocam.core.analysis_results import Contribution, TimedBox
-from kilocam.core.geometry import Box, iou
+from kilocam.core.types.analysis_results import Contribution, TimedBox
+from kilocam.core.types.geometry import Box, iou
 
 CONFIDENT_SCORE = 0.5
 """One detection with this score opens an event (measured precision 1.00); below, it takes two."""

@@ -44,8 +44,8 @@ from kilocam.analysis.pictures import TOLERANCE_US, Picture, PictureSource, Stor
 from kilocam.analysis.streams.measurement import StreamMeasurement
 from kilocam.analysis.types import has_supported_audio
 from kilocam.core import CameraKey, Detection, Window
-from kilocam.core.analysis_results import Contribution, StageCount
-from kilocam.core.geometry import Box
+from kilocam.core.types.analysis_results import Contribution, StageCount
+from kilocam.core.types.geometry import Box
 
 SAMPLE_INTERVAL_US = 500_000
 """Interval between pictures in the rest of a window ..."""

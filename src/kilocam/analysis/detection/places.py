@@ -22,7 +22,7 @@ from kilocam.analysis.detection.motion_detection import (
     cells_under,
 )
 from kilocam.analysis.pictures import box_slices
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 SAME_PATTERN = 0.7
 """From this correlation on, two pictures show the same thing at a place."""

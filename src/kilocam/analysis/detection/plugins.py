@@ -16,8 +16,8 @@ from kilocam.analysis.detection.detector import KIND_OF, MIN_SCORE, Pixels, Ssdl
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import BUILT_IN_RUNTIME, Model, ModelManifest
 from kilocam.core import Detection
-from kilocam.core.accelerators import Accelerator
-from kilocam.core.geometry import Box
+from kilocam.core.types.accelerators import Accelerator
+from kilocam.core.types.geometry import Box
 
 ENTRY_POINT_GROUP = "kilocam.detectors"
 

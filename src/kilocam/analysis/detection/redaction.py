@@ -21,7 +21,7 @@ from kilocam.analysis.detection.detector import (
 )
 from kilocam.analysis.errors import format_error
 from kilocam.analysis.models.manifest import DETECTOR_MODEL, load_model
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 _log = logging.getLogger(__name__)
 _RETRY_S = 15.0

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from kilocam.analysis.detection.motion_detection import Background
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, DetectionState, WindowFindings
 from kilocam.core import CameraKey
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 MAX_STATES = 16
 """Half a minute of analyses; an older window does not join the events of its neighbours."""

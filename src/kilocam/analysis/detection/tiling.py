@@ -15,7 +15,7 @@ from kilocam.analysis.detection.detector import KIND_OF, MAX_OVERLAP
 from kilocam.analysis.detection.motion_detection import MIN_CELLS, Mask
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
-from kilocam.core.geometry import Box, intersection, iou
+from kilocam.core.types.geometry import Box, intersection, iou
 
 MIN_PICTURE_HEIGHT = 720
 """Smaller pictures gain too little from tiles for their cost (docs/design/analysis.md)."""

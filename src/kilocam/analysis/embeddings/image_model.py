@@ -17,8 +17,8 @@ from kilocam.analysis.models.manifest import EMBEDDING_RUNTIME, Model, ModelMani
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import Picture, PictureSource, picture_at
-from kilocam.core.analysis_results import EmbeddingOutcome
-from kilocam.core.geometry import Box
+from kilocam.core.types.analysis_results import EmbeddingOutcome
+from kilocam.core.types.geometry import Box
 from kilocam.media import DecodeError, decode_image
 
 MAX_DIMENSIONS = 2000

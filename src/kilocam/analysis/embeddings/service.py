@@ -20,7 +20,7 @@ from kilocam.analysis.pictures import PieceSource
 from kilocam.analysis.retry import FAILED, Retry, read_footage
 from kilocam.analysis.throttled_service import ThrottledService
 from kilocam.core import Clock, Window
-from kilocam.core.analysis_results import (
+from kilocam.core.types.analysis_results import (
     Contribution,
     EmbeddingOutcome,
     ObjectEmbedding,

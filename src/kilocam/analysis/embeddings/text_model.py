@@ -15,7 +15,7 @@ from kilocam.analysis.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import EmbeddingFormat, Model
 from kilocam.analysis.models.onnx_session import OnnxSession
-from kilocam.core.analysis_results import EmbeddingOutcome
+from kilocam.core.types.analysis_results import EmbeddingOutcome
 
 _WHOLE = {"tensor(int64)": np.int64, "tensor(int32)": np.int32}
 

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -5,7 +5,7 @@ from typing import Any, Protocol
 
 from kilocam.analysis.health.usual_rate import RateLimits, UsualRate
 from kilocam.core import CameraKey
-from kilocam.core.reported_events import FaultLabel, FaultVerdict
+from kilocam.core.types.reported_events import FaultLabel, FaultVerdict
 
 S = 1_000_000
 _OFFLINE_US = 30 * S

@@ -19,7 +19,7 @@ from kilocam.analysis.health.features import (
 )
 from kilocam.analysis.health.frozen_picture import FrozenPictureCheck
 from kilocam.core import CameraKey
-from kilocam.core.reported_events import FaultLabel, FaultVerdict
+from kilocam.core.types.reported_events import FaultLabel, FaultVerdict
 
 S = 1_000_000
 MIN_INTERVAL_US = 3_500_000

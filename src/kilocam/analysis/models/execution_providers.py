@@ -4,7 +4,7 @@ import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from kilocam.core.accelerators import Accelerator
+from kilocam.core.types.accelerators import Accelerator
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -13,7 +13,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from kilocam.analysis.errors import ModelError
-from kilocam.core.json_fields import parse_fields
+from kilocam.analysis.models.json_fields import parse_fields
 
 DETECTOR_MODEL = "ssdlite-mobilenet-v2-int8"
 FLOAT_DETECTOR_MODEL = "ssdlite-mobilenet-v2"
@@ -25,7 +25,7 @@ SOUND_MODEL = "yamnet-sounds"
 EMBEDDING_MODEL = "likeness-mobilenet-v2"
 """Makes embeddings of objects; part of the 32-bit detector."""
 BUILT_IN_RUNTIME = "ssdlite"
-"""Runtime of detectors whose network has the outputs of `cli/setup/tfjs_to_onnx.py`."""
+"""Runtime of detectors whose network has the outputs of `analysis/models/setup/tfjs_to_onnx.py`."""
 EMBEDDING_RUNTIME = "embedding"
 """Runtime of embedding models (`image_model.py`)."""
 DOWNLOADED_MODELS = frozenset(

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.execution_providers import PROVIDERS, ExecutionProvider
 from kilocam.analysis.models.manifest import Model
-from kilocam.core.accelerators import Accelerator
+from kilocam.core.types.accelerators import Accelerator
 
 _ERRORS_ONLY = 3
 

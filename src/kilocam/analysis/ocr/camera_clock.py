@@ -11,7 +11,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 from kilocam.analysis.ocr.types import WHOLE_PICTURE, TextLine
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 EDGE = 0.15
 """Share of the picture's height, at its top and at its bottom."""

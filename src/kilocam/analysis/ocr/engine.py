@@ -15,7 +15,7 @@ from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.ocr.types import OcrOutcome, OcrTask, TextLine
 from kilocam.analysis.pictures import Picture, PictureSource, box_slices, picture_at
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 MAX_PIXELS = 640 * 480
 """The part of the picture is scaled to at most this size, because cost grows with the area."""

@@ -26,8 +26,8 @@ from kilocam.analysis.pictures import PieceSource, box_slices
 from kilocam.analysis.retry import FAILED, Retry, read_footage
 from kilocam.analysis.throttled_service import ThrottledService
 from kilocam.core import CameraKey, Clock, Window
-from kilocam.core.analysis_results import Contribution, ResultRejected
-from kilocam.core.geometry import Box, iou
+from kilocam.core.types.analysis_results import Contribution, ResultRejected
+from kilocam.core.types.geometry import Box, iou
 
 _log = logging.getLogger(__name__)
 

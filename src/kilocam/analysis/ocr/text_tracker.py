@@ -13,8 +13,8 @@ from difflib import SequenceMatcher
 from kilocam.analysis.ocr.types import WHOLE_PICTURE, TextLine
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey
-from kilocam.core.analysis_results import TEXT, Contribution, TimedBox
-from kilocam.core.geometry import Box, intersection, iou
+from kilocam.core.types.analysis_results import TEXT, Contribution, TimedBox
+from kilocam.core.types.geometry import Box, intersection, iou
 
 MAX_AGE_US = 900_000_000
 """A text that was not found for this long becomes a new event. Longer than

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey, Window
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 WHOLE_PICTURE: Box = (0.0, 0.0, 1.0, 1.0)
 

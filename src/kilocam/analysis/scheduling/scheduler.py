@@ -40,10 +40,10 @@ from kilocam.analysis.scheduling.unchecked_windows import UNCHECKED_AFTER_US, Un
 from kilocam.analysis.scheduling.window_counters import WindowCounters
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
-from kilocam.core.analysis_results import SkippedWindow, SkipReason
-from kilocam.core.device_reports import DetectionDuty
-from kilocam.core.late_footage import available_since_us
-from kilocam.core.streams import ANALYSED_CODECS, window_stream
+from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
+from kilocam.core.types.device_reports import DetectionDuty
+from kilocam.core.types.late_footage import available_since_us
+from kilocam.core.types.sub_streams import ANALYSED_CODECS, window_stream
 
 WINDOW_US = 2_000_000
 BACKLOG_GROUP_US = 10_000_000

@@ -5,7 +5,7 @@ from enum import Enum, auto
 
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Window
-from kilocam.core.analysis_results import SkipReason
+from kilocam.core.types.analysis_results import SkipReason
 
 
 class WindowQueue(Enum):

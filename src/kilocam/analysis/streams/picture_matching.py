@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis.streams.alignment import WHOLE_AREA
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 WIDTH, HEIGHT = 128, 72
 """Size of the grey pictures that are compared."""

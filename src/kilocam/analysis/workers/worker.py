@@ -37,7 +37,7 @@ from kilocam.analysis.workers.ipc import (
     encode,
     read_tasks,
 )
-from kilocam.core.accelerators import GRAPHICS_ACCELERATORS, Accelerator, split_accelerator
+from kilocam.core.types.accelerators import GRAPHICS_ACCELERATORS, Accelerator, split_accelerator
 
 if TYPE_CHECKING:
     from kilocam.analysis.detection.pipeline import WindowAnalyser

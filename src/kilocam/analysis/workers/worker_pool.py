@@ -38,9 +38,9 @@ from kilocam.analysis.workers.ipc import (
     unpack_answer,
     write_tasks,
 )
-from kilocam.core.accelerators import GRAPHICS_ACCELERATORS, split_accelerator
-from kilocam.core.analysis_results import EmbeddingOutcome
 from kilocam.core.child_process import ChildProcess, start_process
+from kilocam.core.types.accelerators import GRAPHICS_ACCELERATORS, split_accelerator
+from kilocam.core.types.analysis_results import EmbeddingOutcome
 
 Task = TypeVar("Task", bound=WorkerTask)
 Outcome = TypeVar("Outcome")

@@ -9,7 +9,7 @@ from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.operations.users import UserOut, user_out
 from kilocam.api.problems import Problem
 from kilocam.api.rate_limit import GuessLimit
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import DisplayName, Role
 
 Secret = Annotated[str, Field(max_length=1000, repr=False)]

@@ -12,8 +12,8 @@ from kilocam.api.operations.caller_data import read_analysis
 from kilocam.api.operations.events import permitted_cameras, split_names
 from kilocam.api.operations.footage import Moment, SpanOut, span_out
 from kilocam.core import format_time, now_us
-from kilocam.core.analysis_results import StageCount
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.analysis_results import StageCount
+from kilocam.core.types.api_model import ApiModel
 from kilocam.events import (
     AUDIT,
     GATE,

@@ -11,7 +11,7 @@ from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.draining import Drain
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import SYSTEM, Role
 
 

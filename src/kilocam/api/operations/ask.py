@@ -18,7 +18,7 @@ from kilocam.api.operations.typed_times import TypedTimes, ZoneOf
 from kilocam.api.problems import Problem, ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
 from kilocam.core import format_time
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.events.ask import AskService, CoverageGap, Reply, ReportStep, Step, ToolRefused
 from kilocam.fleet import Role
 

@@ -14,7 +14,7 @@ from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.rules import check_classes
 from kilocam.api.sse import KEEPALIVE_S, ListenerLimit
 from kilocam.core import format_time
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.events import (
     Backfill,
     BackfillEstimate,

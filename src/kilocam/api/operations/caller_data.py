@@ -23,8 +23,8 @@ from kilocam.api.problems import Problem, ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
 from kilocam.core import CameraKey, GapCause, KilocamError, format_time, now_us
 from kilocam.core.names import NamedCamera
-from kilocam.core.reported_status import ReportedCameraStatus
 from kilocam.core.tracing import child_span
+from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import (
     BackfillRequestStore,
     Event,

@@ -7,9 +7,9 @@ from pydantic import Field
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.operations.cameras import OneCamera
 from kilocam.core import CameraKey, GapCause, format_time
-from kilocam.core.api_model import ApiModel
-from kilocam.core.card_fills import CardFill, FillState
-from kilocam.core.device_reports import DeviceReports
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.card_fills import CardFill, FillState
+from kilocam.core.types.device_reports import DeviceReports
 from kilocam.fleet import Fleet, Role
 
 _NO_REPORT = (

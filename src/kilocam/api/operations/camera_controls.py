@@ -12,7 +12,7 @@ from pydantic import Field, StringConstraints
 
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.core import CameraKey, KilocamError, check_id
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
 from kilocam.onvif import OnvifError, OnvifUnsupportedError
 from kilocam.onvif.controls import MAX_MOVE_S, CameraControls

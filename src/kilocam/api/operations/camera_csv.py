@@ -18,8 +18,8 @@ from kilocam.api.operations.retention_preview import (
 )
 from kilocam.api.problems import Problem
 from kilocam.core import ConfigError, check_id, format_duration, redact_camera_url
-from kilocam.core.api_model import ApiModel
-from kilocam.core.camera_options import CameraOptions
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.camera_options import CameraOptions
 from kilocam.fleet import (
     Camera,
     CameraDetails,

@@ -7,8 +7,8 @@ from pydantic import Field
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.operations.cameras import OneCamera
 from kilocam.core import CameraKey
-from kilocam.core.api_model import ApiModel
-from kilocam.core.device_reports import DeviceReport, DeviceReports
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.device_reports import DeviceReport, DeviceReports
 from kilocam.fleet import Fleet, Role
 
 _NO_REPORT = (

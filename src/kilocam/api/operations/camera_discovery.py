@@ -8,7 +8,7 @@ from pydantic import Field
 
 from kilocam.api.catalogue import Caller, Catalogue, Operation
 from kilocam.api.problems import Problem
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import DEFAULT_TENANT, SYSTEM, Camera, Fleet, Role
 from kilocam.fleet.camera_logins import url_host
 

@@ -13,11 +13,11 @@ from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.operations.cameras import CameraAddress
 from kilocam.api.problems import Problem
 from kilocam.api.tenant_reach import NetworkGuard, address_check
+from kilocam.camera_setup.brands import known_brands
 from kilocam.core import format_duration, redact_camera_url
-from kilocam.core.api_model import ApiModel
 from kilocam.core.settings import StorageSettings
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Fleet, Role, check_camera_url
-from kilocam.fleet.camera_brands import known_brands
 from kilocam.fleet.camera_logins import address_with_login
 
 _MAX_PROBES = 4

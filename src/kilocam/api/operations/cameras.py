@@ -11,11 +11,12 @@ from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.mask_access import redact_urls_for, sees_unmasked
 from kilocam.api.tenant_reach import NetworkGuard, address_check
+from kilocam.camera_setup.brands import brand_url
 from kilocam.core import CameraKey, format_duration, format_time
-from kilocam.core.api_model import ApiModel
-from kilocam.core.camera_options import CameraOptions, Transport
-from kilocam.core.reported_status import ReportedCameraStatus
 from kilocam.core.settings import MAX_WEIGHT, MIN_WEIGHT
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.camera_options import CameraOptions, Transport
+from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import explain_unknown_class
 from kilocam.fleet import (
     UNSET,
@@ -30,7 +31,6 @@ from kilocam.fleet import (
     OptionalName,
     Role,
     Tags,
-    brand_url,
     id_from_name,
     share_login,
     with_login,

@@ -9,7 +9,7 @@ from pydantic import Field
 from kilocam.api.operations.account import Secret
 from kilocam.api.operations.footage import Moment
 from kilocam.core import format_time
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.evidence import Case, KeptClip
 from kilocam.fleet import DisplayName, OptionalName
 

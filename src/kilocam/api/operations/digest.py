@@ -13,7 +13,7 @@ from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Operation
 from kilocam.api.problems import Problem
 from kilocam.core import Clock, SystemClock, format_time
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.events import CameraDay, Digest, DigestAnomaly, DigestService, Event, describe_anomaly
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import Fleet, Role

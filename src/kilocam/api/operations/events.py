@@ -14,9 +14,9 @@ from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.typed_times import TypedTimes, ZoneOf
 from kilocam.api.problems import Problem
 from kilocam.core import KilocamError, format_time
-from kilocam.core.analysis_results import ResultDeferred, ResultRejected, TimedBox
-from kilocam.core.api_model import ApiModel
-from kilocam.core.reported_events import FAULT_LABELS, SIGNAL_LABELS
+from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected, TimedBox
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events import (
     CYCLIST,
     TEXT_AND_AUDIO_CLASSES,

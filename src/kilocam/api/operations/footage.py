@@ -19,7 +19,7 @@ from kilocam.api.problems import Problem
 from kilocam.api.stream_choice import StreamParams, StreamRequest
 from kilocam.api.view_params import FisheyeParams, ViewParams
 from kilocam.core import CameraKey, ConfigError, Gap, Span, format_time, now_us, parse_time
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
 from kilocam.playback import (
     CONTENT_TYPE,

@@ -11,7 +11,7 @@ from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.account import Secret
 from kilocam.api.operations.events import Limit, split_names
 from kilocam.core import format_time
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import InvalidField, Role, hash_secret
 from kilocam.notifications import NotificationSender, PushDevice
 

@@ -6,7 +6,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import BinaryAnswer, Body, Caller, Catalogue, Nothing, Operation, Reach
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import DisplayName, Document, DocumentStore, InvalidField, Role, missing_document
 
 _MAX_PLAN_BYTES = 2 << 20

@@ -7,7 +7,7 @@ from pydantic import Field
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.problems import Problem
 from kilocam.core import format_time
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import SYSTEM, Role
 from kilocam.machines import (
     MachineConflict,

@@ -13,7 +13,7 @@ from kilocam.api.operations.events import check_labels
 from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.layouts import ChosenId
 from kilocam.core import format_time, now_us
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import InvalidField, Principal, Role, missing_document
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
 from kilocam.notifications import (

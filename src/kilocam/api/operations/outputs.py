@@ -6,7 +6,7 @@ from pydantic import Field
 
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.core import KilocamError, format_time
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
 from kilocam.outputs import (
     OutputDeadLetter,

@@ -8,9 +8,9 @@ from pydantic import Field
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.core import SITE_SCHEME, format_duration
-from kilocam.core.api_model import ApiModel
-from kilocam.core.retention_rule import FOR_EVER_US, RetentionRule, check_margin
 from kilocam.core.settings import StorageSettings
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.retention_rule import FOR_EVER_US, RetentionRule, check_margin
 from kilocam.fleet import (
     SYSTEM,
     CameraChange,
@@ -21,15 +21,15 @@ from kilocam.fleet import (
     OptionalName,
     Role,
 )
-from kilocam.fleet.retention_rules import (
+from kilocam.retention.rule_store import (
     DEFAULT_RULE_ID,
     CameraRetention,
     RetentionValues,
     StoredRetentionRule,
     default_rule,
 )
-from kilocam.fleet.storage_reports import StorageReport, StorageReports
-from kilocam.fleet.store_reports import StoreReports, store_problems, store_summary
+from kilocam.retention.storage_reports import StorageReport, StorageReports
+from kilocam.retention.store_reports import StoreReports, store_problems, store_summary
 
 _DAY_US = 86_400_000_000
 _FIELDS = {

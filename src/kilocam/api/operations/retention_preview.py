@@ -11,14 +11,14 @@ from kilocam.api.catalogue import Caller, Catalogue, Operation
 from kilocam.api.operations.cameras import CameraStatusSource
 from kilocam.api.operations.retention import ChangeRetention, RetentionOperations
 from kilocam.core import SITE_SCHEME, CameraKey, Gap, Span, now_us
-from kilocam.core.api_model import ApiModel
-from kilocam.core.retention_forecast import ASSUMED_SHARES
-from kilocam.core.retention_rule import LostAges, lost_ages
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.retention_rule import LostAges, lost_ages
 from kilocam.core.units import format_size
 from kilocam.fleet import CameraDetails, Fleet, Role, Tags
-from kilocam.fleet.retention_rules import CameraRetention, RetentionValues
 from kilocam.playback.errors import PlaybackError
 from kilocam.playback.service import Playback
+from kilocam.retention.forecast import ASSUMED_SHARES
+from kilocam.retention.rule_store import CameraRetention, RetentionValues
 
 _MEASURE_S = 10.0
 """After this time the remaining cameras count as if they had recorded without a gap."""

@@ -15,7 +15,7 @@ from kilocam.api.operations.events import Limit, refuse_unknown_cameras
 from kilocam.api.operations.footage import Moment, RangeIn
 from kilocam.api.problems import Problem
 from kilocam.core import format_time
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
 from kilocam.fleet import Fleet, Role, StoredRule
 

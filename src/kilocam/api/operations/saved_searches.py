@@ -9,7 +9,7 @@ from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.operations.events import Limit
 from kilocam.core import format_time
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.events import Alert, SavedSearch, SavedSearchStore
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import Role

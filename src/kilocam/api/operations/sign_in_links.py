@@ -1,10 +1,10 @@
 """The operation that creates one-time sign-in links."""
 
+from kilocam.accounts.sessions import LINK_US, SessionManager
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.core import format_time, now_us
-from kilocam.core.api_model import ApiModel
-from kilocam.fleet import Role, SessionManager
-from kilocam.fleet.sessions import LINK_US
+from kilocam.core.types.api_model import ApiModel
+from kilocam.fleet import Role
 
 
 class LinkOut(ApiModel):

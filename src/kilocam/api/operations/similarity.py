@@ -22,7 +22,7 @@ from kilocam.api.operations.events import (
 )
 from kilocam.api.operations.footage import Moment, parse_picture_part
 from kilocam.api.problems import Problem
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.events import (
     EncodeImage,
     EventQueries,

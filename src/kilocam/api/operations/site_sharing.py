@@ -10,7 +10,7 @@ from uuid import UUID
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
 from kilocam.core import CameraKey
-from kilocam.core.reported_status import ReportedCameraStatus
+from kilocam.core.types.reported_status import ReportedCameraStatus
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -21,9 +21,9 @@ from kilocam.api.operations.site_sharing import SiteSharing, SiteTurn, hash_mask
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, format_time, now_us
-from kilocam.core.analysis_results import TimedBox
-from kilocam.core.api_model import ApiModel
-from kilocam.core.reported_status import ReportedCameraStatus
+from kilocam.core.types.analysis_results import TimedBox
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.fleet import FootageRequest, Role, SiteCameras
 from kilocam.fleet.site_cameras import SiteCameraNames

@@ -14,8 +14,8 @@ from kilocam.api.stream_choice import (
     StreamReportSource,
 )
 from kilocam.core import now_us
-from kilocam.core.api_model import ApiModel
-from kilocam.core.streams import StreamFit
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.sub_streams import StreamFit
 from kilocam.fleet import Fleet, Role
 
 _DAY_S = 86_400

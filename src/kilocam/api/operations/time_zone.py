@@ -7,7 +7,7 @@ from pydantic import Field
 from kilocam.accounts import UserDirectory
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.core import ConfigError
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import find_timezone
 from kilocam.fleet import Fleet, InvalidField, Role
 from kilocam.fleet.time_zone import ChosenTimeZone

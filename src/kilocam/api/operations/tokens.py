@@ -5,10 +5,11 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
+from kilocam.accounts.sessions import SessionManager
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.core import format_time, now_us, parse_duration
-from kilocam.core.api_model import ApiModel
-from kilocam.fleet import Fleet, FleetConflict, Role, SessionManager, Token, token_subject
+from kilocam.core.types.api_model import ApiModel
+from kilocam.fleet import Fleet, FleetConflict, Role, Token, token_subject
 
 
 class CreateToken(ApiModel):

@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo, available_timezones
 
 from pydantic import AfterValidator, Field
 
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 
 ZoneOf = Callable[[str], tzinfo]
 """Returns the time zone of a tenant."""

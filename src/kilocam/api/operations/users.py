@@ -9,7 +9,7 @@ from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.operations.cameras import Limit
 from kilocam.core import format_time
-from kilocam.core.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import AuditLog, DisplayName, FleetConflict, InvalidField, Role, random_id
 from kilocam.notifications import Inbox
 

@@ -14,7 +14,7 @@ import numpy as np
 
 from kilocam.analysis.detection.assignment import assign_pairs
 from kilocam.bench.quality.labels import Box, LabelledObject, LabelledPicture
-from kilocam.core.geometry import intersection, iou
+from kilocam.core.types.geometry import intersection, iou
 
 OVERLAP = 0.5
 _RECALLS = 101

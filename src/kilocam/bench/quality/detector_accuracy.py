@@ -28,7 +28,7 @@ from kilocam.bench.quality.detection_metrics import (
 from kilocam.bench.quality.labels import LabelledObject, LabelledPicture, LabelledSpan, Labels
 from kilocam.bench.quality.result_table import Measure, MeasureSection
 from kilocam.core import CameraKey, Detection
-from kilocam.core.geometry import iou
+from kilocam.core.types.geometry import iou
 from kilocam.media import DecodedPicture
 
 _KEY_S = 2

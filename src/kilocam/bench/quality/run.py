@@ -22,7 +22,7 @@ from kilocam.bench.quality.result_table import MeasureSection
 from kilocam.bench.quality.scenes import PLACES, scenes
 from kilocam.bench.quality.small_objects import place_in_large_picture
 from kilocam.bench.quality.speech_accuracy import speech_section
-from kilocam.core.accelerators import Accelerator
+from kilocam.core.types.accelerators import Accelerator
 from kilocam.media import H265Encoding, VideoEncoding
 
 LABELS = Path(kilocam.__file__).parents[2] / "bench" / "labels"

@@ -14,7 +14,7 @@ import numpy as np
 from kilocam.bench.quality.labelled_clips import clip_pictures
 from kilocam.bench.quality.labels import Box, Labels
 from kilocam.core import ConfigError
-from kilocam.core.geometry import iou
+from kilocam.core.types.geometry import iou
 from kilocam.media import FileTrack, PictureArray, VideoEncoding, encode_media
 
 WINDOW_S = 2

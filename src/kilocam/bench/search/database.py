@@ -13,7 +13,7 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import DatabaseSettings, SecuritySettings, Settings
 from kilocam.database import ControlDatabase, DatabaseUnavailable, TenantDatabase, bootstrap
 from kilocam.engines.postgres import EmbeddedPostgres
-from kilocam.roles.installation import ROOMS, Installation
+from kilocam.installation.installation import ROOMS, Installation
 
 _START_S = 120.0
 

@@ -18,7 +18,7 @@ import numpy.typing as npt
 from kilocam.analysis import Contribution, StageCount, TimedBox, WindowResult, event_id
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Window
-from kilocam.core.analysis_results import EmbeddingOutcome, ObjectEmbedding
+from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding
 from kilocam.events import EventFilter
 
 DAYS = 28

@@ -9,7 +9,7 @@ from kilocam.cli.options import config_option, data_option
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.database import redact_url
-from kilocam.roles.installation import Installation
+from kilocam.installation.installation import Installation
 
 
 @click.command(epilog="\b\nExample:\n  kilocam backup /mnt/nas/monday --config kilocam.toml")

@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 
 from kilocam.bench.record import measure_record
-from kilocam.core.accelerators import ACCELERATORS, Accelerator
+from kilocam.core.types.accelerators import ACCELERATORS, Accelerator
 
 
 @click.group()

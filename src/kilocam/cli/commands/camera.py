@@ -13,8 +13,8 @@ from kilocam.cli.login_prompt import brand_option, prompt_password, user_option
 from kilocam.cli.options import client_options
 from kilocam.cli.stream_table import stream_lines
 from kilocam.cli.url_prompt import prompt_url
-from kilocam.core.camera_address import is_onvif_address, parse_camera_host
-from kilocam.core.camera_url import url_login
+from kilocam.core.types.camera_address import is_onvif_address, parse_camera_host
+from kilocam.core.types.camera_url import url_login
 
 _SEARCH_S = 90.0
 

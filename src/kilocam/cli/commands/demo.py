@@ -10,7 +10,7 @@ from kilocam.cli.settings_check import check_settings
 from kilocam.cli.startup import ROLES, Startup, choose_address, listen_address
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.roles.installation import Installation
+from kilocam.installation.installation import Installation
 from kilocam.simulate.demo_cameras import DemoFootage, demo_cameras
 from kilocam.supervisor.child_spec import ChildTimeouts, RoleChild
 

@@ -23,7 +23,9 @@ from kilocam.core import (
 )
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.core.streams import camera_of, describe_stream, is_sub_stream, sub_stream_key
+from kilocam.core.types.sub_streams import camera_of, describe_stream, is_sub_stream, sub_stream_key
+from kilocam.installation.archives import open_archive
+from kilocam.installation.installation import Installation
 from kilocam.playback import ExportResult, FootageCache, FootageRange, NotPlayable, playable_tracks
 from kilocam.playback import export as write_mp4
 from kilocam.record import (
@@ -35,8 +37,6 @@ from kilocam.record import (
     log_files,
     verify_files,
 )
-from kilocam.roles.archives import open_archive
-from kilocam.roles.installation import Installation
 
 FILE = click.Path(path_type=Path, dir_okay=False)
 _MAX_GAP_LINES = 20

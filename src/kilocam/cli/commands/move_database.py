@@ -15,7 +15,7 @@ from kilocam.database.dump_export import export_dump
 from kilocam.database.dump_import import import_dump
 from kilocam.engines.postgres import EmbeddedPostgres
 from kilocam.engines.postgres_backup import running_database
-from kilocam.roles.installation import ROOMS, Installation
+from kilocam.installation.installation import ROOMS, Installation
 from kilocam.supervisor.status import DataLock
 
 

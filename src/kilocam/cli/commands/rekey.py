@@ -8,7 +8,7 @@ from kilocam.cli.options import config_option, data_option
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.roles.installation import Installation
+from kilocam.installation.installation import Installation
 from kilocam.supervisor.status import running_supervisor
 
 

@@ -19,8 +19,8 @@ from kilocam.analysis.models.manifest import cache_directory
 )
 def setup(*, cache: Path | None, sounds: bool, no_footage: bool) -> None:
     """Download the models and the footage of the demo. Existing files stay."""
-    from kilocam.cli.setup.footage_download import fetch_footage
-    from kilocam.cli.setup.model_download import fetch_models
+    from kilocam.analysis.models.setup.model_download import fetch_models
+    from kilocam.cli.footage_download import fetch_footage
 
     directory = (cache or cache_directory()).absolute()
     fetch_models(directory, _report, sounds=sounds)

@@ -13,7 +13,7 @@ from kilocam.core.settings import load_settings
 from kilocam.database import ControlDatabase, TenantDatabase
 from kilocam.fleet import Fleet, KeyFolder
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.roles.installation import ROOMS, Installation
+from kilocam.installation.installation import ROOMS, Installation
 from kilocam.supervisor.status import running_supervisor
 
 

@@ -9,9 +9,9 @@ from kilocam.cli.settings_check import check_settings
 from kilocam.cli.startup import EDGE_ROLES, ROLES, Startup, choose_address, listen_address
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
-from kilocam.core.local_machine import is_machine_name
 from kilocam.core.settings import Settings, load_settings
-from kilocam.roles.installation import Installation
+from kilocam.installation.installation import Installation
+from kilocam.installation.local_machine import is_machine_name
 
 
 def parse_roles(text: str, *, is_site: bool = False) -> tuple[str, ...]:

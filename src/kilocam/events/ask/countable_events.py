@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from itertools import accumulate
 
-from kilocam.core.reported_events import ANIMAL, VEHICLE, EventSource
+from kilocam.core.types.reported_events import ANIMAL, VEHICLE, EventSource
 from kilocam.events.search.query_parser import labels_of_class
 from kilocam.events.types import Event
 

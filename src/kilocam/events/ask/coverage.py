@@ -11,8 +11,8 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from kilocam.core import Gap, Span
-from kilocam.core.analysis_results import SPEECH, TEXT
 from kilocam.core.spans import merge_spans
+from kilocam.core.types.analysis_results import SPEECH, TEXT
 from kilocam.events.ask.caller_data import AnalysisCoverage, CallerData, ToolRefused
 from kilocam.events.ask.text_format import (
     format_camera,

@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from kilocam.core.rules import REDACTION_KINDS
+from kilocam.core.types.camera_rules import REDACTION_KINDS
 from kilocam.events.ask.answer_text import MAX_CITATIONS, quote
 from kilocam.events.ask.caller_data import CallerData, CameraRule, ToolRefused
 from kilocam.events.ask.coverage import (

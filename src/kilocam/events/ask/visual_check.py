@@ -14,7 +14,7 @@ from enum import StrEnum
 from typing import Protocol
 
 from kilocam.core import format_time
-from kilocam.core.geometry import expand_box
+from kilocam.core.types.geometry import expand_box
 from kilocam.events.ask.answer_check import UnusableAnswer
 from kilocam.events.ask.answer_text import (
     MAX_CITATIONS,

@@ -8,7 +8,8 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable
 
 from kilocam.core import CameraKey, ConfigError, Window
-from kilocam.database import RowRejected, TenantDatabase, UnknownShard, UnknownTenant, load_queries
+from kilocam.database import RowRejected, TenantDatabase, UnknownShard, UnknownTenant
+from kilocam.database.named_queries import load_queries
 from kilocam.events.search.query_parser import (
     OBJECT_CLASSES,
     explain_unknown_class,

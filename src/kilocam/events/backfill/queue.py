@@ -11,17 +11,10 @@ from itertools import islice
 from operator import itemgetter
 
 from kilocam.core import CameraKey, Clock, Window
-from kilocam.core.analysis_results import BackfillRange, BackfillResult, Contribution
-from kilocam.core.geometry import Box, iou
-from kilocam.database import (
-    SYSTEM,
-    Row,
-    TenantDatabase,
-    Transaction,
-    UnknownShard,
-    UnknownTenant,
-    load_queries,
-)
+from kilocam.core.types.analysis_results import BackfillRange, BackfillResult, Contribution
+from kilocam.core.types.geometry import Box, iou
+from kilocam.database import SYSTEM, Row, TenantDatabase, Transaction, UnknownShard, UnknownTenant
+from kilocam.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.requests import BackfillState, read_scope, scope_parameters
 from kilocam.events.errors import map_storage_errors

@@ -12,7 +12,8 @@ from typing import Any
 from uuid import UUID, uuid4
 
 from kilocam.core import Span
-from kilocam.database import SYSTEM, Row, TenantDatabase, Transaction, load_queries
+from kilocam.database import SYSTEM, Row, TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.missing_windows import find_missing_windows
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors

@@ -15,9 +15,10 @@ from datetime import date, datetime, timedelta, tzinfo
 from itertools import pairwise
 
 from kilocam.core import Clock, Span, SystemClock, merge_spans
-from kilocam.core.analysis_results import SkipReason
-from kilocam.core.reported_events import FAULT_LABELS
-from kilocam.database import Row, TenantDatabase, Transaction, load_queries
+from kilocam.core.types.analysis_results import SkipReason
+from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.database import Row, TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.digest.anomalies import (
     Anomaly,

@@ -8,8 +8,8 @@ from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 
-from kilocam.core.geometry import contains
-from kilocam.core.rules import Crowd, LeftObject, Rule, Zone
+from kilocam.core.types.camera_rules import Crowd, LeftObject, Rule, Zone
+from kilocam.core.types.geometry import contains
 from kilocam.events.rules.track_rules import RuleHit, rule_labels
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint
 

@@ -14,8 +14,9 @@ from itertools import groupby
 from uuid import UUID
 
 from kilocam.core import CameraKey, Window
-from kilocam.core.rules import Rule, Zone
-from kilocam.database import Row, TenantDatabase, Transaction, load_queries
+from kilocam.core.types.camera_rules import Rule, Zone
+from kilocam.database import Row, TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.group_rules import (

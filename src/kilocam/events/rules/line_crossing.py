@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
-from kilocam.core.geometry import segments_touch, side_of_line
-from kilocam.core.rules import Line
+from kilocam.core.types.camera_rules import Line
+from kilocam.core.types.geometry import segments_touch, side_of_line
 from kilocam.events.rules.tracks import BORDER_TOLERANCE, TrackPoint
 
 LEFT_TO_RIGHT, RIGHT_TO_LEFT = "left_to_right", "right_to_left"

@@ -10,8 +10,8 @@ from itertools import pairwise
 from math import hypot
 from statistics import median
 
-from kilocam.core.geometry import Point, contains
-from kilocam.core.rules import Line, Loitering, Rule, Speed, Zone
+from kilocam.core.types.camera_rules import Line, Loitering, Rule, Speed, Zone
+from kilocam.core.types.geometry import Point, contains
 from kilocam.events.rules.line_crossing import line_crossings
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint
 from kilocam.events.search.query_parser import labels_of_class

@@ -8,7 +8,7 @@ or a zone's border would be counted many times.
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from kilocam.core.geometry import Box, Point
+from kilocam.core.types.geometry import Box, Point
 
 BORDER_TOLERANCE = 0.1
 """Share of the box's width and height. Boxes of still objects vary by less."""

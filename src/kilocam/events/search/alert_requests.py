@@ -8,7 +8,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.core.reported_events import FAULT_LABELS, SIGNAL_LABELS
+from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.query_parser import (
     COLOURS,

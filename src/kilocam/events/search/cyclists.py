@@ -2,7 +2,8 @@
 
 from collections.abc import Sequence
 
-from kilocam.database import Transaction, load_queries
+from kilocam.database import Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.events.types import Event
 
 _SQL = load_queries("kilocam.events.search")

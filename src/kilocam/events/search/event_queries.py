@@ -8,9 +8,10 @@ from functools import partial
 from uuid import UUID
 
 from kilocam.core import Clock, Span, SystemClock, now_us
-from kilocam.core.analysis_results import StageCount, TimedBox
 from kilocam.core.names import NamedCamera
-from kilocam.database import Row, TenantDatabase, Transaction, load_queries
+from kilocam.core.types.analysis_results import StageCount, TimedBox
+from kilocam.database import Row, TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.cyclists import exclude_parked_bicycles

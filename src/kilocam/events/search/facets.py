@@ -4,7 +4,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import tzinfo
 
-from kilocam.database import Row, Transaction, load_queries
+from kilocam.database import Row, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.events.search.phrase_search import longest_phrase
 from kilocam.events.search.query_parser import asks_for_cyclists
 from kilocam.events.search.ranking import earliest_event_start, filter_parameters, use_custom_plans

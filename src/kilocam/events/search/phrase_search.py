@@ -3,7 +3,8 @@
 Full-text search finds candidates; a regular expression then decides.
 """
 
-from kilocam.database import Row, Transaction, load_queries
+from kilocam.database import Row, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.events.phrases import Phrase
 from kilocam.events.search.query_parser import SearchQuery
 from kilocam.events.search.ranking import (

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, tzinfo
 
 from kilocam.core.names import NamedCamera
-from kilocam.core.reported_events import ANIMAL, VEHICLE
+from kilocam.core.types.reported_events import ANIMAL, VEHICLE
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
 from kilocam.events.search.named_cameras import as_named, find_cameras, unquote_names

@@ -12,8 +12,9 @@ from uuid import UUID
 
 from kilocam.core import Clock, SystemClock
 from kilocam.core.names import NamedCamera
-from kilocam.core.reported_events import FAULT_LABELS
-from kilocam.database import Row, TenantDatabase, Transaction, delete_in_batches, load_queries
+from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.database import Row, TenantDatabase, Transaction, delete_in_batches
+from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.search.alert_requests import (
     alert_condition,

@@ -10,8 +10,9 @@ from dataclasses import replace
 from itertools import accumulate, chain
 
 from kilocam.core import Clock, SystemClock, format_duration
-from kilocam.core.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultDeferred
-from kilocam.database import TenantDatabase, Transaction, load_queries
+from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultDeferred
+from kilocam.database import TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import (
     InvalidEventRequest,
     NoEmbedding,

@@ -9,7 +9,8 @@ import asyncio
 import logging
 from uuid import UUID
 
-from kilocam.database import SYSTEM, DatabaseError, TenantDatabase, load_queries
+from kilocam.database import SYSTEM, DatabaseError, TenantDatabase
+from kilocam.database.named_queries import load_queries
 from kilocam.events.search.query_parser import SearchQuery
 from kilocam.events.search.ranking import fetch_events, rank_events
 from kilocam.events.search.similarity import MAX_RANGE_US, find_nearest

@@ -9,9 +9,10 @@ from dataclasses import replace
 from typing import Any
 
 from kilocam.core import CameraKey, Clock, SystemClock
-from kilocam.core.reported_events import EventSource, FaultVerdict, ReportedEvent
-from kilocam.core.reported_status import CameraFault
-from kilocam.database import NoPartition, Row, TenantDatabase, Transaction, load_queries
+from kilocam.core.types.reported_events import EventSource, FaultVerdict, ReportedEvent
+from kilocam.core.types.reported_status import CameraFault
+from kilocam.database import NoPartition, Row, TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import map_event_errors
 from kilocam.events.partitions import valid_day
 from kilocam.events.store.reported_events import save_reported_events, stored_event_ids

@@ -7,7 +7,8 @@ the server's transaction ids, which start again on another server.
 import logging
 
 from kilocam.core import RetryDelay
-from kilocam.database import ControlDatabase, load_queries
+from kilocam.database import ControlDatabase
+from kilocam.database.named_queries import load_queries
 
 _SQL = load_queries("kilocam.events")
 

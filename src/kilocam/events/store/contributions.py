@@ -10,8 +10,9 @@ from dataclasses import fields
 from enum import StrEnum
 
 from kilocam.core import Window
-from kilocam.core.analysis_results import Contribution
-from kilocam.database import Row, Transaction, load_queries
+from kilocam.core.types.analysis_results import Contribution
+from kilocam.database import Row, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.types import ChangeKind, EventChange
 

@@ -12,13 +12,14 @@ from contextlib import suppress
 from datetime import date
 
 from kilocam.core import CameraKey, Window
-from kilocam.core.analysis_results import (
+from kilocam.core.types.analysis_results import (
     AudioProgress,
     CaptionReservation,
     Contribution,
     ResultRejected,
 )
-from kilocam.database import DatabaseError, TenantDatabase, load_queries
+from kilocam.database import DatabaseError, TenantDatabase
+from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import map_storage_errors
 from kilocam.events.store.contributions import (
     ContributionKind,

@@ -10,9 +10,10 @@ from datetime import date
 from typing import NamedTuple
 
 from kilocam.core import CameraKey
-from kilocam.core.analysis_results import SPEECH, TEXT
-from kilocam.core.retention_rule import RetentionRule
-from kilocam.database import ControlDatabase, SchemaLocation, load_queries
+from kilocam.core.types.analysis_results import SPEECH, TEXT
+from kilocam.core.types.retention_rule import RetentionRule
+from kilocam.database import ControlDatabase, SchemaLocation
+from kilocam.database.named_queries import load_queries
 from kilocam.events.partitions import DAY_US, day_of, day_start_us
 
 _SQL = load_queries("kilocam.events.store", "expired_enrichments.sql")

@@ -22,13 +22,8 @@ from datetime import date, timedelta
 
 from blake3 import blake3
 
-from kilocam.database import (
-    ControlDatabase,
-    DatabaseError,
-    SchemaLocation,
-    Transaction,
-    load_queries,
-)
+from kilocam.database import ControlDatabase, DatabaseError, SchemaLocation, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.events.partitions import day_of, day_start_us
 
 _SQL = load_queries("kilocam.events")

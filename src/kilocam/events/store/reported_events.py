@@ -9,8 +9,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from kilocam.core import Clock, ConfigError, SystemClock, Window
-from kilocam.core.analysis_results import Contribution, ResultDeferred, ResultRejected, TimedBox
-from kilocam.core.reported_events import EventSource, ReportedEvent
+from kilocam.core.types.analysis_results import (
+    Contribution,
+    ResultDeferred,
+    ResultRejected,
+    TimedBox,
+)
+from kilocam.core.types.reported_events import EventSource, ReportedEvent
 from kilocam.database import (
     NoPartition,
     RowRejected,
@@ -18,8 +23,8 @@ from kilocam.database import (
     Transaction,
     UnknownShard,
     UnknownTenant,
-    load_queries,
 )
+from kilocam.database.named_queries import load_queries
 from kilocam.events.partitions import earliest_row_us, valid_day
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.unstorable_windows import UnstorableWindows

@@ -9,10 +9,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kilocam.core import CameraKey, Clock, SystemClock, Window
-from kilocam.core.analysis_results import SOUND, SPEECH, TEXT, Contribution, TimedBox
 from kilocam.core.ids import EventSource, source_of_event
-from kilocam.core.reported_status import CameraFault
-from kilocam.database import NoPartition, TenantDatabase, Transaction, load_queries
+from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT, Contribution, TimedBox
+from kilocam.core.types.reported_status import CameraFault
+from kilocam.database import NoPartition, TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us, valid_day
 from kilocam.events.rules.hits import LoadRules, apply_rules

@@ -10,7 +10,7 @@ from datetime import date, timedelta
 from typing import NoReturn
 
 from kilocam.core import Clock, Window
-from kilocam.core.analysis_results import ResultDeferred, ResultRejected
+from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
 from kilocam.database import DatabaseError, TenantDatabase
 from kilocam.events.partitions import day_of, request_partitions
 

@@ -3,8 +3,9 @@
 from collections import defaultdict
 from collections.abc import Sequence
 
-from kilocam.core.analysis_results import OfferedWindow, SkippedWindow, WindowResult
-from kilocam.database import Transaction, integer_array, load_queries, text_array
+from kilocam.core.types.analysis_results import OfferedWindow, SkippedWindow, WindowResult
+from kilocam.database import Transaction, integer_array, text_array
+from kilocam.database.named_queries import load_queries
 
 _SQL = load_queries("kilocam.events")
 

@@ -16,7 +16,7 @@ from typing import TypeVar
 
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Clock, ConfigError, SystemClock, check_id
-from kilocam.core.analysis_results import (
+from kilocam.core.types.analysis_results import (
     OfferedWindow,
     ResultDeferred,
     ResultRejected,
@@ -36,8 +36,8 @@ from kilocam.database import (
     Transaction,
     UnknownShard,
     UnknownTenant,
-    load_queries,
 )
+from kilocam.database.named_queries import load_queries
 from kilocam.events.partitions import DAY_US, day_of, valid_day
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.ranking import use_custom_plans

@@ -8,7 +8,7 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 
-from kilocam.core.analysis_results import WindowResult
+from kilocam.core.types.analysis_results import WindowResult
 from kilocam.database import DatabaseError
 
 GATHER_S = 0.25

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from kilocam.core import CameraKey, Span, format_duration, format_time
-from kilocam.core.card_fills import CardFill, CardLedger, FillState
+from kilocam.core.types.card_fills import CardFill, CardLedger, FillState
 from kilocam.ingest import CertificatePins
 from kilocam.onvif.card.errors import ReplayFailed
 from kilocam.onvif.card.missing_footage import forget_old_fills, missing_in, note_gaps

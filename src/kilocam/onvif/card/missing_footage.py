@@ -3,7 +3,7 @@
 from operator import attrgetter
 
 from kilocam.core import CameraKey, Gap, GapCause, Span
-from kilocam.core.card_fills import CardFill, CardLedger, FillState
+from kilocam.core.types.card_fills import CardFill, CardLedger, FillState
 from kilocam.record import Archive
 
 CAMERA_CAUSES = frozenset(

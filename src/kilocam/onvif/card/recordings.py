@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from urllib.parse import urlsplit
 from xml.etree.ElementTree import Element
 
-from kilocam.core.camera_url import url_login, url_scheme
+from kilocam.core.types.camera_url import url_login, url_scheme
 from kilocam.onvif.addresses import MAX_ADDRESS_LENGTH
 from kilocam.onvif.card.errors import ReplayFailed
 from kilocam.onvif.device import OnvifDevice

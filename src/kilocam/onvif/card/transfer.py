@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from kilocam.core import CameraKey, CameraSession, Piece, Span
-from kilocam.core.late_footage import LATE_EPOCH
+from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.onvif.card.anchors import Anchor, Seam, find_on_card, read_anchors
 from kilocam.onvif.card.errors import ReplayFailed
 from kilocam.onvif.card.pieces import LatePieceBuilder

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Protocol
 
 from kilocam.core import CameraKey, Gap, GapCause, Piece, PieceFlag, Track
-from kilocam.core.retention_rule import FootageParts
+from kilocam.core.types.retention_rule import FootageParts
 from kilocam.record.encryption import RecordCipher
 from kilocam.record.format import (
     HeaderTemplate,

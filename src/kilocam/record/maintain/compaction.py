@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from kilocam.core import CameraKey, Clock
-from kilocam.core.retention_rule import FootageParts
+from kilocam.core.types.retention_rule import FootageParts
 from kilocam.record.disk import Disk
 from kilocam.record.errors import FormatError
 from kilocam.record.file_names import FileName

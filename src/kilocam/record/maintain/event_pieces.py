@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from enum import Enum
 
 from kilocam.core import Span, merge_spans
-from kilocam.core.retention_rule import RetentionRule
+from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.record.gop_tracker import MAX_GOP_US
 from kilocam.record.index import IndexEntry
 from kilocam.record.maintain.retention_policy import EventTimes

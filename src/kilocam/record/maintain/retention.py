@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from kilocam.core import CameraKey, Clock
-from kilocam.core.retention_rule import FootageParts, RetentionRule
+from kilocam.core.types.retention_rule import FootageParts, RetentionRule
 from kilocam.record.copy_marks import is_copied
 from kilocam.record.disk import Disk
 from kilocam.record.errors import FormatError

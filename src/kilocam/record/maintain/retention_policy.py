@@ -10,8 +10,8 @@ from functools import cached_property
 from typing import Protocol
 
 from kilocam.core import CameraKey, Span
-from kilocam.core.retention_rule import FootageParts, RetentionRule
-from kilocam.core.streams import camera_of, is_sub_stream
+from kilocam.core.types.retention_rule import FootageParts, RetentionRule
+from kilocam.core.types.sub_streams import camera_of, is_sub_stream
 from kilocam.record.file_names import FileName
 from kilocam.record.gop_tracker import MAX_GOP_US
 

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from kilocam.core import CameraKey, now_us
-from kilocam.core.retention_rule import FootageParts
+from kilocam.core.types.retention_rule import FootageParts
 from kilocam.record.disk import Disk, lock_if_free, write_all
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.errors import FootageLocked, FormatError

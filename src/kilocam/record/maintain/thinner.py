@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from kilocam.core.retention_rule import FootageParts
+from kilocam.core.types.retention_rule import FootageParts
 from kilocam.record.disk import Disk
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.errors import LogError

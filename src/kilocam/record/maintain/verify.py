@@ -8,7 +8,7 @@ from pathlib import Path
 from blake3 import blake3
 
 from kilocam.core import CameraKey
-from kilocam.core.streams import camera_of
+from kilocam.core.types.sub_streams import camera_of
 from kilocam.record.errors import FormatError
 from kilocam.record.file_names import FileName, parse_name
 from kilocam.record.format import RecordHeader, RecordKind, payload_matches

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from kilocam.core import CameraKey, CameraSession, Gap, Piece, PieceFlag, Span
-from kilocam.core.streams import is_sub_stream
+from kilocam.core.types.sub_streams import is_sub_stream
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.format import RecordKind
 from kilocam.record.gop_tracker import MAX_GOP_US

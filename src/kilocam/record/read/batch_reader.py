@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
 from kilocam.core import CameraKey, CameraSession, Piece
-from kilocam.core.late_footage import LATE_EPOCH
+from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.record.errors import FormatError
 from kilocam.record.format import RecordHeader, RecordKind, payload_matches, piece_of, session_of
 from kilocam.record.index import IndexEntry

@@ -15,7 +15,7 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from kilocam.core import PieceFlag
-from kilocam.core.late_footage import LATE_EPOCH
+from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.record.format import RecordKind
 from kilocam.record.gop_tracker import MAX_GOP_US
 from kilocam.record.index import JITTER_TOLERANCE_US, IndexEntry

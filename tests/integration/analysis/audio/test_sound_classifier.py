@@ -8,9 +8,9 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from bench.harness.audio_samples import encode_sound, silence
+from bench.harness.encoded_audio import T0, Scene, sounding
 from numpy.typing import NDArray
-from tests.fakes.audio_samples import encode_sound, silence
-from tests.fakes.encoded_audio import T0, Scene, sounding
 
 from kilocam.analysis.audio.sound_classifier import SoundClassifier
 from kilocam.analysis.audio.speech_recognition import Transcriber

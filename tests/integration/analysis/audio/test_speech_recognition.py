@@ -9,9 +9,9 @@ from typing import Literal, cast
 
 import numpy as np
 import pytest
+from bench.harness.audio_samples import encode_sound, silence
+from bench.harness.encoded_audio import T0, Scene, sounding
 from numpy.typing import NDArray
-from tests.fakes.audio_samples import encode_sound, silence
-from tests.fakes.encoded_audio import T0, Scene, sounding
 
 from kilocam.analysis.audio.speech_recognition import Transcriber
 from kilocam.analysis.audio.types import AudioOutcome, AudioTask

@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from bench.harness.nats import Server
 from tests.fakes.candidates import (
     Damage,
     install,
@@ -17,7 +18,6 @@ from tests.fakes.candidates import (
     shuffle_classes,
 )
 from tests.fakes.encoded_footage import T0, Recording
-from tests.fakes.nats import Server
 
 from kilocam.analysis import (
     TRIAL_BUCKET,

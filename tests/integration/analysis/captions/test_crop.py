@@ -11,7 +11,7 @@ from tests.fakes.encoded_footage import T0, Recording, encode, record
 from kilocam.analysis import CropPool, PoolOptions, models_directory, worker_command
 from kilocam.analysis.captions.crop import CropTask
 from kilocam.analysis.errors import FootageError
-from kilocam.core.geometry import MIN_SHOWN_SHARE, Box, expand_box
+from kilocam.core.types.geometry import MIN_SHOWN_SHARE, Box, expand_box
 
 BLUE, RED = (0, 0, 255), (255, 0, 0)
 TENTH_US = 100_000

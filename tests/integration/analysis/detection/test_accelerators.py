@@ -12,8 +12,13 @@ from kilocam.analysis.detection.plugins import make_detector
 from kilocam.analysis.models.execution_providers import PROVIDERS
 from kilocam.analysis.models.manifest import FLOAT_DETECTOR_MODEL
 from kilocam.analysis.workers.worker_pool import AnalysisPool, PoolOptions, worker_command
-from kilocam.core.accelerators import ACCELERATORS, Accelerator, split_accelerator, with_accelerator
-from kilocam.roles.analysis_worker import analysis_worker_command
+from kilocam.core.types.accelerators import (
+    ACCELERATORS,
+    Accelerator,
+    split_accelerator,
+    with_accelerator,
+)
+from kilocam.roles.analyst.worker import analysis_worker_command
 
 needs_plain_runtime = pytest.mark.skipif(
     "OpenVINOExecutionProvider" in onnxruntime.get_available_providers(),

@@ -19,7 +19,7 @@ from kilocam.analysis.detection.pipeline import (
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core import Window
-from kilocam.core.analysis_results import Contribution, StageCount
+from kilocam.core.types.analysis_results import Contribution, StageCount
 from kilocam.media import PictureArray
 
 S = 1_000_000

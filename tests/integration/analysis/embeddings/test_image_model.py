@@ -25,10 +25,10 @@ from kilocam.analysis.models.manifest import (
     load_model,
     models_directory,
 )
+from kilocam.analysis.models.setup.embedding_model import embedding_network, read_scales
+from kilocam.analysis.models.setup.tfjs_to_onnx import arrays_digest
 from kilocam.analysis.picture_reader import PictureReader
-from kilocam.cli.setup.embedding_model import embedding_network, read_scales
-from kilocam.cli.setup.tfjs_to_onnx import arrays_digest
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 S = 1_000_000
 LABELS = Path(__file__).parents[4] / "bench" / "labels" / "campus.json"

@@ -4,9 +4,8 @@ from dataclasses import dataclass, replace
 
 import pytest
 import pytest_asyncio
-from tests.fakes.clock import FakeClock
-from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import (
+from bench.harness.clock import FakeClock
+from bench.harness.sample_windows import (
     GATE,
     NOW_US,
     T0,
@@ -15,11 +14,12 @@ from tests.integration.events.sample_windows import (
     make_result,
     window_at,
 )
+from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import BackfillResult as Found
 from kilocam.analysis import StageCount
 from kilocam.core import CameraKey
-from kilocam.core.analysis_results import BackfillRange
+from kilocam.core.types.analysis_results import BackfillRange
 from kilocam.events import (
     BackfillQueue,
     BackfillRequestStore,

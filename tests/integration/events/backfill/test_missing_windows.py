@@ -1,8 +1,8 @@
 """Times for which no window is stored."""
 
 import pytest
+from bench.harness.sample_windows import NOW_US, T0, S, make_skipped_window
 from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import NOW_US, T0, S, make_skipped_window
 
 from kilocam.events import BackfillRequestStore
 

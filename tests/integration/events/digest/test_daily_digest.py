@@ -5,7 +5,8 @@ from datetime import date, timedelta
 
 import pytest
 import pytest_asyncio
-from tests.fakes.clock import FakeClock
+from bench.harness.clock import FakeClock
+from bench.harness.sample_windows import GATE, S, make_skipped_window
 from tests.integration.events.camera_days import (
     BERLIN,
     DAY,
@@ -17,7 +18,6 @@ from tests.integration.events.camera_days import (
     week_before,
 )
 from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import GATE, S, make_skipped_window
 
 from kilocam.analysis import SkipReason, WindowResult
 from kilocam.core import CameraKey

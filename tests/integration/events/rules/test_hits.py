@@ -6,9 +6,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from tests.fakes.postgres import Installation, PostgresServer
-from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import (
+from bench.harness.postgres import Installation, PostgresServer
+from bench.harness.sample_windows import (
     GATE,
     NOW_US,
     T0,
@@ -18,10 +17,11 @@ from tests.integration.events.sample_windows import (
     make_result,
     window_at,
 )
+from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult
 from kilocam.core import CameraKey
-from kilocam.core.rules import Rule, parse_rule
+from kilocam.core.types.camera_rules import Rule, parse_rule
 from kilocam.database import SchemaLocation, Transaction
 from kilocam.database.credentials import MIGRATE
 from kilocam.database.migration_runner import migrate
@@ -36,7 +36,7 @@ from kilocam.events import (
     drop_partitions,
 )
 from kilocam.events.partitions import day_of
-from kilocam.roles.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
 HALL = {"kind": "zone", "polygon": [[0.25, 0.5], [0.75, 0.5], [0.75, 1], [0.25, 1]]}

@@ -20,7 +20,7 @@ from kilocam.analysis.models.manifest import (
     models_directory,
 )
 from kilocam.core import CameraKey
-from kilocam.core.rules import parse_rule
+from kilocam.core.types.camera_rules import parse_rule
 from kilocam.events.rules.track_rules import RuleHit, find_hits
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
 

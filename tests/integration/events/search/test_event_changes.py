@@ -1,8 +1,8 @@
 """Changes and withdrawals of events, for outputs that keep a copy."""
 
 import pytest
+from bench.harness.sample_windows import GATE, T0, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import GATE, T0, make_contribution, make_result
 
 from kilocam.analysis import event_id
 from kilocam.core import CameraKey

@@ -4,8 +4,8 @@ import asyncio
 from collections.abc import AsyncGenerator
 
 import pytest
+from bench.harness.sample_windows import GATE, T0, S, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import GATE, T0, S, make_contribution, make_result
 
 from kilocam.core import CameraKey
 from kilocam.database import OutboxMessage

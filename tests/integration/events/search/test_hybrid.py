@@ -4,9 +4,9 @@ import asyncio
 from collections.abc import Sequence
 
 import pytest
+from bench.harness.sample_windows import NOW_US, make_contribution, make_result
 from tests.fakes.sql_injection import run_as_admin
 from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import NOW_US, make_contribution, make_result
 
 from kilocam.events import EventFilter, HybridSearch, SearchMatch, SimilarityIndex, warm_up_search
 

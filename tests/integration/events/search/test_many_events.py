@@ -4,8 +4,7 @@ from dataclasses import replace
 from uuid import UUID, uuid5
 
 import pytest
-from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import (
+from bench.harness.sample_windows import (
     GATE,
     NOW_US,
     T0,
@@ -14,6 +13,7 @@ from tests.integration.events.sample_windows import (
     make_result,
     window_at,
 )
+from tests.integration.events.conftest import EventsFixture
 from tests.integration.events.store.test_window_writer import outbox, state
 
 from kilocam.analysis import WindowResult

@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 import pytest
+from bench.harness.sample_windows import T0, S, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import T0, S, make_contribution, make_result
 
 from kilocam.core import CameraKey, format_time
 from kilocam.core.units import find_timezone

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from tests.integration.events.sample_windows import make_contribution, make_result
+from bench.harness.sample_windows import make_contribution, make_result
 
 from kilocam.core.names import NamedCamera
 from kilocam.events import EventFilter, InvalidEventRequest, QueryContext, SavedSearchStore

@@ -4,11 +4,11 @@ import asyncio
 from dataclasses import replace
 
 import pytest
+from bench.harness.sample_windows import NOW_US, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import NOW_US, make_contribution, make_result
 
 from kilocam.core import CameraKey
-from kilocam.database import load_queries
+from kilocam.database.named_queries import load_queries
 from kilocam.events import EventsNotFound, InvalidEventRequest, SavedSearchStore, create_partitions
 from kilocam.events.search import saved_searches as searches_room
 from kilocam.outputs.sources import AlertSource

@@ -5,10 +5,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from tests.fakes.postgres import SECRETS, Installation, PostgresServer
-from tests.fakes.sql_injection import run_as_admin
-from tests.integration.events.conftest import ROOMS, EventsFixture
-from tests.integration.events.sample_windows import (
+from bench.harness.postgres import SECRETS, Installation, PostgresServer
+from bench.harness.sample_windows import (
     GATE,
     NOW_US,
     T0,
@@ -18,10 +16,12 @@ from tests.integration.events.sample_windows import (
     make_result,
     window_at,
 )
+from tests.fakes.sql_injection import run_as_admin
+from tests.integration.events.conftest import ROOMS, EventsFixture
 
 from kilocam.analysis import Contribution, ObjectEmbedding
 from kilocam.core import CameraKey
-from kilocam.core.analysis_results import EmbeddingOutcome, ResultDeferred, ResultRejected
+from kilocam.core.types.analysis_results import EmbeddingOutcome, ResultDeferred, ResultRejected
 from kilocam.database import ADMIN, bootstrap
 from kilocam.events import (
     EventFilter,

@@ -5,8 +5,8 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 
 import pytest
+from bench.harness.sample_windows import T0, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import T0, make_contribution, make_result
 
 from kilocam.analysis import Contribution, TimedBox
 from kilocam.database import Transaction

@@ -3,10 +3,10 @@
 from dataclasses import replace
 
 import pytest
+from bench.harness.sample_windows import GATE, NOW_US, T0, S
 from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import GATE, NOW_US, T0, S
 
-from kilocam.core.reported_events import FaultVerdict
+from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.events import EventFilter, SiteEvent, SiteEventStore
 from kilocam.events.store.camera_faults import CameraFaultStore
 

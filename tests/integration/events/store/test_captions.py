@@ -4,12 +4,13 @@ import asyncio
 from datetime import date, timedelta
 
 import pytest
+from bench.harness.sample_windows import GATE, make_contribution, make_result, window_at
 from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import GATE, make_contribution, make_result, window_at
 
 from kilocam.core import CameraKey
-from kilocam.core.analysis_results import CaptionReservation, ResultRejected
-from kilocam.database import OutboxMessage, load_queries
+from kilocam.core.types.analysis_results import CaptionReservation, ResultRejected
+from kilocam.database import OutboxMessage
+from kilocam.database.named_queries import load_queries
 from kilocam.events import ChangeKind, EnrichmentStore, Event, EventChange, EventFilter
 from kilocam.events.store.contributions import ContributionKind, replace_contributions
 

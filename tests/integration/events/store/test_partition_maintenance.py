@@ -3,9 +3,7 @@
 import math
 
 import pytest
-from tests.fakes.sql_injection import run_as_admin
-from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import (
+from bench.harness.sample_windows import (
     GATE,
     NOW_US,
     T0,
@@ -14,6 +12,8 @@ from tests.integration.events.sample_windows import (
     make_result,
     window_at,
 )
+from tests.fakes.sql_injection import run_as_admin
+from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import ObjectEmbedding, event_id
 from kilocam.core import CameraKey

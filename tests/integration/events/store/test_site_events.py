@@ -4,10 +4,10 @@ import random
 from dataclasses import replace
 
 import pytest
+from bench.harness.sample_windows import GATE, T0, S, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import GATE, T0, S, make_contribution, make_result
 
-from kilocam.core.analysis_results import TimedBox
+from kilocam.core.types.analysis_results import TimedBox
 from kilocam.events import (
     Event,
     EventFilter,

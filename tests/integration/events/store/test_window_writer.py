@@ -9,10 +9,9 @@ from datetime import UTC, datetime
 from typing import TypeVar, cast
 
 import pytest
-from tests.fakes.clock import FakeClock
-from tests.fakes.postgres import SECRETS
-from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.sample_windows import (
+from bench.harness.clock import FakeClock
+from bench.harness.postgres import SECRETS
+from bench.harness.sample_windows import (
     GATE,
     NOW_US,
     T0,
@@ -22,11 +21,17 @@ from tests.integration.events.sample_windows import (
     make_result,
     make_skipped_window,
 )
+from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import SkippedWindow, SkipReason
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Window
-from kilocam.core.analysis_results import ResultDeferred, ResultRejected, StageCount, WindowResult
+from kilocam.core.types.analysis_results import (
+    ResultDeferred,
+    ResultRejected,
+    StageCount,
+    WindowResult,
+)
 from kilocam.database import DatabaseUnavailable, OutboxMessage, TenantDatabase, Transaction
 from kilocam.events import (
     EventFilter,

@@ -13,7 +13,7 @@ from kilocam.analysis.scheduling.scheduler import Scheduler, SchedulerOptions
 from kilocam.analysis.scheduling.types import ScheduledWindow
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
-from kilocam.core.analysis_results import SkipReason
+from kilocam.core.types.analysis_results import SkipReason
 
 S = 1_000_000
 T0 = 1_700_000_000 * S

@@ -9,8 +9,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kilocam.core import ConfigError
-from kilocam.core.geometry import contains, edges, segments_touch
-from kilocam.core.rules import Rule, parse_rule
+from kilocam.core.types.camera_rules import Rule, parse_rule
+from kilocam.core.types.geometry import contains, edges, segments_touch
 from kilocam.events.rules.group_rules import (
     GROUP_RULE_KINDS,
     MINUTE_US,

@@ -6,7 +6,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kilocam.core import Span
-from kilocam.core.retention_rule import FootageParts, RetentionRule, longest_rule
+from kilocam.core.types.retention_rule import FootageParts, RetentionRule, longest_rule
 from kilocam.record import EventTimes, IndexEntry
 from kilocam.record.maintain.event_pieces import PieceUse, choose_event_pieces
 

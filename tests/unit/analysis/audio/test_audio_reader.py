@@ -5,8 +5,16 @@ from itertools import pairwise
 
 import numpy as np
 import pytest
-from tests.fakes.audio_samples import Codec, EncodedSound, encode_sound, onset, pitch, silence, tone
-from tests.fakes.encoded_audio import T0, Scene, sounding
+from bench.harness.audio_samples import (
+    Codec,
+    EncodedSound,
+    encode_sound,
+    onset,
+    pitch,
+    silence,
+    tone,
+)
+from bench.harness.encoded_audio import T0, Scene, sounding
 
 from kilocam.analysis.audio.audio_reader import AudioReader, AudioSegment, has_decodable_audio
 from kilocam.analysis.pictures import StoredPieces

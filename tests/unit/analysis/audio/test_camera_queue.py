@@ -1,6 +1,6 @@
 from kilocam.analysis.audio.camera_queue import AudioQueue, AudioQueueOptions, AudioRequest
 from kilocam.core import CameraKey
-from kilocam.core.analysis_results import AudioProgress
+from kilocam.core.types.analysis_results import AudioProgress
 
 S = 1_000_000
 GATE, YARD = CameraKey("default", "gate"), CameraKey("default", "yard")

@@ -6,8 +6,8 @@ from pathlib import Path
 import numpy as np
 import onnx
 import pytest
+from bench.harness.audio_samples import silence, tone
 from onnx import TensorProto, helper, numpy_helper
-from tests.fakes.audio_samples import silence, tone
 
 from kilocam.analysis.audio.audio_reader import AudioSegment
 from kilocam.analysis.audio.sound_classifier import (
@@ -23,7 +23,7 @@ from kilocam.analysis.audio.types import DetectedSound
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.manifest import SOUND_MODEL, Model, ModelManifest
 from kilocam.core import CameraKey
-from kilocam.core.analysis_results import SOUND
+from kilocam.core.types.analysis_results import SOUND
 
 T0 = 1_700_000_000_000_000
 S = 1_000_000

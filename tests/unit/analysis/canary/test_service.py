@@ -6,8 +6,8 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 
 import pytest
+from bench.harness.clock import FakeClock
 from tests.fakes import pieces as made
-from tests.fakes.clock import FakeClock
 
 from kilocam.analysis.canary.comparison import ComparisonOutcome, ComparisonTask, DetectorOutput
 from kilocam.analysis.canary.service import CanaryOptions, CanaryService

@@ -5,7 +5,7 @@ from collections import Counter
 from kilocam.analysis.captions.event_queue import CaptionQueue, CaptionQueueOptions
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey, Window
-from kilocam.core.analysis_results import Contribution, TimedBox
+from kilocam.core.types.analysis_results import Contribution, TimedBox
 
 S = 1_000_000
 GATE, YARD = CameraKey("default", "gate"), CameraKey("default", "yard")

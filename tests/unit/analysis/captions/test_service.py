@@ -9,8 +9,8 @@ from datetime import date
 from itertools import pairwise
 
 import pytest
+from bench.harness.clock import FakeClock
 from tests.fakes import pieces as made
-from tests.fakes.clock import FakeClock
 
 from kilocam.analysis import CaptionOptions, CaptionService
 from kilocam.analysis.captions.crop import CropOutcome, CropTask
@@ -20,7 +20,12 @@ from kilocam.analysis.errors import FootageError, WorkerError
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey, Window
-from kilocam.core.analysis_results import CaptionReservation, Contribution, ResultRejected, TimedBox
+from kilocam.core.types.analysis_results import (
+    CaptionReservation,
+    Contribution,
+    ResultRejected,
+    TimedBox,
+)
 from kilocam.llm import LlmError, LlmFailure, PictureQuestion
 
 S = 1_000_000

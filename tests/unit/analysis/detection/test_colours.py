@@ -12,7 +12,7 @@ from kilocam.analysis.detection.colours import (
     main_colours,
     measure_colours,
 )
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 BOX: Box = (0.4, 0.3, 0.2, 0.4)
 PAINTS = {

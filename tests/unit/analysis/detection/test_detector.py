@@ -6,7 +6,7 @@ import pytest
 from kilocam.analysis.detection.detector import SsdliteDetector, select_detections
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.manifest import Model, ModelManifest
-from kilocam.core.geometry import iou
+from kilocam.core.types.geometry import iou
 
 LABELS = ("person", "car", "truck")
 CENTRE = (0.4, 0.4, 0.6, 0.5)

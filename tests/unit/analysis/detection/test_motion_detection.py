@@ -13,7 +13,7 @@ from kilocam.analysis.detection.motion_detection import (
     absorb_change,
     detect_motion,
 )
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 S = 1_000_000
 RNG = np.random.default_rng(7)

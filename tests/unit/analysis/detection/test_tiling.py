@@ -17,7 +17,7 @@ from kilocam.analysis.detection.tiling import (
     to_picture_boxes,
 )
 from kilocam.core import Detection
-from kilocam.core.geometry import Box
+from kilocam.core.types.geometry import Box
 
 TILE: Box = (0.25, 0.5, 0.25, 0.5)
 

@@ -16,7 +16,7 @@ from kilocam.analysis.ocr.service import OcrOptions, OcrQueue, OcrService
 from kilocam.analysis.ocr.types import WHOLE_PICTURE, OcrOutcome, OcrTask, TextLine
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey, SystemClock, Window, now_us
-from kilocam.core.analysis_results import Contribution, ResultRejected
+from kilocam.core.types.analysis_results import Contribution, ResultRejected
 
 S = 1_000_000
 GATE, YARD = CameraKey("default", "gate"), CameraKey("default", "yard")

@@ -2,7 +2,7 @@ from kilocam.analysis.ocr.service import OcrOptions
 from kilocam.analysis.ocr.text_tracker import MAX_AGE_US, TextTracker
 from kilocam.analysis.ocr.types import TextLine
 from kilocam.core import CameraKey
-from kilocam.core.analysis_results import Contribution
+from kilocam.core.types.analysis_results import Contribution
 
 GATE = CameraKey("default", "gate")
 S = 1_000_000

@@ -8,8 +8,8 @@ from kilocam.analysis.scheduling.scheduler import Scheduler, SchedulerOptions
 from kilocam.api.operations.camera_device import describe_device
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
-from kilocam.core.analysis_results import SkipReason
-from kilocam.core.device_reports import DeviceReport, DeviceReports
+from kilocam.core.types.analysis_results import SkipReason
+from kilocam.core.types.device_reports import DeviceReport, DeviceReports
 
 S = 1_000_000
 T0 = 1_700_000_000 * S

@@ -12,7 +12,7 @@ from kilocam.analysis.scheduling.scheduler import MIN_BACKLOG, Scheduler, Schedu
 from kilocam.analysis.scheduling.types import ActivityBaseline, ScheduledWindow, WindowQueue
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
-from kilocam.core.analysis_results import SkipReason
+from kilocam.core.types.analysis_results import SkipReason
 
 S = 1_000_000
 HOUR = 3600 * S

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from kilocam.core.geometry import Homography
-from kilocam.core.rules import parse_rule
+from kilocam.core.types.camera_rules import parse_rule
+from kilocam.core.types.geometry import Homography
 from kilocam.events.rules.track_rules import RuleHit, find_hits, zones_by_name
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
 

@@ -1,7 +1,7 @@
 """Totals of the analysis stages and the miss rate."""
 
 from kilocam.core import wilson_interval
-from kilocam.core.analysis_results import StageCount
+from kilocam.core.types.analysis_results import StageCount
 from kilocam.events import CameraWindowCounts, MissRate, estimate_miss_rate, total_stages
 
 

@@ -3,7 +3,7 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import pytest
-from tests.fakes.clock import FakeClock, SteppingClock
+from bench.harness.clock import FakeClock, SteppingClock
 from tests.fakes.pieces import START_US
 
 from kilocam.record.disk import Disk

@@ -2,7 +2,7 @@
 
 import time
 
-from tests.fakes.clock import FakeClock, SteppingClock
+from bench.harness.clock import FakeClock, SteppingClock
 from tests.fakes.pieces import START_US
 
 from kilocam.record.maintain.retention_clock import (

@@ -1,0 +1,1 @@
+"""Faster execution of the SSDLite network."""

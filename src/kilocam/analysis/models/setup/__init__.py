@@ -1,0 +1,1 @@
+"""Downloads and converts models, for `kilocam setup`."""

@@ -1,0 +1,91 @@
+"""Alerts as server-sent events; a browser that reconnects continues after the last one."""
+
+from collections.abc import AsyncGenerator
+from functools import partial
+from typing import Annotated
+
+from fastapi import FastAPI
+from pydantic import Field
+from starlette.requests import Request
+from starlette.responses import Response
+
+from kilocam.api.authentication import CallerAuthenticator
+from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.catalogue import Caller, Reach
+from kilocam.api.input_checks import read_query
+from kilocam.api.operations.saved_searches import alert_out, visible_alerts
+from kilocam.api.problems import Problem
+from kilocam.api.sse import (
+    KEEPALIVE_S,
+    ListenerLimit,
+    add_sse_route,
+    format_event,
+    format_keepalive,
+    sse_response,
+)
+from kilocam.core.types.api_model import ApiModel
+from kilocam.events import ChangeFeed, SavedSearchStore
+from kilocam.fleet import Role
+
+
+class FollowAlerts(ApiModel):
+    """Start of a stream of alerts."""
+
+    after: Annotated[
+        str, Field(description="Id of the last alert that you got. Default: only new alerts.")
+    ] = ""
+
+
+class AlertStreamRoute:
+    """Sends new alerts of saved searches whenever events change."""
+
+    def __init__(
+        self,
+        searches: SavedSearchStore,
+        cameras: CameraLookup,
+        feed: ChangeFeed,
+        identity: CallerAuthenticator,
+    ) -> None:
+        self._searches = searches
+        self._cameras = cameras
+        self._feed = feed
+        self._identity = identity
+        self._listeners = ListenerLimit("alerts")
+
+    def mount(self, app: FastAPI) -> None:
+        """Add the route."""
+        add_sse_route(
+            app, "/v1/alerts/stream", self.stream, FollowAlerts,
+            name="stream_alerts", summary="Follow alerts (server-sent events).",
+        )  # fmt: skip
+
+    async def stream(self, request: Request) -> Response:
+        """Server-sent events (WHATWG HTML, section 9.2)."""
+        caller = await self._identity.caller(request)
+        caller.need(Role.VIEWER, "stream_alerts", reach=Reach.PERMITTED)
+        query = read_query(request.query_params.multi_items(), FollowAlerts.model_fields)
+        last_id = request.headers.get("last-event-id") or query.get("after") or ""
+        if last_id and not (last_id.isascii() and last_id.isdigit() and len(last_id) < 19):
+            raise Problem(
+                422, "invalid", "after is the id of an alert: give one as it was received"
+            )
+        self._listeners.check()
+        after = (
+            int(last_id) if last_id else (await self._searches.alerts(caller.tenant, limit=1))[1]
+        )
+        return sse_response(
+            self._alerts(caller, after), partial(self._identity.check_session, request)
+        )
+
+    async def _alerts(self, caller: Caller, after: int) -> AsyncGenerator[str, None]:
+        with self._listeners.count():
+            changed = await self._feed.latest_cursor(caller.tenant)
+            while not self._feed.stopped:
+                found, after = await self._searches.alerts(caller.tenant, after)
+                for each in await visible_alerts(self._searches, self._cameras, caller, found):
+                    body = alert_out(each).model_dump_json(by_alias=True)
+                    yield format_event("alert", body, each.number)
+                if not found:
+                    yield format_keepalive(after)
+                    events = await self._feed.next(caller.tenant, changed, KEEPALIVE_S)
+                    changed = events[-1].changed if events else changed

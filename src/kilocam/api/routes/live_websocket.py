@@ -1,0 +1,131 @@
+"""Live view over a WebSocket: JSON with the MIME type, then fragmented MP4.
+
+Each JSON message, `{"mime": …}`, starts a new MP4; the first binary message after it is the init
+segment. `?sound=no` leaves out the audio, and `?h265=yes` leaves H.265 unchanged. A problem is sent
+as its JSON object, then the socket closes with 4000 + its status.
+"""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import aclosing
+
+from fastapi import FastAPI
+from starlette.requests import HTTPConnection
+from starlette.websockets import WebSocket, WebSocketDisconnect
+
+from kilocam.api.authentication import CallerAuthenticator
+from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.catalogue import Reach
+from kilocam.api.input_checks import parse_input
+from kilocam.api.problems import Problem, ProblemTranslator
+from kilocam.api.routes.websocket import (
+    SEND_TIMEOUT_S,
+    close_socket,
+    close_with_problem,
+    send_until_disconnect,
+)
+from kilocam.api.stream_choice import StreamRequest
+from kilocam.api.view_params import ViewParams
+from kilocam.core import CameraKey, KilocamError
+from kilocam.fleet import Role
+from kilocam.playback import AccessCheck, LiveInit, LiveMessage, Playback, ViewOptions
+
+MAX_VIEWERS = 500
+
+
+class LiveWebSocket:
+    """Live view over a WebSocket.
+
+    Args:
+        playback: muxes; for a slow viewer, it drops frames up to the next key frame.
+        cameras: the existing cameras.
+        identity: authenticates callers, and refuses pages of other sites.
+        translator: translates errors to problems.
+        viewers: the largest number at once.
+    """
+
+    def __init__(
+        self,
+        playback: Playback,
+        cameras: CameraLookup,
+        identity: CallerAuthenticator,
+        translator: ProblemTranslator,
+        *,
+        viewers: int = MAX_VIEWERS,
+    ) -> None:
+        self._playback = playback
+        self._cameras = cameras
+        self._identity = identity
+        self._translator = translator
+        self._viewers = viewers
+        self._watching = 0
+
+    def mount(self, app: FastAPI) -> None:
+        """Add the route."""
+        app.add_api_websocket_route("/v1/cameras/{id}/live", self.watch, name="watch_live")
+
+    async def watch(self, socket: WebSocket) -> None:
+        """Follow the live view of a camera (WebSocket)."""
+        await socket.accept()
+        self._watching += 1
+        try:
+            await self._serve(socket)
+            await close_socket(socket, 1000)
+        except KilocamError as error:
+            await close_with_problem(socket, self._translator.problem(error))
+        except TimeoutError:
+            await close_socket(socket, 1008, "the client does not read the pictures")
+        except WebSocketDisconnect:
+            pass
+        finally:
+            self._watching -= 1
+
+    async def _serve(self, socket: WebSocket) -> None:
+        if self._watching > self._viewers:
+            raise Problem(
+                503, "busy", f"{self._viewers} viewers watch already; try again in a moment"
+            )
+        camera = str(socket.path_params["id"])
+        query = socket.query_params.items()
+        params = parse_input(ViewParams, {n: v for n, v in query if n in ViewParams.model_fields})
+        key, view, check_access = await authorise_viewer(
+            socket, self._identity, self._cameras, camera
+        )
+        sound = _sound(socket)
+        stream, shown = await self._cameras.stream(
+            StreamRequest(key=key, view=params.shown(view), stream=params.stream, with_sound=sound)
+        )
+        pictures = self._playback.live(stream, shown, sound=sound)
+        await send_until_disconnect(socket, _send(socket, pictures), check_access)
+
+
+def _sound(socket: WebSocket) -> bool:
+    wanted = socket.query_params.get("sound", "yes")
+    if wanted not in {"yes", "no"}:
+        raise Problem(422, "invalid", f"sound: {wanted[:20]!r} is neither 'yes' nor 'no'")
+    return wanted == "yes"
+
+
+async def authorise_viewer(
+    request: HTTPConnection, identity: CallerAuthenticator, cameras: CameraLookup, camera: str
+) -> tuple[CameraKey, ViewOptions, AccessCheck]:
+    """The camera's key, the caller's view, and a check that raises when the access ends."""
+    caller = (await identity.caller(request)).for_camera(camera)
+    caller.need(Role.VIEWER, "watch_live", reach=Reach.CAMERA)
+    key, view = await cameras.view(caller, camera)
+    caller.audit("watch_live", camera, repeats=True)
+
+    async def check_access() -> None:
+        await identity.check_session(request)
+        await cameras.check_view(caller, key, view)
+
+    return key, view, check_access
+
+
+async def _send(socket: WebSocket, messages: AsyncIterator[LiveMessage]) -> None:
+    async with aclosing(messages):  # type: ignore[type-var]  # a generator, declared by its use
+        async for message in messages:
+            async with asyncio.timeout(SEND_TIMEOUT_S):
+                if isinstance(message, LiveInit):
+                    await socket.send_json({"mime": message.mime})
+                await socket.send_bytes(message.data)

@@ -1,0 +1,125 @@
+"""Live view by WebRTC (WHEP, draft-ietf-wish-whep).
+
+POST an offer to start, and DELETE the URL in `Location` to end. PATCH, which adds or restarts ICE,
+is not supported: the answer has all addresses. Players on pages of any origin may use an API token.
+The session cookie works for this server's own page only.
+"""
+
+import re
+from contextlib import suppress
+from typing import Annotated
+
+from fastapi import FastAPI, Path
+from starlette.datastructures import MutableHeaders
+from starlette.middleware.cors import CORSMiddleware
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.types import ASGIApp, Message, Receive, Scope, Send
+
+from kilocam.api.authentication import CallerAuthenticator
+from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.peers import ApiPeers
+from kilocam.api.problems import Problem
+from kilocam.api.routes.live_websocket import authorise_viewer
+from kilocam.core import CameraKey
+from kilocam.playback import NoSuchSession, Playback
+
+SDP = "application/sdp"
+_PATH = "/v1/cameras/{id}/whep"
+_OFFER = {"type": "string", "maxLength": 32 << 10}
+_PATHS = re.compile(r"/v1/cameras/[^/]+/whep(/[^/]+)?")
+
+
+def mount_whep(
+    app: FastAPI,
+    playback: Playback,
+    cameras: CameraLookup,
+    identity: CallerAuthenticator,
+    peers: ApiPeers,
+) -> None:
+    """Add the routes, with CORS for pages of other origins."""
+    app.add_middleware(WhepCorsMiddleware)
+
+    async def end_here(session: tuple[CameraKey, str]) -> bool:
+        with suppress(NoSuchSession):
+            await playback.hang_up(*session)
+            return True
+        return False
+
+    elsewhere = peers.topic("end-webrtc", tuple[CameraKey, str], end_here)
+
+    @app.api_route(_PATH, methods=["GET", "HEAD", "OPTIONS"], include_in_schema=False)
+    async def describe_endpoint() -> Response:
+        """Players recognise the endpoint by its media type; the camera need not exist."""
+        return Response(media_type=SDP)
+
+    @app.post(
+        _PATH,
+        operation_id="watch_by_webrtc",
+        summary="Start live view by WebRTC (WHEP).",
+        status_code=201,
+        response_class=Response,
+        responses={201: {"content": {SDP: {"schema": {"type": "string"}}}}},
+        openapi_extra={"requestBody": {"required": True, "content": {SDP: {"schema": _OFFER}}}},
+    )
+    async def watch_by_webrtc(
+        request: Request, camera: Annotated[str, Path(alias="id")]
+    ) -> Response:
+        key, view, check_access = await authorise_viewer(request, identity, cameras, camera)
+        if request.headers.get("content-type", "").partition(";")[0].strip().lower() != SDP:
+            raise Problem(415, "unsupported", f"send the offer as {SDP}")
+        offer = (await request.body()).decode(errors="replace")
+        name, answer = await playback.answer(key, offer, check_access, view)
+        location = f"{request.url.path}/{name}?{request.url.query}"  # which may name a tenant
+        headers = {"Location": location.rstrip("?")}
+        if peers.group is not None and peers.group.others():
+            headers["Kilocam-Failover"] = "yes"  # the page then gives up sooner on a silent server
+        return Response(answer, 201, headers, SDP)
+
+    @app.delete(
+        _PATH + "/{session}",
+        operation_id="end_webrtc",
+        summary="End live view by WebRTC.",
+        status_code=204,
+    )
+    async def end_webrtc(
+        request: Request, camera: Annotated[str, Path(alias="id")], session: str
+    ) -> Response:
+        caller = (await identity.caller(request)).for_camera(camera)
+        key = await cameras.key(caller.tenant, camera)
+        try:
+            await playback.hang_up(key, session)
+        except NoSuchSession:
+            if not await elsewhere.ask((key, session)):
+                raise
+        return Response(status_code=204)
+
+
+class WhepCorsMiddleware:
+    """ASGI middleware: the CORS protocol for the WHEP endpoints, errors included.
+
+    Without credentials: a browser sends no cookie, so another site's page needs a token.
+    """
+
+    def __init__(self, app: ASGIApp) -> None:
+        self._app = app
+        self._cors = CORSMiddleware(
+            app,
+            allow_origins=["*"],
+            allow_methods=["POST", "DELETE"],
+            allow_headers=["*"],
+            expose_headers=["Location", "Retry-After"],
+        )
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Pass other requests on as they are."""
+        if scope["type"] != "http" or not _PATHS.fullmatch(scope["path"]):
+            await self._app(scope, receive, send)
+            return
+
+        async def add_accept_post(message: Message) -> None:
+            if message["type"] == "http.response.start" and scope["method"] == "OPTIONS":
+                MutableHeaders(scope=message)["Accept-Post"] = SDP
+            await send(message)
+
+        await self._cors(scope, receive, add_accept_post)

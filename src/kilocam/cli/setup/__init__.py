@@ -1,1 +1,0 @@
-"""Downloads models and demo footage into the cache, for `kilocam setup`."""

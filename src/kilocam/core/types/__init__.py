@@ -1,0 +1,1 @@
+"""Values that packages exchange. Start reading at `footage.py`."""

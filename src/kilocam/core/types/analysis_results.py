@@ -1,0 +1,230 @@
+"""Results of analysis: `analysis` creates them, `events` stores them.
+
+A window's objects are its *contributions*. An event is the sum of all contributions with its id. To
+repeat an analysis, storage replaces the contributions of that window in one transaction
+(`docs/design/analysis.md`, "Events and tracks").
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from enum import Enum, StrEnum, auto
+
+from kilocam.core.errors import KilocamError
+from kilocam.core.ids import CameraKey
+from kilocam.core.light_values import light_value
+from kilocam.core.types.footage import StreamPosition, Window
+from kilocam.core.types.geometry import Box
+
+TEXT, SPEECH, SOUND = "text", "speech", "sound"
+"""Labels of events that are not objects."""
+
+
+class ResultDeferred(KilocamError):
+    """This result cannot be stored yet. Others can, so they need not wait for it."""
+
+
+class ResultRejected(KilocamError):
+    """This result can never be stored, so it is not tried again."""
+
+
+class SkipReason(StrEnum):
+    """Why an offered window was not analysed. The values are shown to users."""
+
+    QUIET = "quiet"
+    """The camera was analysed recently, and its packets or the next picture show no activity."""
+    CAMERA = "camera"
+    """The camera's own detector answers for it (`camera_events`)."""
+    OVERLOAD = "overload"
+    """The backlog is longer than its share of the time allows."""
+    TOO_OLD = "too_old"
+    CODEC = "codec"
+    """Its codec is not supported."""
+    UNREADABLE = "unreadable"
+    """Its footage is gone, or no picture in it can be decoded."""
+    AWAY = "away"
+    """The machine with its footage did not answer."""
+    FAILED = "failed"
+    """Its analysis crashed or timed out twice."""
+    REFUSED = "refused"
+    """The database rejects its result."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TimedBox:
+    """Position of an object at one time; box = (x, y, w, h) as fractions, origin top left."""
+
+    at_us: int
+    box: Box
+    score: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Contribution:
+    """What one window adds to one event: an object, OCR text, speech or a sound."""
+
+    event_id: str
+    opens: bool
+    """The event begins in this window, not in an earlier one."""
+    label: str
+    """The object's most likely label so far."""
+    still: bool
+    """The object has not moved for a while. A vehicle or other thing is still until it moves."""
+    boxes: Sequence[TimedBox]
+    """In order of time; at least one."""
+    colours: Sequence[str] = ()
+    """The object's main colours so far, the largest first; empty if unknown."""
+    text: str = ""
+    """OCR text or transcript; empty for an object."""
+
+    @property
+    def first_us(self) -> int:
+        """Time of the first box."""
+        return self.boxes[0].at_us
+
+    @property
+    def last_us(self) -> int:
+        """Time of the last box."""
+        return self.boxes[-1].at_us
+
+    @property
+    def best(self) -> TimedBox:
+        """The box with the highest score, used for the event's picture."""
+        return max(self.boxes, key=lambda box: box.score)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StageCount:
+    """Pictures that one stage of the pipeline received and passed on, and their cost."""
+
+    seen: int = 0
+    passed: int = 0
+    cost_us: int = 0
+
+    def __add__(self, other: "StageCount") -> "StageCount":
+        return StageCount(
+            seen=self.seen + other.seen,
+            passed=self.passed + other.passed,
+            cost_us=self.cost_us + other.cost_us,
+        )
+
+
+@light_value
+class OfferedWindow:
+    """A window that the queue offered for analysis."""
+
+    window: Window
+    version: str
+    """Version of the pipeline. Camera, window start and version identify a result."""
+    partition: int
+    position: StreamPosition
+    """The window's position in the queue."""
+
+
+@light_value
+class WindowResult(OfferedWindow):
+    """The analysis of one window; it replaces the earlier result of (window, version).
+
+    A window can be written twice: first with its key frame alone, later with all of its footage.
+    """
+
+    looked_us: int
+    objects: Sequence[Contribution]
+    changed: Box | None = None
+    """The area that differs from the background; None if nothing does."""
+    stages: Mapping[str, StageCount] = field(default_factory=dict)
+
+
+UnwrittenResults = tuple[Sequence[WindowResult], Sequence[WindowResult]]
+"""Windows that must be written one by one, and those that must be passed in again later."""
+
+
+@light_value
+class SkippedWindow(OfferedWindow):
+    """An offered window that was not analysed."""
+
+    reason: SkipReason
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResumePoint:
+    """Where to continue in a partition."""
+
+    position: StreamPosition | None = None
+    """All windows up to here are analysed or skipped. None: nothing is stored yet."""
+    windows: frozenset[tuple[CameraKey, int]] = frozenset()
+    """Camera and start of the windows after `position` that are analysed or skipped too."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BackfillRange:
+    """Five minutes of a camera to analyse again, for classes that were disabled."""
+
+    backfill: str
+    """Id of the request."""
+    key: CameraKey
+    start_us: int
+    end_us: int
+    labels: frozenset[str]
+    """The object classes to detect."""
+    windows: Sequence[Window]
+    """The windows to analyse, in order of time."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BackfillResult:
+    """Result of the analysis of a `BackfillRange`."""
+
+    objects: Sequence[tuple[Window, Contribution]]
+    looked: int
+    """Number of windows."""
+    unreadable: int
+    """Windows without a picture that can be decoded."""
+    cost_us: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AudioProgress:
+    """A range of a camera's audio, of which the part before `until_us` is analysed."""
+
+    start_us: int
+    until_us: int
+    ends_us: int | None
+    """End of the range; None: the live range."""
+
+
+class CaptionReservation(Enum):
+    """Whether an event may get a caption."""
+
+    GIVEN = auto()
+    """The caption is counted. Ask the model, or call `release_caption`."""
+    NEEDLESS = auto()
+    """The event was deleted or has a caption."""
+    SPENT = auto()
+    """The tenant's budget of the day is used up."""
+
+
+Vector = Sequence[float]
+"""Normalised to length 1. The similarity of two vectors is the cosine of the angle between them."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class EmbeddingOutcome:
+    """A vector, its model and the processor time."""
+
+    vector: Vector
+    model: str
+    """Reference of the model. Only vectors of the same model can be compared."""
+    cost_us: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ObjectEmbedding:
+    """The embedding of an event's object, made from its best picture so far."""
+
+    window: Window
+    """The window that contains the picture."""
+    event_id: str
+    label: str
+    at_us: int
+    model: str
+    vector: Vector

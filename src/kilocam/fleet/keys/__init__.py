@@ -1,0 +1,1 @@
+"""The key file, the keys for footage, and the ciphers that use them."""

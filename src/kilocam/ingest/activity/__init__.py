@@ -1,0 +1,1 @@
+"""Activity and key frames from packet headers, for each codec."""

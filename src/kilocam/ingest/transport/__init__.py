@@ -1,0 +1,1 @@
+"""Layers on the socket to a camera: name lookup, TLS, tunnels, UDP and SRTP."""

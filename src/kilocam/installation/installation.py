@@ -1,0 +1,135 @@
+"""The data directory, settings, keys and databases of an installation, for all roles.
+
+The supervisor loads the settings once and passes them to each child in memory. So all processes
+have the same settings, and no secret is in an argument or the environment.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+
+from kilocam.core.data_dir import DataDir
+from kilocam.core.settings import Settings
+from kilocam.database import ADMIN, DatabaseSecrets, MigrationPackage, Shard, last_migrations
+from kilocam.engines.postgres import EmbeddedPostgres
+from kilocam.fleet import FootageKeys, Keyring, KeyUse
+from kilocam.installation.local_machine import machine_name
+from kilocam.record import RecordCipher
+
+FLEET_MIGRATIONS = MigrationPackage("fleet")
+EVENTS_MIGRATIONS = MigrationPackage("events", recorded_as="insight")
+OUTPUTS_MIGRATIONS = MigrationPackage("outputs", recorded_as="streams")
+ROOMS = (
+    FLEET_MIGRATIONS,
+    EVENTS_MIGRATIONS,
+    OUTPUTS_MIGRATIONS,
+    MigrationPackage("notifications"),
+    MigrationPackage("evidence"),
+)
+"""Packages with database tables, in the order of their migrations."""
+RECORDER_NAME = "recorder-0"
+
+
+@dataclass(frozen=True)
+class Installation:
+    """Paths, settings and keys; files are opened on first use."""
+
+    data: DataDir
+    settings: Settings
+
+    @classmethod
+    def from_json(cls, config: Mapping[str, object]) -> "Installation":
+        """Load what `to_json` returned, in a child process."""
+        settings = Settings.model_validate_json(str(config["settings"]))
+        return cls(DataDir(Path(str(config["data"]))), settings)
+
+    def to_json(self) -> dict[str, object]:
+        """JSON values for `RoleChild.config`, including secrets."""
+        settings, tracing = self.settings.model_dump_json(), self.settings.tracing
+        values: dict[str, object] = {"data": str(self.data.root), "settings": settings}
+        if tracing.endpoint:  # for `supervisor/trace_setup.py`, which knows no settings
+            values["tracing"] = {**tracing.model_dump(), "machine": self.machine_name}
+        return values
+
+    @cached_property
+    def keyring(self) -> Keyring:
+        """The installation's keys; created if there are none."""
+        return Keyring.open(self.key_file)
+
+    @cached_property
+    def footage_keys(self) -> FootageKeys:
+        """The tenants' keys for footage."""
+        return FootageKeys(self.data.footage_keys, lambda: self.keyring)
+
+    @cached_property
+    def record_cipher(self) -> RecordCipher:
+        """Decrypts stored footage, and encrypts new footage if the settings say so."""
+        return RecordCipher(self.footage_keys, encrypts=self.settings.storage.encrypt)
+
+    @property
+    def uses_footage_keys(self) -> bool:
+        """Whether this machine encrypts footage, or did so earlier."""
+        return self.settings.storage.encrypt or self.data.footage_keys.exists()
+
+    @property
+    def key_ids(self) -> str:
+        """Tells key files apart without revealing a secret."""
+        uses = KeyUse.CAMERA, KeyUse.SESSION, KeyUse.CAPABILITY, KeyUse.DATABASE
+        return "-".join(self.keyring.newest(use).id for use in uses)
+
+    @property
+    def key_file(self) -> Path:
+        """The file with the keys."""
+        named = self.settings.security.key_file
+        return Path(named) if named else self.data.keys
+
+    @property
+    def footage(self) -> list[Path]:
+        """The folders for footage, in order of preference."""
+        paths = self.settings.storage.path
+        named = [paths] if isinstance(paths, str) else paths
+        return [Path(path) for path in named if path] or [self.data.footage]
+
+    @property
+    def recorder_names(self) -> list[str]:
+        """The recorder processes of this machine."""
+        return [f"recorder-{number}" for number in range(self.settings.machine.recorders)]
+
+    @property
+    def recorder_sockets(self) -> list[Path]:
+        """The Unix sockets of the recorders of this machine."""
+        return [self.data.recorder_socket(name) for name in self.recorder_names]
+
+    @cached_property
+    def machine_name(self) -> str:
+        """The name of this machine among several."""
+        return machine_name(self.settings, self.data.machine_name)
+
+    @property
+    def is_shared(self) -> bool:
+        """Whether other machines can join."""
+        return self.settings.is_shared
+
+    @cached_property
+    def database_secrets(self) -> DatabaseSecrets:
+        """Passwords and signatures for the database."""
+        return DatabaseSecrets(self.keyring.newest(KeyUse.DATABASE).secret)
+
+    @cached_property
+    def postgres(self) -> EmbeddedPostgres | None:
+        """The embedded server; None if `database.url` names another."""
+        if self.settings.database.url:
+            return None
+        return EmbeddedPostgres(self.data.postgres, self.database_secrets.password(ADMIN))
+
+    @property
+    def database_url(self) -> str:
+        """The address of the database, with the superuser's login."""
+        postgres = self.postgres
+        return self.settings.database.url if postgres is None else postgres.url
+
+    @property
+    def shards(self) -> tuple[Shard, ...]:
+        """The databases of the installation."""
+        return (Shard(url=self.database_url, migrations=last_migrations(ROOMS)),)

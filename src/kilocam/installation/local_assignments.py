@@ -1,0 +1,101 @@
+"""Shares the cameras of this machine among its recorder processes.
+
+Each recorder's file lists all cameras of the installation, so that it knows the retention of
+footage that it once recorded. Those that it does not record are marked `elsewhere`.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from kilocam.core import CameraKey
+from kilocam.fleet import AddressCipher
+from kilocam.installation.assignment_file import AssignedCamera, read_assignment, write_assignment
+from kilocam.installation.card_ledgers import delete_other_ledgers
+from kilocam.installation.installation import Installation
+
+
+class LocalAssignments:
+    """The assignment files of all recorders of this machine; its methods block."""
+
+    def __init__(self, installation: Installation) -> None:
+        self._data = installation.data
+        self._recorders = installation.recorder_names
+        self._cipher = AddressCipher(installation.keyring)
+
+    def read(self) -> list[AssignedCamera]:
+        """The cameras in all files, each once.
+
+        Raises:
+            ConfigError: a file is damaged.
+        """
+        return _merge(self._read_files().values())
+
+    def write(self, cameras: Sequence[AssignedCamera], *, rebalance: bool = False) -> None:
+        """Replace the cameras; each stays with its recorder, and a new one gets the emptiest.
+
+        Args:
+            cameras: all cameras of the installation.
+            rebalance: even out the recorders, and delete the files of recorders that no longer
+                exist. Only while no recorder runs, because a moved camera has to connect again.
+        """
+        files = self._read_files() if rebalance or len(self._recorders) > 1 else {}
+        owners = self._choose_owners(cameras, files, rebalance=rebalance)
+        for name in self._recorders:
+            own = [
+                each if owners.get(each.key, name) == name else recorded_elsewhere(each)
+                for each in cameras
+            ]
+            if own != files.get(name, [] if rebalance else None):
+                write_assignment(self._data.assignment(name), own, self._cipher)
+        delete_other_ledgers(self._data, cameras)
+        for name in files.keys() - self._recorders if rebalance else ():
+            self._data.assignment(name).unlink()
+            self._data.camera_status(name).unlink(missing_ok=True)
+
+    def _choose_owners(
+        self,
+        cameras: Sequence[AssignedCamera],
+        files: Mapping[str, list[AssignedCamera]],
+        *,
+        rebalance: bool,
+    ) -> dict[CameraKey, str]:
+        recorded = [camera.key for camera in cameras if not camera.paused]
+        limit = -(-len(recorded) // len(self._recorders)) if rebalance else len(recorded)
+        before = {
+            camera.key: name
+            for name in self._recorders
+            for camera in files.get(name, ())
+            if not camera.paused
+        }
+        owners: dict[CameraKey, str] = {}
+        loads: Counter[str] = Counter()
+        for key in sorted(recorded, key=lambda key: key not in before):
+            name = before.get(key)
+            if name is None or loads[name] >= limit:
+                name = min(self._recorders, key=lambda name: loads[name])
+            owners[key] = name
+            loads[name] += 1
+        return owners
+
+    def _read_files(self) -> dict[str, list[AssignedCamera]]:
+        files: list[Path] = sorted(self._data.assignments.glob("recorder-*.json"))
+        return {file.stem: read_assignment(file, self._cipher) for file in files}
+
+
+def recorded_elsewhere(camera: AssignedCamera) -> AssignedCamera:
+    """The camera for a recorder that only has to know its retention."""
+    if camera.paused:
+        return camera
+    hosts = camera.place.hosts
+    return replace(camera, url="", detect_url="", hosts=hosts, paused=True, elsewhere=True)
+
+
+def _merge(files: Iterable[list[AssignedCamera]]) -> list[AssignedCamera]:
+    merged: dict[CameraKey, AssignedCamera] = {}
+    for cameras in files:
+        for camera in cameras:
+            if camera.key not in merged or not camera.paused:
+                merged[camera.key] = camera
+    return list(merged.values())

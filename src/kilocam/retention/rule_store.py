@@ -1,0 +1,191 @@
+"""Retention rules of cameras and groups, and which rule a camera follows.
+
+A camera's own values come first, then the longest rule of its groups, then the settings file. The
+camera's own `keep` is part of the camera; all other values are documents.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Self
+
+from pydantic import BaseModel, ConfigDict
+
+from kilocam.core import CameraKey
+from kilocam.core.settings import CameraSettings, Settings, StorageSettings
+from kilocam.core.types.retention_rule import RetentionRule, longest_rule
+from kilocam.database import SYSTEM, ControlDatabase, Row
+from kilocam.database.named_queries import load_queries
+from kilocam.fleet.camera_details import CameraDetails
+from kilocam.fleet.documents import Document, DocumentStore
+from kilocam.fleet.errors import FleetNotFound
+
+_SQL = load_queries("kilocam.retention")
+DEFAULT_RULE_ID = "default"
+"""The rule of the settings file, in the system tenant."""
+
+
+class RetentionValues(BaseModel):
+    """The values of a rule that were set; see `RetentionRule`."""
+
+    model_config = ConfigDict(frozen=True)
+
+    keep_us: int | None = None
+    events_us: int | None = None
+    key_frames_us: int | None = None
+    before_us: int | None = None
+    after_us: int | None = None
+
+    @classmethod
+    def of_settings(cls, section: StorageSettings | CameraSettings) -> Self:
+        """The values of `[storage]` or of a `[[camera]]`."""
+        return cls(
+            keep_us=section.keep,
+            events_us=section.keep_events,
+            key_frames_us=section.keep_key_frames,
+            before_us=section.before_event,
+            after_us=section.after_event,
+        )
+
+    @property
+    def given(self) -> dict[str, int]:
+        """The values that were set, by name."""
+        return self.model_dump(exclude_none=True)
+
+    def over(self, base: RetentionRule) -> RetentionRule:
+        """The rule with these values, and those of `base` for the rest."""
+        return replace(base, **self.given)
+
+
+def default_rule(storage: StorageSettings) -> RetentionRule:
+    """The rule of the settings file."""
+    return RetentionValues.of_settings(storage).over(RetentionRule(keep_us=storage.keep))
+
+
+class StoredRetentionRule(Document):
+    """The values of `camera/ID` or `group/NAME`."""
+
+    KIND = "retention rule"
+    MAX_COUNT = 100_000
+
+    values: RetentionValues = RetentionValues()
+    declared: bool = False
+    """A copy of the settings file, for machines that have another one."""
+
+
+class CameraRetention(BaseModel):
+    """What decides the rule of a camera."""
+
+    model_config = ConfigDict(frozen=True)
+
+    own: RetentionValues = RetentionValues()
+    groups: tuple[RetentionValues, ...] = ()
+
+    @classmethod
+    def of_camera(
+        cls,
+        camera: str,
+        keep_us: int | None,
+        groups: Iterable[str],
+        stored: Mapping[str, RetentionValues],
+    ) -> Self:
+        """Choose from the `stored` rules of the camera's tenant, which are by id."""
+        own = stored.get(f"camera/{camera}", RetentionValues())
+        ids = sorted(f"group/{name}" for name in groups)
+        return cls(
+            own=own.model_copy(update={"keep_us": keep_us}),
+            groups=tuple(stored[id_] for id_ in ids if id_ in stored),
+        )
+
+    def rule(self, default: RetentionRule) -> RetentionRule:
+        """The rule that the camera follows."""
+        of_groups = [group.over(default) for group in self.groups]
+        return self.own.over(longest_rule(of_groups) if of_groups else default)
+
+
+class RetentionRuleSet(BaseModel):
+    """The retention of all cameras of the installation; cameras that are alike are listed once."""
+
+    model_config = ConfigDict(frozen=True)
+
+    default: RetentionValues | None = None
+    """Of the settings file of the control process; None until that has stored it."""
+    cameras: tuple[tuple[CameraRetention, tuple[CameraKey, ...]], ...] = ()
+
+
+class RetentionRuleReader:
+    """Reads the rules of all tenants; methods raise `DatabaseError`."""
+
+    def __init__(self, control: ControlDatabase) -> None:
+        self._control = control
+        self._fingerprint: list[Row | None] = []
+        self._rules = RetentionRuleSet()
+
+    async def read(self) -> RetentionRuleSet:
+        """The current rules; the same object while nothing has changed."""
+        locations, fingerprint = await self._control.schema_locations(), []
+        for location in locations:
+            async with self._control.all_tenants(location) as transaction:
+                fingerprint.append(await transaction.fetchrow(_SQL["fingerprint"], *_KINDS))
+        if fingerprint != self._fingerprint:
+            rows: list[Row] = []
+            for location in locations:
+                async with self._control.all_tenants(location) as transaction:
+                    rows += await transaction.fetch(_SQL["rules_and_cameras"], *_KINDS)
+            self._fingerprint, self._rules = fingerprint, _rule_set(rows)
+        return self._rules
+
+    async def declare(
+        self, documents: DocumentStore, settings: Settings, left: Collection[str] | None = None
+    ) -> None:
+        """Store the rules of the settings file, and remove those that have left it.
+
+        Among several machines `left` has the cameras that have left all files, as `tenant/id`.
+        """
+        wanted = {
+            (camera.tenant, f"camera/{camera.id}"): RetentionValues.of_settings(camera).model_copy(
+                update={"keep_us": None}
+            )
+            for camera in settings.camera
+        }
+        wanted[SYSTEM, DEFAULT_RULE_ID] = RetentionValues.of_settings(settings.storage)
+        stored: dict[tuple[str, str], StoredRetentionRule] = {}
+        for location in await self._control.schema_locations():
+            async with self._control.all_tenants(location) as transaction:
+                for row in await transaction.fetch(_SQL["rules"], StoredRetentionRule.KIND):
+                    stored[row["tenant"], row["id"]] = StoredRetentionRule(**row["data"])
+        for (tenant, id_), values in wanted.items():
+            rule = StoredRetentionRule(id=id_, values=values, declared=True)
+            if values.given and rule != stored.get((tenant, id_)):
+                with suppress(FleetNotFound):  # the tenant was erased
+                    await documents.put(tenant, rule)
+        for (tenant, id_), rule in stored.items():
+            found = wanted.get((tenant, id_))
+            camera = f"{tenant}/{id_.removeprefix('camera/')}"
+            if found is None and left is not None and camera not in left:
+                continue
+            if rule.declared if found is None else not found.given:
+                with suppress(FleetNotFound):
+                    await documents.remove(tenant, StoredRetentionRule, id_)
+
+
+_KINDS = StoredRetentionRule.KIND, CameraDetails.KIND
+
+
+def _rule_set(rows: Sequence[Row]) -> RetentionRuleSet:
+    stored: dict[str, dict[str, RetentionValues]] = defaultdict(dict)
+    for row in rows:
+        if row["rule"] is not None:
+            stored[row["tenant"]][row["id"]] = StoredRetentionRule(**row["rule"]).values
+    alike: dict[CameraRetention, list[CameraKey]] = defaultdict(list)
+    for row in rows:
+        if row["rule"] is None:
+            tenant, camera = row["tenant"], row["id"]
+            groups = row["groups"] or ()
+            retention = CameraRetention.of_camera(camera, row["keep_us"], groups, stored[tenant])
+            alike[retention].append(CameraKey(tenant, camera))
+    return RetentionRuleSet(
+        default=stored[SYSTEM].get(DEFAULT_RULE_ID),
+        cameras=tuple((retention, tuple(keys)) for retention, keys in alike.items()),
+    )

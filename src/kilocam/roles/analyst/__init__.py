@@ -1,0 +1,1 @@
+"""The role `analyst` and its workers: turn windows into events. Start at `main.py`."""

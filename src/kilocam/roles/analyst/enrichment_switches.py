@@ -1,0 +1,51 @@
+"""Tells an analyst for which cameras OCR or speech recognition is switched off."""
+
+from collections.abc import Mapping
+
+from kilocam.core import CameraKey, Clock
+from kilocam.core.types.analysis_results import SPEECH, TEXT
+from kilocam.database import TenantDatabase
+from kilocam.fleet import FleetNotFound
+from kilocam.fleet.watched_cameras import load_enrichment_switches
+
+_FRESH_US = 3_000_000
+
+
+class EnrichmentSwitches:
+    """The options `ocr` and `speech` of all cameras, loaded when they are needed.
+
+    Nothing is read or transcribed on a guess: the options are loaded again for a camera that may be
+    newer than they are, and the questions raise `FleetUnavailable` while the database is away.
+    """
+
+    def __init__(self, database: TenantDatabase, clock: Clock) -> None:
+        self._database = database
+        self._clock = clock
+        self._disabled: dict[str, Mapping[str, frozenset[str]]] = {}
+        self._loaded_us: dict[str, int] = {}
+        self._known: set[CameraKey] = set()
+
+    async def reads_text(self, key: CameraKey) -> bool:
+        """Whether OCR is switched on."""
+        await self._refresh(key)
+        return TEXT not in self.disabled_of(key)
+
+    async def transcribes(self, key: CameraKey) -> bool:
+        """Whether speech recognition is switched on."""
+        await self._refresh(key)
+        return SPEECH not in self.disabled_of(key)
+
+    def disabled_of(self, key: CameraKey) -> frozenset[str]:
+        """The labels of the events that are not made, as last loaded."""
+        return self._disabled.get(key.tenant, {}).get(key.camera, frozenset())
+
+    async def _refresh(self, key: CameraKey) -> None:
+        now_us = self._clock.monotonic_us()
+        if key in self._known and now_us - self._loaded_us[key.tenant] < _FRESH_US:
+            return
+        try:
+            disabled = await load_enrichment_switches(self._database, key.tenant)
+        except FleetNotFound:
+            disabled = {}  # the tenant was erased, so nothing can be stored
+        self._disabled[key.tenant], self._loaded_us[key.tenant] = disabled, now_us
+        self._known.add(key)

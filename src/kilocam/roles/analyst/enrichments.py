@@ -1,0 +1,156 @@
+"""Wires OCR, audio analysis, captions and embeddings to the database.
+
+Each service has a worker of its own, which starts with the first task. Installations without audio
+or text in the pictures do not pay for them.
+"""
+
+import asyncio
+from collections.abc import AsyncIterator, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager
+from functools import partial
+
+from kilocam.analysis import (
+    AnalysisObserver,
+    AudioPool,
+    AudioService,
+    CaptionService,
+    Contribution,
+    EmbeddingService,
+    ObjectEmbeddingPool,
+    OcrPool,
+    OcrService,
+    PieceSource,
+    PoolOptions,
+    models_directory,
+    worker_command,
+)
+from kilocam.analysis.models.manifest import has_sound_model
+from kilocam.core import Clock, Window
+from kilocam.core.metrics import counts_by_label
+from kilocam.core.settings import Settings
+from kilocam.database import TenantDatabase
+from kilocam.events import EnrichmentStore, SimilarityIndex
+from kilocam.roles.analyst.captions import caption_service
+from kilocam.roles.analyst.enrichment_switches import EnrichmentSwitches
+from kilocam.supervisor.role_process import RoleProcess
+
+_OPTIONS = PoolOptions(workers=1, start_s=300.0, task_s=120.0)
+"""Long timeouts, because these workers get only a tenth of a core while detection is busy."""
+
+
+class Enrichments:
+    """The enrichment services of one analysis process. Captions and embeddings are optional."""
+
+    def __init__(
+        self,
+        ocr: OcrService,
+        audio: AudioService,
+        captions: CaptionService | None,
+        embeddings: EmbeddingService | None,
+        switches: EnrichmentSwitches,
+    ) -> None:
+        self.switches = switches
+        self._ocr = ocr
+        self._audio = audio
+        self._captions = captions
+        self.embeddings = embeddings
+        self._all: list[OcrService | AudioService | CaptionService | EmbeddingService] = [
+            each for each in (ocr, audio, captions, embeddings) if each is not None
+        ]
+        self.companions: Sequence[AnalysisObserver] = self._all
+
+    def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
+        """Queue the objects of a stored window for embedding."""
+        if self.embeddings is not None:
+            self.embeddings.add_objects(window, objects)
+
+    async def run(self) -> None:
+        """Run all services until cancelled."""
+        async with asyncio.TaskGroup() as tasks:
+            for each in self._all:
+                tasks.create_task(each.run())
+
+    def show_metrics(self, child: RoleProcess) -> None:
+        """Publish the counters of all services."""
+        metrics, ocr, audio = child.metrics("analyse"), self._ocr, self._audio
+        metrics.watch_counters(
+            "reading",
+            "OCR: pictures by result, lines of text, and processor time.",
+            ("what",),
+            lambda: counts_by_label(ocr.counts),
+        )
+        metrics.watch_counters(
+            "listening",
+            "Audio analysis: runs by result, audio for each stage, and processor time.",
+            ("what",),
+            lambda: counts_by_label(audio.counts),
+        )
+        metrics.watch_gauge(
+            "listening_lag_seconds", "Longest delay of audio analysis.", audio.lag_s
+        )
+        metrics.watch_counter(
+            "listening_unheard_seconds",
+            "Audio that was not analysed, because it was too old or unreadable.",
+            audio.skipped_s,
+        )
+        if (captions := self._captions) is not None:
+            metrics.watch_counters(
+                "describing",
+                "Captions: events by result, and processor time for their pictures.",
+                ("what",),
+                lambda: counts_by_label(captions.counts),
+            )
+        if (embeddings := self.embeddings) is not None:
+            metrics.watch_counters(
+                "likeness",
+                "Embeddings: pictures of objects by result, and processor time.",
+                ("what",),
+                lambda: counts_by_label(embeddings.counts),
+            )
+
+    @property
+    def likeness_problem(self) -> str:
+        """Why no embeddings are stored; empty if they are, or if they are disabled."""
+        return self.embeddings.problem if self.embeddings else ""
+
+    @property
+    def problem(self) -> str:
+        """Why services do not work; empty if all do."""
+        return "; ".join(filter(None, (each.problem_report for each in self._all)))
+
+
+@asynccontextmanager
+async def enrichment_services(
+    footage: PieceSource,
+    sound: PieceSource,
+    database: TenantDatabase,
+    clock: Clock,
+    settings: Settings,
+) -> AsyncIterator[Enrichments]:
+    """Create the enrichment services and stop their workers afterwards."""
+    store, models = EnrichmentStore(database), models_directory()
+    embedding_model = settings.analysis.likeness
+    async with AsyncExitStack() as stack:
+        ocr_pool = OcrPool(worker_command(models, "read"), _OPTIONS)
+        audio_pool = AudioPool(worker_command(models, "listen"), _OPTIONS)
+        embedding_pool = ObjectEmbeddingPool(
+            worker_command(models, "embed", embedding_model), _OPTIONS
+        )
+        # Not entered, because the workers start with the first task.
+        stack.push_async_exit(ocr_pool)
+        stack.push_async_exit(audio_pool)
+        stack.push_async_exit(embedding_pool)
+        captions = await stack.enter_async_context(
+            caption_service(settings.llm, footage, store, clock)
+        )
+        index, switches = SimilarityIndex(database), EnrichmentSwitches(database, clock)
+        yield Enrichments(
+            OcrService(footage, ocr_pool, store, clock, is_on=switches.reads_text),
+            AudioService(
+                sound, audio_pool, store, clock, transcribes=switches.transcribes,
+                finds_sounds=partial(has_sound_model, models),
+            ),
+            captions,
+            EmbeddingService(footage, embedding_pool, index, clock) if embedding_model else None,
+            switches,
+        )  # fmt: skip

@@ -1,0 +1,410 @@
+"""The role `analyst`: analyses windows of footage.
+
+It takes windows from the queue, reads their footage from disk and writes events to the database. It
+waits for queue and database, and no other process waits for it. Without models nothing is analysed;
+its state then says so.
+"""
+
+import asyncio
+import json
+import logging
+import os
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import AsyncExitStack, suppress
+from functools import partial
+from pathlib import Path
+
+from typing_extensions import override
+
+from kilocam.analysis import (
+    LEASE_GROUP,
+    PIPELINE_VERSION,
+    AnalysisOptions,
+    AnalysisPool,
+    AnalysisService,
+    BusWindowSource,
+    ModelError,
+    PoolOptions,
+    SchedulerOptions,
+    StageCount,
+    StoredPieces,
+    WorkerError,
+    models_directory,
+)
+from kilocam.analysis.scheduling.learned_thresholds import load_thresholds, save_thresholds
+from kilocam.analysis.types import has_supported_audio
+from kilocam.analysis.workers.task_batcher import TaskBatcher
+from kilocam.bus import Bus, BusError
+from kilocam.core import CameraKey, SystemClock, Window, wilson_interval
+from kilocam.core.metrics import counts_by_label
+from kilocam.core.types.accelerators import with_accelerator
+from kilocam.core.types.analysis_results import Contribution, UnwrittenResults, WindowResult
+from kilocam.core.types.device_reports import DeviceReport, DeviceReports
+from kilocam.core.types.sub_streams import sub_stream_key
+from kilocam.database import DatabaseError, TenantDatabase
+from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
+from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules
+from kilocam.installation.archives import is_plain, open_archive
+from kilocam.installation.device_report_exchange import receive_device_reports
+from kilocam.installation.installation import RECORDER_NAME, Installation
+from kilocam.installation.message_schemas import create_bus
+from kilocam.installation.shared_models import share_models
+from kilocam.record import Archive
+from kilocam.roles.analyst.backfill import backfill_service, show_metrics
+from kilocam.roles.analyst.camera_settings import CameraAnalysisSettings
+from kilocam.roles.analyst.detector_selection import DetectorSelection
+from kilocam.roles.analyst.enrichments import enrichment_services
+from kilocam.roles.analyst.picture_health import picture_health_service
+from kilocam.roles.analyst.worker import analysis_worker_command, installation_worker_command
+from kilocam.supervisor.role_process import RoleProcess, freeze_garbage_collector
+
+_log = logging.getLogger(__name__)
+_RETRY_S = 1.0
+_MODEL_RETRY_S = 15.0
+_REPORT_S = 1.0
+_SAVE_THRESHOLDS_S = 60.0
+
+
+class ArchiveFootage:
+    """Reads footage for analysis, in threads because disks may be slow.
+
+    Args:
+        archive: the footage.
+        exact: start at the requested time, not at the key frame before it.
+    """
+
+    def __init__(self, archive: Archive, *, exact: bool = False) -> None:
+        self._archive = archive
+        self._exact = exact
+
+    async def read(self, key: CameraKey, from_us: int, to_us: int) -> StoredPieces:
+        """Pieces of [from, to), from the last key frame at or before `from_us` unless `exact`."""
+        return await asyncio.to_thread(self._read, key, from_us, to_us)
+
+    def _read(self, key: CameraKey, from_us: int, to_us: int) -> StoredPieces:
+        return tuple(self._archive.pieces(key, from_us, to_us, exact=self._exact))
+
+
+class ArchiveSound(ArchiveFootage):
+    """Reads footage from the requested time on, of the stream that has sound."""
+
+    def __init__(self, archive: Archive) -> None:
+        super().__init__(archive, exact=True)
+
+    @override
+    def _read(self, key: CameraKey, from_us: int, to_us: int) -> StoredPieces:
+        main = super()._read(key, from_us, to_us)
+        if not main or any(has_supported_audio(session) for session, _ in main):
+            return main
+        sub = super()._read(sub_stream_key(key), from_us, to_us)
+        return sub if any(has_supported_audio(session) for session, _ in sub) else main
+
+
+class LiveResultStorage(WindowWriter):
+    """Stores live analysis. It first records which classes were not searched for."""
+
+    def __init__(
+        self,
+        database: TenantDatabase,
+        disabled_classes: DisabledClassLog,
+        on_saved: Callable[[Window, Sequence[Contribution]], None],
+    ) -> None:
+        """`on_saved` gets the objects of each window that `write_all` has written."""
+        super().__init__(
+            database,
+            PIPELINE_VERSION,
+            rules_of=load_camera_rules,
+            with_rules=find_cameras_with_rules,
+        )
+        self._disabled_classes = disabled_classes
+        self._on_saved = on_saved
+
+    @override
+    async def write_all(self, results: Sequence[WindowResult]) -> None:
+        """Record disabled classes, then write; earlier results are replaced."""
+        await self._disabled_classes.save([each.window for each in results])
+        await super().write_all(results)
+        for each in results:
+            self._on_saved(each.window, each.objects)
+
+    @override
+    async def write_many(self, results: Sequence[WindowResult]) -> UnwrittenResults:
+        """Record disabled classes, then write many windows."""
+        await self._disabled_classes.save([each.window for each in results])
+        return await super().write_many(results)
+
+
+async def main(child: RoleProcess) -> None:
+    """Analyse windows until the process must stop."""
+    await child.until_stopped(_work(child))
+
+
+async def _work(child: RoleProcess) -> None:
+    installation = Installation.from_json(child.config)
+    settings = installation.settings
+    bus = create_bus(child)
+    lease_file = installation.data.lease(child.name)
+    threshold_file = installation.data.learned_thresholds(child.name)
+    leases = bus.leases(
+        LEASE_GROUP,
+        holder=child.name,
+        predecessor=await asyncio.to_thread(_previous_lease_holder, lease_file),
+    )
+    database = TenantDatabase(installation.shards, installation.database_secrets)
+    workers = int(str(child.config["workers"]))
+    clock = SystemClock()
+    command = _worker_command(installation)
+    models = DetectorSelection(
+        settings.analysis,
+        models_directory(),
+        bus,
+        clock,
+        installation.data.model_status(child.name),
+        look_command=command,
+    )
+    async with database, bus, AsyncExitStack() as stack:
+        await _wait_for_database(child, WindowWriter(database, PIPELINE_VERSION))
+        # One worker more than processor cores for it: workers sometimes wait for footage.
+        pool = await _start_pool(child, models, PoolOptions(workers=workers + 1))
+        stack.push_async_exit(pool)
+        archive = open_archive(installation)
+        footage, sound = ArchiveFootage(archive), ArchiveSound(archive)
+        await stack.enter_async_context(leases)
+        enrichments = await stack.enter_async_context(
+            enrichment_services(footage, sound, database, clock, settings)
+        )
+        await asyncio.to_thread(_save_lease_holder, lease_file, leases.name)
+        labels = enabled_labels(settings.analysis.classes)
+        by_camera = CameraAnalysisSettings(database, settings.analysis.tenant_weight, labels)
+        disabled_classes = DisabledClassLog(
+            database, lambda key: by_camera.disabled_of(key) | enrichments.switches.disabled_of(key)
+        )
+        storage = LiveResultStorage(database, disabled_classes, enrichments.add_objects)
+        devices = DeviceReports(clock)
+        health = picture_health_service(database)
+        batcher = TaskBatcher(pool)
+        analyst = AnalysisService(
+            source=BusWindowSource(bus, leases),
+            sink=storage,
+            workers=batcher,
+            options=AnalysisOptions(
+                scheduler=SchedulerOptions(
+                    workers=workers, weight=by_camera.weight_of, duty=devices.duty_at
+                ),
+                labels=by_camera.labels_of,
+            ),
+            clock=clock,
+            learnt=await asyncio.to_thread(load_thresholds, threshold_file),
+            companions=[by_camera, health, *enrichments.companions, *models.follow(footage)],
+        )
+        backfill = await stack.enter_async_context(
+            backfill_service(
+                with_accelerator(command(models.looking, "seek"), settings.analysis.accelerator),
+                database,
+                clock,
+                partitions=lambda: analyst.partitions,
+                on_saved=enrichments.add_objects,
+            )
+        )
+        _show_metrics(child, analyst, pool, storage)
+        enrichments.show_metrics(child)
+        models.show_metrics(child)
+        show_metrics(child, backfill)
+        freeze_garbage_collector()
+
+        def problems() -> Iterable[str]:
+            return enrichments.problem, models.problem, backfill.problem_report
+
+        async with asyncio.TaskGroup() as group:
+            group.create_task(backfill.run())
+            group.create_task(batcher.run())
+            group.create_task(analyst.run())
+            group.create_task(enrichments.run())
+            group.create_task(models.run(lambda: enrichments.likeness_problem))
+            group.create_task(by_camera.run())
+            group.create_task(health.run())
+            group.create_task(receive_device_reports(bus, devices, partial(_trigger, analyst)))
+            if installation.is_shared:
+                group.create_task(share_models(bus, installation.data.model_status(child.name)))
+            group.create_task(_report(child, bus, analyst, problems))
+            group.create_task(_save_thresholds_regularly(analyst, threshold_file))
+
+
+def _trigger(analyst: AnalysisService, reports: Sequence[DeviceReport]) -> None:
+    for report in reports:
+        if report.camera_events == "trigger":
+            analyst.recheck_duty(report.key)
+
+
+def _worker_command(installation: Installation) -> Callable[..., tuple[str, ...]]:
+    """The command of a worker, as a function of the detector and the kind of work."""
+    models = models_directory()
+    if is_plain(installation):
+        recorder = installation.data.recorder_socket(RECORDER_NAME)
+        return partial(analysis_worker_command, models, installation.footage, recorder)
+    # The settings contain secrets, so workers read them from the memory of this process.
+    memory = os.memfd_create("installation")
+    os.write(memory, json.dumps(installation.to_json()).encode())
+    return partial(installation_worker_command, models, Path(f"/proc/{os.getpid()}/fd/{memory}"))
+
+
+def _previous_lease_holder(file: Path) -> str:
+    """The previous process of this name, which has ended; its leases can be taken over."""
+    try:
+        return file.read_text()
+    except (OSError, ValueError):  # its leases expire after some seconds
+        return ""
+
+
+def _save_lease_holder(file: Path, name: str) -> None:
+    with suppress(OSError):
+        file.write_text(name)
+
+
+async def _save_thresholds_regularly(analyst: AnalysisService, file: Path) -> None:
+    while True:
+        await asyncio.sleep(_SAVE_THRESHOLDS_S)
+        await asyncio.to_thread(save_thresholds, file, analyst.learnt())
+
+
+async def _wait_for_database(child: RoleProcess, windows: WindowWriter) -> None:
+    """Wait until the control process has created the tables and their partitions."""
+    while True:
+        try:
+            if await windows.is_database_ready():
+                return
+            child.report("waiting for control to prepare the database", ready=False)
+        except DatabaseError as error:
+            child.report(f"waiting for the database: {error}", ready=False)
+        await asyncio.sleep(_RETRY_S)
+
+
+async def _start_pool(
+    child: RoleProcess, models: DetectorSelection, options: PoolOptions
+) -> AnalysisPool:
+    """Start the workers; without models wait for them, and report why nothing is analysed."""
+    while True:
+        try:
+            return await models.start(options)
+        except BusError as error:
+            child.report(f"waiting: {error}", ready=True)
+            await asyncio.sleep(_RETRY_S)
+            continue
+        except (ModelError, WorkerError):
+            _log.warning("%s", models.start_error)
+            child.report(models.start_error, ready=True)
+        await asyncio.sleep(_MODEL_RETRY_S)
+
+
+async def _report(
+    child: RoleProcess,
+    bus: Bus,
+    analyst: AnalysisService,
+    problems: Callable[[], Iterable[str]],
+) -> None:
+    while True:
+        status = analyst.status()
+        total = status.windows
+        state = f"waiting: {bus.problem}" if bus.problem else f"analysing {status.cameras} cameras"
+        if status.key_frames_only:
+            state += ", key frames only: the machine is overloaded"
+        if status.last_error:
+            state += f"; all recent analyses failed: {status.last_error}"
+        state = "; ".join(filter(None, [state, *problems()]))
+        child.report(
+            state,
+            ready=True,
+            cameras=status.cameras,
+            offered=total["offered"],
+            looked=total["looked"],
+            skipped=total["offered"] - total["looked"] - total["pending"],
+            pending=total["pending"],
+        )
+        await asyncio.sleep(_REPORT_S)
+
+
+def _show_metrics(
+    child: RoleProcess, analyst: AnalysisService, pool: AnalysisPool, windows: WindowWriter
+) -> None:
+    metrics = child.metrics("analyse")
+
+    def outcomes() -> Iterable[tuple[tuple[str], float]]:
+        return counts_by_label(analyst.status().windows)
+
+    def stages() -> Iterable[tuple[tuple[str, str], float]]:
+        for stage, count in sorted(analyst.status().stages.items()):
+            yield (stage, "seen"), count.seen
+            yield (stage, "passed"), count.passed
+            yield (stage, "cost_us"), count.cost_us
+
+    def retries() -> Iterable[tuple[tuple[str], float]]:
+        return counts_by_label(analyst.status().retries)
+
+    metrics.watch_gauges(
+        "windows", "Windows of the cameras of this process, by outcome.", ("outcome",), outcomes
+    )
+    metrics.watch_counters(
+        "stages",
+        "Windows seen and passed on by each stage, and its processor time.",
+        ("stage", "what"),
+        stages,
+    )
+
+    def missed() -> Iterable[tuple[tuple[str], float]]:
+        audit = analyst.status().stages.get("audit", StageCount())
+        low, high = wilson_interval(audit.seen, audit.passed)
+        return [(("low",), low), (("high",), high)]
+
+    metrics.watch_gauges(
+        "missed_share",
+        "Share of the windows skipped as quiet in which the detector finds a moving object; "
+        "bounds of the 95 % confidence interval.",
+        ("bound",),
+        missed,
+    )
+    metrics.watch_gauges(
+        "lost_share",
+        "Share of the windows with a moving object that were skipped as quiet, since the last "
+        "change of the gate level; bounds of the 95 % confidence interval.",
+        ("bound",),
+        lambda: zip([("low",), ("high",)], analyst.status().miss_rate, strict=True),
+    )
+    metrics.watch_gauge(
+        "gate_level",
+        "Share of the quiet windows that are skipped undecoded; it rises with the load.",
+        lambda: analyst.status().gate_level,
+    )
+    metrics.watch_gauge(
+        "backlog_windows",
+        "Windows with activity that wait behind newer ones of their camera.",
+        lambda: analyst.backlog()[0],
+    )
+    metrics.watch_gauge(
+        "lag_seconds", "Age of the oldest of those windows.", lambda: analyst.backlog()[1] / 1e6
+    )
+    metrics.watch_gauge(
+        "pressed",
+        "1 while the load allows only key frames.",
+        lambda: analyst.status().key_frames_only,
+    )
+    metrics.watch_counters("troubles", "Repeated attempts, by kind.", ("what",), retries)
+    metrics.watch_counter(
+        "deepened",
+        "Windows analysed with all of their pictures.",
+        lambda: analyst.status().whole_windows,
+    )
+    metrics.watch_counter(
+        "homeless", "Windows of tenants that no longer exist.", lambda: windows.missing_tenant_count
+    )
+    metrics.watch_counter(
+        "refused", "Windows whose results the database refused.", lambda: windows.refused_count
+    )
+    metrics.watch_counter(
+        "workers_started", "Worker processes started.", lambda: pool.counts.started
+    )
+    metrics.watch_counter(
+        "workers_crashed", "Worker processes that crashed.", lambda: pool.counts.crashed
+    )
+    metrics.watch_counter(
+        "workers_overdue", "Worker processes ended by a timeout.", lambda: pool.counts.overdue
+    )

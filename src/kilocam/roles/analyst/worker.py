@@ -1,0 +1,149 @@
+"""Analysis worker that reads footage from the log itself.
+
+Through the analysis process, each key frame would be copied four times and wait for the event loop
+twice.
+"""
+
+import json
+import logging
+import sys
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
+from kilocam.analysis.errors import FootageAwayError, FootageError
+from kilocam.analysis.picture_reader import PictureReader
+from kilocam.analysis.pictures import StoredPieces
+from kilocam.analysis.retry import TEMPORARY_ERRORS
+from kilocam.analysis.sub_stream_analysis import analyse_sub_stream
+from kilocam.analysis.workers.worker import load_analyser, prepare_process, serve_tasks
+from kilocam.core import CameraKey, GapCause
+from kilocam.core.types.accelerators import split_accelerator
+from kilocam.footage_server import UnsealedFileClient
+from kilocam.record import Archive
+from kilocam.record.read.batch_reader import BatchReader
+
+
+def analysis_worker_command(
+    models: Path, log: Sequence[Path], ranges: Path, detector: str, kind: str = "look"
+) -> tuple[str, ...]:
+    """Return the command that starts a worker.
+
+    Args:
+        models: Folder of the models.
+        log: Data paths of the log.
+        ranges: Socket of the recorder, which serves files that are still being written.
+        detector: Reference of the model.
+        kind: `look` for live analysis, `seek` for back-fill with the lowest priority.
+    """
+    paths = map(str, (models, ranges, *log))
+    return (sys.executable, "-m", "kilocam.roles.analyst.worker", kind, detector, *paths)
+
+
+def installation_worker_command(
+    models: Path, installation: Path, detector: str, kind: str = "look"
+) -> tuple[str, ...]:
+    """Return the command of a worker that reads all footage of an installation.
+
+    The file `installation` holds what `Installation.to_json` returned.
+    """
+    return analysis_worker_command(models, [], installation, detector, kind)
+
+
+def with_footage(
+    archive: Archive, analyse: Callable[[AnalysisTask], AnalysisOutcome]
+) -> Callable[[AnalysisTask], AnalysisOutcome]:
+    """Wrap `analyse` so that it reads the footage of tasks with a `footage_range`."""
+    pictures = PictureReader(deblocking=False)
+
+    def read_and_analyse(task: AnalysisTask) -> AnalysisOutcome:
+        if (times := task.footage_range) is None:
+            return analyse(task)
+        read = partial(_read, archive, task)
+        try:
+            if task.sub_stream is not None:
+                return analyse_sub_stream(task, read, pictures, analyse)
+            if not task.footage:
+                task = replace(task, footage=read(task.key, *times))
+            return analyse(task)
+        except FootageError:
+            _check_not_away(archive, task, times)
+            raise
+
+    return read_and_analyse
+
+
+def read_batch(reader: BatchReader, tasks: Sequence[AnalysisTask]) -> list[AnalysisTask]:
+    """Add the usual footage of tasks; all else is left to `with_footage`."""
+    ranges = {
+        number: (task.key, *task.footage_range)
+        for number, task in enumerate(tasks)
+        if task.footage_range is not None and task.sub_stream is None
+    }
+    completed = list(tasks)
+    for number, footage in zip(ranges, reader.read([*ranges.values()]), strict=True):
+        if footage is not None:
+            completed[number] = replace(tasks[number], footage=footage)
+    return completed
+
+
+def read_ahead(archive: Archive, task: AnalysisTask) -> AnalysisTask:
+    """Add the footage from this machine's disks; all else is left to `with_footage`."""
+    if task.footage_range is not None and task.sub_stream is None and not archive.has_sources:
+        with suppress(FootageError):
+            return replace(task, footage=_read(archive, task, task.key, *task.footage_range))
+    return task
+
+
+def _read_each_ahead(archive: Archive, tasks: Sequence[AnalysisTask]) -> list[AnalysisTask]:
+    return [read_ahead(archive, task) for task in tasks]
+
+
+def _read(
+    archive: Archive, task: AnalysisTask, key: CameraKey, from_us: int, to_us: int
+) -> StoredPieces:
+    try:
+        return tuple(archive.pieces(key, from_us, to_us))
+    except TEMPORARY_ERRORS as error:
+        raise FootageError(f"{task.what}: footage cannot be read: {error}") from error
+
+
+def _check_not_away(archive: Archive, task: AnalysisTask, times: tuple[int, int]) -> None:
+    for gap in archive.gaps(task.key, *times) if archive.has_sources else ():
+        if gap.cause is GapCause.AWAY:
+            raise FootageAwayError(f"{task.what}: {gap.detail}")
+
+
+def _open_installation(file: Path) -> Archive:
+    """These imports take time and memory, which the workers of a plain installation save."""
+    from kilocam.installation.archives import open_archive
+    from kilocam.installation.installation import Installation
+
+    logging.disable(logging.WARNING)  # the parent reports machines that are away
+    return open_archive(Installation.from_json(json.loads(file.read_text())))
+
+
+def main() -> None:
+    """`python -m kilocam.roles.analyst.worker KIND DETECTOR MODELS SOCKET DATA_PATH...`.
+
+    Without a data path, the file of an installation stands in place of the socket.
+    """
+    accelerator, (_, kind, detector, *paths) = split_accelerator(sys.argv)
+    models, ranges, *log = map(Path, paths)
+    pipes = prepare_process(kind, accelerator)
+    if log:
+        recorder = UnsealedFileClient([ranges])
+        archive = Archive(log, recorder)
+        first_step = partial(read_batch, BatchReader(log, recorder.where_many))
+    else:
+        archive = _open_installation(ranges)
+        first_step = partial(_read_each_ahead, archive)
+    load = partial(load_analyser, models, detector, accelerator=accelerator)
+    serve_tasks(lambda: with_footage(archive, load().analyse), *pipes, first_step)
+
+
+if __name__ == "__main__":
+    main()

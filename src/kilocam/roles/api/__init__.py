@@ -1,0 +1,1 @@
+"""The role `api`: serves the web page, the HTTP API and MCP. Start at `main.py`."""

@@ -1,0 +1,363 @@
+"""Puts the web application together: all operations and routes."""
+
+import asyncio
+from collections.abc import Callable, Sequence
+from contextlib import AsyncExitStack
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+from typing import Protocol
+
+from kilocam.accounts import Credentials, OidcClient, Passkeys
+from kilocam.analysis import BackfillOptions
+from kilocam.api import ApiServices, Catalogue, HealthSources, RateLimit, make_app
+from kilocam.api.app import PROBLEMS, WebApp
+from kilocam.api.authentication import CallerAuthenticator
+from kilocam.api.catalogue import Caller
+from kilocam.api.link_authors import LinkAuthors
+from kilocam.api.operations.account import AccountOperations
+from kilocam.api.operations.analysis_stats import AnalysisOperations
+from kilocam.api.operations.api_servers import ApiServerOperations
+from kilocam.api.operations.ask import AskOperations
+from kilocam.api.operations.backfill import BackfillOperations
+from kilocam.api.operations.caller_data import AnswerSources
+from kilocam.api.operations.camera_card import CameraCardOperations
+from kilocam.api.operations.camera_controls import CameraControlOperations
+from kilocam.api.operations.camera_csv import CameraCsvOperations
+from kilocam.api.operations.camera_device import CameraDeviceOperations
+from kilocam.api.operations.camera_discovery import CameraDiscoveryOperations
+from kilocam.api.operations.camera_setup import CameraSetupOperations
+from kilocam.api.operations.cameras import CameraOperations
+from kilocam.api.operations.cases import CaseOperations
+from kilocam.api.operations.digest import DigestOperations
+from kilocam.api.operations.events import EventOperations
+from kilocam.api.operations.footage import FootageOperations
+from kilocam.api.operations.inbox import InboxOperations
+from kilocam.api.operations.layouts import LayoutOperations
+from kilocam.api.operations.machines import MachineOperations
+from kilocam.api.operations.models import ModelOperations
+from kilocam.api.operations.notification_rules import NotificationRuleOperations
+from kilocam.api.operations.outputs import OutputOperations
+from kilocam.api.operations.retention import RetentionOperations
+from kilocam.api.operations.retention_preview import RetentionPreview
+from kilocam.api.operations.rules import RuleOperations
+from kilocam.api.operations.saved_searches import SavedSearchOperations
+from kilocam.api.operations.sign_in_links import SignInLinkOperations
+from kilocam.api.operations.similarity import SimilarityOperations
+from kilocam.api.operations.sites import SiteOperations
+from kilocam.api.operations.streams import StreamOperations
+from kilocam.api.operations.time_zone import TimeZoneOperations
+from kilocam.api.operations.tokens import TokenOperations
+from kilocam.api.operations.users import UserOperations
+from kilocam.api.problems import ProblemTranslator
+from kilocam.api.rate_limit import GuessLimit
+from kilocam.api.request_tracing import TracingMiddleware
+from kilocam.api.routes.alert_stream import AlertStreamRoute
+from kilocam.api.routes.event_stream import EventStreamRoutes
+from kilocam.api.routes.share_links import ShareLinkRoutes
+from kilocam.api.routes.talk_websocket import TalkWebSocket
+from kilocam.api.routes.user_sign_in import UserSignInRoutes
+from kilocam.camera_setup.discovery import discover_cameras, own_networks
+from kilocam.core.metrics import Metrics
+from kilocam.events import (
+    BackfillRequestStore,
+    DigestService,
+    Event,
+    HybridSearch,
+    RuleHitStore,
+    SimilarityIndex,
+    SiteEventStore,
+)
+from kilocam.evidence import ClipFiles
+from kilocam.fleet import (
+    AddressCipher,
+    Principal,
+    SiteCameras,
+    load_camera_rules,
+    random_id,
+)
+from kilocam.ingest.tenant_networks import TenantNetworks
+from kilocam.installation.installation import Installation
+from kilocam.machines import MachinesUnavailable
+from kilocam.notifications import (
+    HealthMonitor,
+    Inbox,
+    NotificationSender,
+    NotificationService,
+    PushSender,
+)
+from kilocam.notifications.apprise_services import ServiceSender
+from kilocam.outputs import OutputStatusReader
+from kilocam.retention.storage_reports import StorageReports
+from kilocam.retention.store_reports import StoreReports
+from kilocam.roles.api.camera_controls import open_camera_controls
+from kilocam.roles.api.camera_health import CameraHealthMonitor
+from kilocam.roles.api.camera_probe import PlayingProber
+from kilocam.roles.api.image_embedding import image_encoder
+from kilocam.roles.api.machine_admin import MachineAdmin
+from kilocam.roles.api.question_answering import question_service
+from kilocam.roles.api.server import ApiServer, open_clip_files, site_footage_receiver
+from kilocam.roles.api.stores import ApiStores
+from kilocam.roles.api.text_embedding import text_encoder
+from kilocam.supervisor.status import read_readiness
+from kilocam.web import page_directory
+
+
+class _Operations(Protocol):
+    """Operations of one subject."""
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add them to the catalogue."""
+        ...
+
+
+@dataclass(frozen=True, slots=True)
+class ApiApplication:
+    """The web application, its operations, and the services that must run beside it."""
+
+    app: WebApp
+    catalogue: Catalogue
+    notifications: NotificationService
+    limit: RateLimit
+    servers: ApiServerOperations
+    clips: ClipFiles
+    health: CameraHealthMonitor
+
+
+async def build_application(
+    installation: Installation,
+    stores: ApiStores,
+    metrics: Metrics,
+    stack: AsyncExitStack,
+    server: ApiServer | None = None,
+) -> ApiApplication:
+    """Build the application; its models and connections stay open until `stack` closes."""
+    server = server or ApiServer()
+    peers = server.peers
+    services = replace(_services(installation, stores, metrics), peers=peers, drain=server.drain)
+    services.limit.share(peers, "requests")
+    servers = ApiServerOperations(installation.machine_name, server.drain, peers)
+    catalogue, identity, documents = services.catalogue, services.identity, stores.fleet.documents
+    sign_in = _user_sign_in(installation, stores, identity, GuessLimit(peers=peers))
+    allowed = installation.settings.security.tenant_networks
+    networks = TenantNetworks(allowed, stores.fleet.camera_hosts)
+    notifications = _notification_service(installation, stores, networks)
+    stores.users.on_administrator = notifications.add_fault_rule
+    health = CameraHealthMonitor(
+        stores.database, stores.statuses, tenants=stores.fleet.tenant_ids,
+        footage=stores.playback.footage, lease=notifications.checks_health,
+    )  # fmt: skip
+    clips = open_clip_files(installation, stores.database)
+    controls = open_camera_controls(installation, stores, peers, networks, stack)
+    authors = LinkAuthors(documents, stores.users, stores.fleet.tokens)
+    subjects: Sequence[_Operations] = (
+        *_camera_operations(installation, stores, health, networks),
+        *await _operations(installation, stores, services, server, stack),
+        UserOperations(
+            stores.users, sign_in.credentials, stores.audit_log, notifications.inbox, authors
+        ),
+        AccountOperations(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
+        CameraControlOperations(controls),
+        LayoutOperations(documents),
+        CameraDeviceOperations(stores.fleet, server.devices),
+        CameraCardOperations(stores.fleet, server.devices),
+        MachineOperations(MachineAdmin(installation)),
+        CaseOperations(
+            documents=documents, files=clips, playback=stores.playback, cameras=stores.cameras,
+            events=stores.events, users=stores.users, authors=authors,
+        ),
+        NotificationRuleOperations(notifications, stores.fleet.rules, stores.cameras),
+        InboxOperations(notifications.sender),
+        servers,
+    )  # fmt: skip
+    for operations in subjects:
+        operations.register(catalogue)
+    app = make_app(services)
+    if installation.settings.tracing.endpoint:
+        app.add_middleware(TracingMiddleware)
+    EventStreamRoutes(stores.feed, stores.cameras, identity, ProblemTranslator(PROBLEMS)).mount(app)
+    AlertStreamRoute(stores.searches, stores.cameras, stores.feed, identity).mount(app)
+    TalkWebSocket(controls, identity, ProblemTranslator(PROBLEMS), peers).mount(app)
+    sign_in.mount(app)
+    ShareLinkRoutes(
+        documents=documents, files=clips, sessions=stores.sessions, identity=identity,
+        authors=authors, guesses=sign_in.guesses, zone_of=stores.users.zone,
+    ).mount(app)  # fmt: skip
+    return ApiApplication(app, catalogue, notifications, services.limit, servers, clips, health)
+
+
+def _services(installation: Installation, stores: ApiStores, metrics: Metrics) -> ApiServices:
+    return ApiServices(
+        catalogue=Catalogue(),
+        tokens=stores.fleet.tokens,
+        sessions=stores.sessions,
+        limit=RateLimit(),
+        playback=stores.playback,
+        cameras=stores.cameras,
+        health=HealthSources(
+            roles=lambda: asyncio.to_thread(read_readiness, installation.data.run),
+            metrics_dir=installation.data.run / "metrics",
+            outputs={each.name: each.tenant for each in installation.settings.stream},
+        ),
+        metrics=metrics,
+        page=page_directory(),
+        zone_of=stores.users.zone,
+        users=stores.users,
+        audit_log=stores.audit_log,
+    )
+
+
+def _user_sign_in(
+    installation: Installation, stores: ApiStores, identity: CallerAuthenticator, limit: GuessLimit
+) -> UserSignInRoutes:
+    users, sessions, oidc = stores.users, stores.sessions, installation.settings.oidc
+    return UserSignInRoutes(
+        users=users,
+        credentials=Credentials(users, sessions, AddressCipher(installation.keyring)),
+        passkeys=Passkeys(users, sessions),
+        oidc=OidcClient(oidc, users, sessions) if oidc.issuer else None,
+        sessions=sessions,
+        identity=identity,
+        guesses=limit,
+        public_url=installation.settings.http.public_url,
+    )
+
+
+def _notification_service(
+    installation: Installation, stores: ApiStores, networks: TenantNetworks
+) -> NotificationService:
+    async def visible(user: Principal, events: Sequence[Event]) -> Sequence[Event]:
+        return await stores.cameras.redact_events(
+            Caller(tenant=user.tenant, principal=user), events
+        )
+
+    async def picture(user: Principal, camera: str, at_us: int) -> bytes:
+        key, view = await stores.cameras.view(Caller(tenant=user.tenant, principal=user), camera)
+        return (await stores.playback.snapshot(key, at_us, max_width=1280, view=view)).data
+
+    settings, keyring = installation.settings, installation.keyring
+    documents, inbox = stores.fleet.documents, Inbox(stores.database)
+    sender = NotificationSender(
+        documents=documents, users=stores.users, inbox=inbox, picture=picture,
+        push=PushSender(keyring, settings.push), cipher=AddressCipher(keyring),
+        services=ServiceSender(networks.service_rule),
+        public_url=settings.http.public_url,
+    )  # fmt: skip
+    return NotificationService(
+        documents=documents, users=stores.users, events=stores.events, searches=stores.searches,
+        health=HealthMonitor(
+            stores.fleet, stores.events, stores.statuses.figures,
+            _storage_reports(installation, stores).is_short, partial(_away_machines, installation),
+        ),
+        inbox=inbox, sender=sender, visible=visible,
+        holder=random_id() if installation.is_shared else "",
+    )  # fmt: skip
+
+
+async def _away_machines(installation: Installation) -> list[str]:
+    """The machines that are away, except drained ones: an administrator has planned that."""
+    try:
+        states = await MachineAdmin(installation).states()
+    except MachinesUnavailable:
+        return []
+    return [each.name for each in states.machines if each.state == "away" and not each.is_drained]
+
+
+def _camera_operations(
+    installation: Installation,
+    stores: ApiStores,
+    health: CameraHealthMonitor,
+    networks: TenantNetworks,
+) -> Sequence[_Operations]:
+    fleet, storage = stores.fleet, installation.settings.storage
+    cameras = CameraOperations(fleet, health, stores.users, networks)
+    retention = RetentionOperations(
+        fleet, storage, _storage_reports(installation, stores), _copies(installation, stores)
+    )
+    preview = RetentionPreview(fleet, retention, stores.playback, health)
+    return (
+        cameras,
+        CameraSetupOperations(fleet, PlayingProber(), storage, installation.footage, networks),
+        CameraDiscoveryOperations(fleet, discover_cameras, own_networks),
+        CameraCsvOperations(fleet, cameras, stores.users, preview),
+        retention,
+        preview,
+    )
+
+
+def _copies(installation: Installation, stores: ApiStores) -> StoreReports | None:
+    if installation.is_shared:
+        return StoreReports(installation.data.run, stores.fleet.documents)
+    return StoreReports(installation.data.run, None) if installation.settings.storage.cold else None
+
+
+def _storage_reports(installation: Installation, stores: ApiStores) -> StorageReports:
+    documents = stores.fleet.documents if installation.is_shared else None
+    return StorageReports(installation.data.run, documents)
+
+
+async def _operations(
+    installation: Installation,
+    stores: ApiStores,
+    services: ApiServices,
+    server: ApiServer,
+    stack: AsyncExitStack,
+) -> Sequence[_Operations]:
+    """Operations on footage and events, in the order in which clients see them."""
+    settings, zone = installation.settings, installation.settings.site.zone
+    database, fleet, cameras, events = (
+        stores.database, stores.fleet, stores.cameras, stores.events
+    )  # fmt: skip
+    catalogue, limit, zone_of = services.catalogue, services.limit, stores.users.zone
+    models = ModelOperations(lambda: _models(installation.data.run, server.models))
+    index = SimilarityIndex(database)
+    texts = await stack.enter_async_context(text_encoder(settings.analysis.likeness))
+    hybrid = HybridSearch(events, index, texts.encode) if texts is not None else None
+    encode = await stack.enter_async_context(image_encoder(settings.analysis.likeness))
+    similarity = SimilarityOperations(index, events, cameras, models.likeness_problem, encode)
+    backfills = BackfillRequestStore(database, BackfillOptions().core_share)
+    hits = RuleHitStore(database, load_camera_rules)
+    importer = site_footage_receiver(installation)
+    answers = await stack.enter_async_context(question_service(settings.llm, zone))
+    sources = AnswerSources(
+        fleet=fleet, statuses=stores.statuses, cameras=cameras, events=events,
+        search=hybrid or events, similarity=similarity, backfills=backfills, hits=hits,
+        playback=stores.playback,
+    )  # fmt: skip
+    return (
+        SignInLinkOperations(stores.sessions),
+        FootageOperations(stores.playback, cameras, zone_of),
+        StreamOperations(fleet, stores.statuses, stores.streams),
+        TokenOperations(fleet, stores.sessions),
+        models,
+        EventOperations(events, stores.feed, cameras, hybrid, zone_of),
+        SavedSearchOperations(stores.searches, cameras, has_captions=settings.llm.describes),
+        similarity,
+        AnalysisOperations(events, cameras, backfills),
+        BackfillOperations(backfills, cameras),
+        DigestOperations(DigestService(database, zone), fleet, cameras, zone_of=zone_of),
+        RuleOperations(fleet, hits, cameras),
+        TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
+        OutputOperations(OutputStatusReader(database, settings.stream)),
+        SiteOperations(
+            SiteCameras(database, fleet),
+            SiteEventStore(database, load_camera_rules),
+            importer,
+            stores.statuses,
+            settings.storage.keep,
+            peers=server.peers,
+        ),
+        AskOperations(
+            answers, sources, catalogue, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of
+        ),
+    )
+
+
+async def _models(run_dir: Path, of_any_machine: Callable[[], str | None]) -> str | None:
+    """The newest model status of an analyst process; all of them have the same canary."""
+
+    def read() -> str | None:
+        files = sorted(run_dir.glob("*.models.json"), key=lambda file: file.stat().st_mtime_ns)
+        return files[-1].read_text() if files else None
+
+    return of_any_machine() or await asyncio.to_thread(read)

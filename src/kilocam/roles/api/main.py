@@ -1,0 +1,161 @@
+"""The role `api`: runs the HTTP server."""
+
+import asyncio
+import socket
+import sys
+from collections.abc import Iterator, Mapping
+from contextlib import AsyncExitStack, contextmanager
+
+import uvicorn
+from typing_extensions import override
+
+from kilocam.api.access_log import log_only_warnings_on_terminal
+from kilocam.api.app import WebApp
+from kilocam.api.draining import Drain
+from kilocam.bus import Bus
+from kilocam.core import CameraKey, now_us
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.database import TenantDatabase
+from kilocam.events import (
+    ChangeFeed,
+    ChangeNotifications,
+    warm_up_search,
+)
+from kilocam.fleet import (
+    Fleet,
+)
+from kilocam.installation.device_report_exchange import receive_device_reports
+from kilocam.installation.installation import Installation
+from kilocam.installation.message_schemas import create_bus
+from kilocam.media.hwaccel import DecoderSelector, try_devices
+from kilocam.roles.api.application import build_application
+from kilocam.roles.api.server import ApiServer, copy_remaining_clips
+from kilocam.roles.api.shared_state import SharedApiState
+from kilocam.roles.api.stores import open_stores
+from kilocam.supervisor.role_process import RoleProcess, freeze_garbage_collector
+
+_FINISH_S, _SHARED_FINISH_S = 5, 25
+"""For running requests at a stop; longer if other servers take the new ones meanwhile."""
+_WARM_UP_WAITS_S = (1, 2, 4, 8, 16)
+"""Before each attempt to prepare searches; the database may still be starting."""
+
+
+class _Server(uvicorn.Server):
+    """uvicorn without its signal handlers, because `RoleProcess` has its own."""
+
+    def __init__(self, config: uvicorn.Config) -> None:
+        super().__init__(config)
+        self.listening = asyncio.Event()
+
+    @override
+    async def startup(self, sockets: list[socket.socket] | None = None) -> None:
+        await super().startup(sockets)
+        self.listening.set()
+
+    @override
+    @contextmanager
+    def capture_signals(self) -> Iterator[None]:
+        yield
+
+
+async def main(child: RoleProcess) -> None:
+    """Run the HTTP server until the process must stop."""
+    installation = Installation.from_json(child.config)
+    log_only_warnings_on_terminal(sys.stderr)
+    async with AsyncExitStack() as stack:
+        database = await stack.enter_async_context(
+            TenantDatabase(installation.shards, installation.database_secrets)
+        )
+        bus = create_bus(child)
+        shared = SharedApiState(bus) if installation.is_shared else None
+        await stack.enter_async_context(bus)
+        stores = await open_stores(installation, database, _change_notifications(bus), stack)
+        server = shared.server if shared else ApiServer()
+        metrics = child.metrics("api")
+        application = await build_application(installation, stores, metrics, stack, server)
+        work = [
+            stores.masks.run(lambda: _load_masks(stores.fleet)),
+            stores.users.run(),
+            receive_device_reports(bus, server.devices),
+            stores.audit_log.run(),
+            application.notifications.run(),
+            application.health.run(),
+            _choose_decoder(stores.decoders),
+            _warm_up_search(database),
+        ]
+        if shared:
+            stack.push_async_callback(shared.leave)
+            work += shared.attach(installation, stores, application)
+        elif installation.settings.storage.cold:
+            work.append(copy_remaining_clips(application.clips))
+        freeze_garbage_collector()
+        for task in work:
+            stack.callback(asyncio.create_task(task).cancel)
+        if shared:
+            await shared.wait_current()
+        await _serve(
+            child, _config(child, installation, application.app), stores.feed, server.drain
+        )
+
+
+async def _choose_decoder(decoders: DecoderSelector) -> None:
+    decoders.choose(await try_devices())
+
+
+async def _warm_up_search(database: TenantDatabase) -> None:
+    for wait_s in _WARM_UP_WAITS_S:
+        await asyncio.sleep(wait_s)
+        if await warm_up_search(database, now_us()):
+            return
+
+
+async def _load_masks(fleet: Fleet) -> Mapping[CameraKey, Redactions]:
+    """The masks of all cameras of all tenants."""
+    found: dict[CameraKey, Redactions] = {}
+    for tenant in await fleet.tenant_ids():
+        masked = await fleet.rules.masks_by_camera(tenant)
+        found |= {CameraKey(tenant, camera): hidden for camera, hidden in masked.items()}
+    return found
+
+
+def _change_notifications(bus: Bus) -> ChangeNotifications:
+    """Messages about changed events of a tenant; there are none while the queue is down."""
+    return lambda tenant: bus.watch(f"insights.{tenant}.>")
+
+
+def _config(child: RoleProcess, installation: Installation, app: WebApp) -> uvicorn.Config:
+    proxies = installation.settings.http.trusted_proxies
+    return uvicorn.Config(
+        app,
+        host=str(child.config["host"]),
+        port=int(str(child.config["port"])),
+        log_config=None,
+        access_log=False,
+        server_header=False,
+        forwarded_allow_ips=["127.0.0.1", "::1", *proxies] if proxies else None,
+        ws="websockets-sansio",
+        ws_max_size=64 << 10,  # clients send only short messages
+        ws_per_message_deflate=False,  # video is already compressed
+        # A load balancer has to close idle connections first, or a request could meet the close.
+        timeout_keep_alive=75 if installation.is_shared else 5,
+        timeout_graceful_shutdown=_SHARED_FINISH_S if installation.is_shared else _FINISH_S,
+    )
+
+
+async def _serve(
+    child: RoleProcess, config: uvicorn.Config, feed: ChangeFeed, drain: Drain
+) -> None:
+    server = _Server(config)
+    serving = asyncio.create_task(server.serve())
+    listening = asyncio.create_task(server.listening.wait())
+    stopping = asyncio.create_task(child.stopping.wait())
+    await asyncio.wait({serving, listening}, return_when=asyncio.FIRST_COMPLETED)
+    child.report(f"serving at {config.host}:{config.port}", ready=server.started)
+    await asyncio.wait({serving, stopping}, return_when=asyncio.FIRST_COMPLETED)
+    for task in (listening, stopping):
+        task.cancel()
+    child.report("draining", ready=False)
+    await drain.close()
+    feed.stop()
+    server.should_exit = True
+    await serving

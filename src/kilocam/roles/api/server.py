@@ -1,0 +1,70 @@
+"""What an API server needs to be one of several; on a single machine it costs nothing."""
+
+import logging
+from collections.abc import Callable
+from dataclasses import dataclass, field
+
+from kilocam.api.draining import Drain
+from kilocam.api.operations.sites import FootageReceiver
+from kilocam.api.peers import ApiPeers
+from kilocam.core import RetryDelay, SystemClock
+from kilocam.core.types.device_reports import DeviceReports
+from kilocam.database import TenantDatabase
+from kilocam.evidence import BucketClips, ClipCopies, ClipFiles, ClipStore, DatabaseClips
+from kilocam.installation.archives import watch_machines
+from kilocam.installation.installation import Installation
+from kilocam.record import FootageImporter
+
+_STORE_TIMEOUT_S = 20.0
+_COPY_EVERY_S = 3600.0
+_log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ApiServer:
+    """This server among the others; by default it is alone."""
+
+    peers: ApiPeers = field(default_factory=ApiPeers)
+    drain: Drain = field(default_factory=Drain)
+    models: Callable[[], str | None] = lambda: None
+    """The model status of an analyst on any machine."""
+    devices: DeviceReports = field(default_factory=lambda: DeviceReports(SystemClock()))
+    """The ONVIF devices of all machines."""
+
+
+def open_clip_files(installation: Installation, database: TenantDatabase) -> ClipFiles:
+    """Kept clips go to the object store. Several servers use the database in its absence."""
+    stores: list[ClipStore] = []
+    if installation.settings.storage.cold:
+        from kilocam.object_store import Bucket  # only installations with a store load its client
+
+        storage = installation.settings.storage
+        stores.append(BucketClips(Bucket.from_settings(storage, timeout_s=_STORE_TIMEOUT_S)))
+    if installation.is_shared:
+        stores.append(DatabaseClips(database))
+    return ClipFiles(
+        installation.data.evidence,
+        ClipCopies(stores, moves=installation.is_shared),
+        installation.footage_keys,
+        encrypts=installation.settings.storage.encrypt,
+    )
+
+
+async def copy_remaining_clips(clips: ClipFiles) -> None:
+    """Copy the clips that are on this machine only, until cancelled."""
+    retry = RetryDelay(_log, "copying kept clips", first_s=10, longest_s=300)
+    await retry.repeat(clips.copy_remaining, every_s=_COPY_EVERY_S)
+
+
+def site_footage_receiver(installation: Installation) -> FootageReceiver:
+    """Takes uploads of sites: the log of this machine, or among several that of a recorder."""
+    if installation.is_shared and (watcher := watch_machines(installation)):
+        from kilocam.installation.site_uploads import (
+            UploadForwarder,  # it loads the client for machines
+        )
+
+        return UploadForwarder(lambda: watcher.known)
+    data, keep_us = installation.data, installation.settings.storage.keep
+    return FootageImporter(
+        data.footage_transfers, installation.footage[0], keep_us, installation.record_cipher
+    )

@@ -1,0 +1,88 @@
+"""Makes several API servers behave as one. docs/design/api.md lists all state and where it is."""
+
+import asyncio
+import logging
+from collections.abc import Coroutine
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+from kilocam.api.peers import ApiPeers
+from kilocam.bus import Bus
+from kilocam.core import CameraKey
+from kilocam.evidence import ClipFiles
+from kilocam.fleet import Fleet, token_subject
+from kilocam.installation.first_token import copy_first_token
+from kilocam.installation.installation import Installation
+from kilocam.installation.shared_models import SharedModelStatus
+from kilocam.roles.api.application import ApiApplication
+from kilocam.roles.api.server import ApiServer, copy_remaining_clips
+from kilocam.roles.api.shared_revocations import SharedRevocations
+from kilocam.roles.api.stores import ApiStores
+
+_START_S = 5.0
+_log = logging.getLogger(__name__)
+
+
+class SharedApiState:
+    """The connection of this server with the others; make it before entering `bus`."""
+
+    def __init__(self, bus: Bus) -> None:
+        self._group = bus.peers("api")
+        self._revocations = SharedRevocations(bus)
+        self._models = SharedModelStatus(bus)
+        self.server = ApiServer(peers=ApiPeers(self._group), models=self._models.read)
+
+    def attach(
+        self, installation: Installation, stores: ApiStores, application: ApiApplication
+    ) -> list[Coroutine[Any, Any, None]]:
+        """Share the state of `stores`; returns the work that has to run for it."""
+        peers, users, masks = self.server.peers, stores.users, stores.masks
+        self._users = users
+        users.share = peers.topic("users", str, users.reload).announce
+        masks.share = peers.topic("masks", CameraKey, masks.reload).announce
+        peers.after_missed_change(users.reload_all)
+        peers.after_missed_change(masks.reload_all)
+        self._revocations.attach(
+            stores.sessions.revocations, peers, partial(_forget_token, stores.fleet)
+        )
+        return [
+            application.servers.run(),
+            self._group.run(),
+            peers.run(),
+            self._revocations.run(),
+            self._models.group.run(),
+            application.limit.run(),
+            copy_first_token(installation, stores.fleet.tokens),
+            self._move_earlier_clips(installation, application.clips),
+        ]
+
+    async def _move_earlier_clips(self, installation: Installation, clips: ClipFiles) -> None:
+        """Clips on this machine do not fill the database until another server needs them."""
+        while not (installation.settings.storage.cold or self._group.others()):  # noqa: ASYNC110 - rare
+            await asyncio.sleep(1)
+        await copy_remaining_clips(clips)
+
+    async def wait_current(self) -> None:
+        """Wait until this server knows the users and ended sessions, but not for dead engines."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_START_S):
+                await self._group.joined.wait()
+                await self._revocations.wait_loaded()
+                await self._users.loaded.wait()
+                return
+        _log.warning(
+            "queue or database does not answer: this API server starts with the users and ended "
+            "sessions that it knew last"
+        )
+
+    async def leave(self) -> None:
+        """Tell the others that this server stops."""
+        await self._group.leave()
+
+
+def _forget_token(fleet: Fleet, revoked: str) -> None:
+    """Revoking a token ends its sessions; that entry also takes it out of the cache."""
+    tenant, is_token, token = revoked.partition("/" + token_subject(""))
+    if is_token:
+        fleet.tokens.drop_from_cache(tenant, token)

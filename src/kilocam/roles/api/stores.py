@@ -1,0 +1,132 @@
+"""Opens the stores that several operations of the API share."""
+
+from collections.abc import Iterator, Mapping
+from contextlib import AsyncExitStack
+from dataclasses import dataclass
+
+from typing_extensions import override
+
+from kilocam.accounts import UserDirectory
+from kilocam.accounts.revocations import Revocations
+from kilocam.accounts.sessions import SessionManager
+from kilocam.analysis import RedactionDetector, models_directory
+from kilocam.api import CameraLookup
+from kilocam.api.mask_access import MaskAccess
+from kilocam.api.operations.sites import SiteCameraStatuses
+from kilocam.api.stream_choice import StreamChooser
+from kilocam.database import TenantDatabase
+from kilocam.events import (
+    ChangeFeed,
+    ChangeNotifications,
+    EventQueries,
+    SavedSearchStore,
+)
+from kilocam.fleet import AuditLog, Fleet, Keyring, KeyUse, load_zone_names
+from kilocam.installation.archives import open_archive, open_live_footage, watch_machines
+from kilocam.installation.camera_status_reader import CameraStatusReader
+from kilocam.installation.installation import Installation
+from kilocam.media.hwaccel import DecoderSelector
+from kilocam.playback import MediaUrlKeys, Playback
+from kilocam.roles.api.stream_reports import StreamReports
+
+
+class _Secrets(Mapping[str, bytes]):
+    """Keys of one use by their id, from the keyring."""
+
+    def __init__(self, keyring: Keyring, use: KeyUse) -> None:
+        self._keyring, self._use = keyring, use
+
+    @override
+    def __getitem__(self, key_id: str) -> bytes:
+        key = self._keyring.find(self._use, key_id)
+        if key is None:
+            raise KeyError(key_id)
+        return key.secret
+
+    @override
+    def __iter__(self) -> Iterator[str]:
+        return iter((self._keyring.newest(self._use).id,))
+
+    @override
+    def __len__(self) -> int:
+        return 1
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ApiStores:
+    """The shared stores."""
+
+    database: TenantDatabase
+    fleet: Fleet
+    sessions: SessionManager
+    statuses: SiteCameraStatuses
+    playback: Playback
+    events: EventQueries
+    cameras: CameraLookup
+    streams: StreamReports
+    feed: ChangeFeed
+    searches: SavedSearchStore
+    masks: MaskAccess
+    decoders: DecoderSelector
+    users: UserDirectory
+    audit_log: AuditLog
+
+
+async def open_stores(
+    installation: Installation,
+    database: TenantDatabase,
+    changes: ChangeNotifications,
+    stack: AsyncExitStack,
+) -> ApiStores:
+    """Open the stores until `stack` closes; `changes` says when events have changed."""
+    fleet = Fleet(database, installation.keyring)
+    masks = MaskAccess(fleet.rules.masks, installation.data.masks)
+    archive = open_archive(installation)
+    decoders = DecoderSelector()
+    playback = await stack.enter_async_context(
+        Playback(
+            archive,
+            open_live_footage(installation),
+            _capability_keys(installation.keyring),
+            masks=masks.masks,
+            decoder=decoders.open,
+            find=RedactionDetector(models_directory()).find,
+        )
+    )
+    events = EventQueries(
+        database, zone=installation.settings.site.zone, zone_names=load_zone_names
+    )
+    statuses = SiteCameraStatuses(
+        CameraStatusReader(installation.data.run, watch_machines(installation))
+    )
+    feed = await stack.enter_async_context(ChangeFeed(events, changes))
+    audit_log = AuditLog(database)
+    stack.push_async_callback(audit_log.close)
+    streams = StreamReports(archive)
+    chooser = StreamChooser(statuses, playback, streams)
+    return ApiStores(
+        database=database,
+        fleet=fleet,
+        sessions=SessionManager(
+            installation.keyring, spent=Revocations(installation.data.ended_sessions)
+        ),
+        statuses=statuses,
+        playback=playback,
+        events=events,
+        cameras=CameraLookup(
+            statuses, archive.keys, fleet, events.known_cameras, masks, streams=chooser
+        ),
+        streams=streams,
+        feed=feed,
+        searches=SavedSearchStore(database, events),
+        masks=masks,
+        decoders=decoders,
+        users=UserDirectory(fleet, installation.data.users, installation.settings.site.zone),
+        audit_log=audit_log,
+    )
+
+
+def _capability_keys(keyring: Keyring) -> MediaUrlKeys:
+    return MediaUrlKeys(
+        current=keyring.newest(KeyUse.CAPABILITY).id, keys=_Secrets(keyring, KeyUse.CAPABILITY)
+    )

@@ -1,0 +1,1 @@
+"""The role `machine`: makes this machine one of several. Start at `main.py`."""

@@ -1,0 +1,93 @@
+"""Stores the events of cameras' own detectors, and keeps them while the database is away."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+
+from kilocam.core import KilocamError, RetryDelay
+from kilocam.core.types.analysis_results import ResultRejected
+from kilocam.core.types.reported_events import ReportedEvent
+
+MAX_WAITING_COUNT = 50_000
+"""Beyond this, new events are dropped and counted."""
+_MAX_BATCH_COUNT = 200
+_PAUSE_S = 0.1
+"""Events that arrive in this time share a transaction."""
+_SAVE_S = 15.0
+
+_log = logging.getLogger(__name__)
+
+
+class CameraEventWriter:
+    """A queue with the newest state of each event.
+
+    Attributes:
+        lost_count: events that found no room, or that the database refused.
+    """
+
+    def __init__(self, save: Callable[[Sequence[ReportedEvent]], Awaitable[None]]) -> None:
+        self.lost_count = 0
+        self._save = save
+        self._waiting: dict[str, ReportedEvent] = {}
+        self._wake = asyncio.Event()
+        self._retry = RetryDelay(_log, "storing the cameras' detections", first_s=0.25, longest_s=2)
+
+    @property
+    def waiting_count(self) -> int:
+        """Events that are not stored yet."""
+        return len(self._waiting)
+
+    @property
+    def problem(self) -> str:
+        """Why events wait; empty if they do not."""
+        return self._retry.problem
+
+    def add(self, events: Iterable[ReportedEvent]) -> None:
+        """Store these states soon."""
+        for event in events:
+            if len(self._waiting) < MAX_WAITING_COUNT or event.id in self._waiting:
+                self._waiting[event.id] = event
+                self._wake.set()
+            else:
+                self.lost_count += 1
+
+    async def run(self) -> None:
+        """Store events until cancelled."""
+
+        async def step() -> None:
+            if not self._waiting:
+                self._wake.clear()
+                await self._wake.wait()
+            await self.flush()
+
+        await self._retry.repeat(step, every_s=_PAUSE_S)
+
+    async def flush(self) -> None:
+        """Store all that waits; a tenant whose database is away does not hold up the others."""
+        by_tenant: dict[str, list[ReportedEvent]] = {}
+        for event in self._waiting.values():
+            by_tenant.setdefault(event.key.tenant, []).append(event)
+        failure: Exception | None = None
+        for events in by_tenant.values():
+            try:
+                for at in range(0, len(events), _MAX_BATCH_COUNT):
+                    await self._store(events[at : at + _MAX_BATCH_COUNT])
+            except (KilocamError, TimeoutError) as error:
+                failure = error
+        if failure is not None:
+            raise failure
+
+    async def _store(self, events: Sequence[ReportedEvent]) -> None:
+        try:
+            async with asyncio.timeout(_SAVE_S):
+                await self._save(events)
+        except ResultRejected as error:
+            if len(events) > 1:
+                for event in events:
+                    await self._store([event])
+                return
+            self.lost_count += 1
+            _log.warning("camera %s: a detection cannot be stored: %s", events[0].key, error)
+        for event in events:
+            if self._waiting.get(event.id) is event:
+                del self._waiting[event.id]

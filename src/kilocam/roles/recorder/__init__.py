@@ -1,0 +1,1 @@
+"""The role `recorder`: records its cameras and publishes their windows. Start at `main.py`."""

@@ -1,0 +1,201 @@
+"""Retention in a recorder: follows the rules, reports the disks, and runs the process `retention`.
+
+Nothing here holds up recording. While the rules are not known, no footage is deleted by age.
+"""
+
+import asyncio
+import json
+import logging
+import math
+import os
+import sys
+import time
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+
+from kilocam.core import CameraKey, KilocamError, RetryDelay, now_us
+from kilocam.core.child_process import start_process
+from kilocam.core.metrics import ReadLabelled
+from kilocam.core.status_file import StatusFile
+from kilocam.core.types.sub_streams import camera_of, is_sub_stream
+from kilocam.ingest import CameraStatus
+from kilocam.installation.assignment_file import AssignedCamera
+from kilocam.installation.installation import Installation
+from kilocam.record import LogWriter, RetentionPolicy, StorageUsage
+from kilocam.retention.report_builder import StorageReporter, ThinningStatus, read_thinning_status
+from kilocam.retention.rule_file import RetentionRuleFile
+from kilocam.retention.storage_reports import REPORT_SUFFIX, StorageReport
+from kilocam.supervisor.role_process import RoleProcess
+
+_FOLLOW_EVERY_S = 1.0
+_REPORT_EVERY_S = 5.0
+_WARN_EVERY_S = 6 * 3600.0
+_log = logging.getLogger(__name__)
+
+
+class RecorderRetention:
+    """The retention of the recorder `name`; `statuses` gives the streams that it receives."""
+
+    def __init__(
+        self,
+        installation: Installation,
+        name: str,
+        writer: LogWriter,
+        statuses: Callable[[], Sequence[CameraStatus]],
+    ) -> None:
+        self._installation = installation
+        self._name = name
+        self._writer = writer
+        self._statuses = statuses
+        self._first_seen: dict[CameraKey, tuple[float, int]] = {}
+        """When each camera was first seen, and its bytes until then."""
+        self._rules = RetentionRuleFile(installation.data, installation.settings)
+        self._following = asyncio.Lock()
+        self._assigned: Mapping[CameraKey, int] | None = None
+        self._recorded_sub_streams: set[CameraKey] = set()
+        """Cameras whose sub stream stays as long as their main stream."""
+        self._policy: RetentionPolicy | None = None
+        machine = installation.machine_name if installation.is_shared else ""
+        self._reporter = StorageReporter(installation.settings.storage, machine, name)
+        self._file = installation.data.run / f"{name}{REPORT_SUFFIX}"
+        self._reported_for: tuple[StorageUsage | None, RetentionPolicy | None] = None, None
+        self._report: StorageReport | None = None
+        self._thinning = ThinningStatus()
+        self._warned_s = -math.inf
+
+    def set_sub_streams(self, cameras: Sequence[AssignedCamera]) -> None:
+        """Take which sub streams are recorded, and which are only analysed."""
+        two = [camera for camera in cameras if camera.has_two_streams]
+        self._recorded_sub_streams = {each.key for each in two if each.options.record == "both"}
+        for camera in two:
+            is_recorded = camera.key in self._recorded_sub_streams
+            self._writer.set_sub_stream(camera.key, is_recorded=is_recorded)
+
+    async def set_assigned(self, keeps: Mapping[CameraKey, int]) -> None:
+        """Take the `keep` of the assigned cameras; call it before they are recorded."""
+        self._assigned = keeps
+        with suppress(KilocamError, OSError):  # `run` reports it
+            await self._follow_rules()
+        if self._policy is None:
+            for key, keep_us in keeps.items():
+                self._writer.set_keep(key, keep_us)  # for the names of new files only
+
+    def show_metrics(self, child: RoleProcess) -> None:
+        """Register the metrics; only the recorder that deletes has values."""
+
+        def of_report(read: Callable[[StorageReport], float | None]) -> ReadLabelled:
+            def samples() -> list[tuple[tuple[()], float]]:
+                value = read(self._report) if self._report else None
+                return [] if value is None else [((), value)]
+
+            return samples
+
+        metrics = child.metrics("retention")
+        metrics.watch_gauges(
+            "short", "1 if footage goes, or will go, earlier than its rule says.", (),
+            of_report(lambda report: bool(report.warning)),
+        )  # fmt: skip
+        metrics.watch_gauges(
+            "fits_seconds", "Age that footage can reach on the disks of the machine.", (),
+            of_report(lambda report: report.fits_us and report.fits_us / 1e6),
+        )  # fmt: skip
+        metrics.watch_gauges(
+            "promised_seconds", "Longest retention of the recorded cameras.", (),
+            of_report(lambda report: report.promised_us / 1e6),
+        )  # fmt: skip
+        metrics.watch_gauges(
+            "used_bytes", "Footage on the disks.", (), of_report(lambda report: report.used_bytes)
+        )
+        metrics.watch_gauges(
+            "capacity_bytes", "Space that footage may take on the disks.", (),
+            of_report(lambda report: report.capacity_bytes),
+        )  # fmt: skip
+        metrics.watch_gauges(
+            "waiting_files", "Files that are not thinned because their events are not known.", (),
+            of_report(lambda _: self._thinning.waiting_files),
+        )  # fmt: skip
+        metrics.watch_counter(
+            "deleted_early_bytes", "Footage that was deleted for space before its time.",
+            lambda: usage.early.bytes if (usage := self._writer.retention.usage) else 0,
+        )  # fmt: skip
+
+    async def run(self) -> None:
+        """Work until cancelled."""
+        steps = [
+            ("reading retention rules", self._follow_rules, _FOLLOW_EVERY_S),
+            ("reporting disk space", self._write_report, _REPORT_EVERY_S),
+        ]
+        if self._name == self._installation.recorder_names[0]:
+            steps.append(("thinning footage", self._run_process, _FOLLOW_EVERY_S))
+        async with asyncio.TaskGroup() as group:
+            for name, step, every_s in steps:
+                retry = RetryDelay(_log, name, first_s=1, longest_s=60)
+                group.create_task(retry.repeat(step, every_s=every_s))
+
+    async def _follow_rules(self) -> None:
+        async with self._following:
+            if self._assigned is None:
+                return
+            policy = await asyncio.to_thread(self._rules.policy, self._assigned)
+            if policy is not None and policy is not self._policy:
+                self._policy = policy
+                self._writer.set_keeps({k: rule.longest_us for k, rule in policy.cameras.items()})
+
+    async def _write_report(self) -> None:
+        usage, policy = self._writer.retention.usage, self._policy
+        if usage is None or policy is None:
+            if self._report is not None:
+                self._report = None
+                await asyncio.to_thread(self._file.unlink, missing_ok=True)
+            return
+        is_measured = usage.bytes_per_s and self._report and self._report.fits_us is not None
+        if is_measured and (usage, policy) == self._reported_for:
+            return
+        self._reported_for = usage, policy
+        self._thinning = (
+            await asyncio.to_thread(read_thinning_status, self._installation.data)
+            if policy.thins
+            else ThinningStatus()
+        )
+        report = self._reporter.report(usage, policy, self._bitrates(), self._thinning, now_us())
+        self._report = report
+        if report.warning and time.monotonic() - self._warned_s > _WARN_EVERY_S:
+            self._warned_s = time.monotonic()
+            _log.warning("retention: %s", report.warning)
+        await asyncio.to_thread(StatusFile(self._file).write, report.model_dump_json())
+
+    def _bitrates(self) -> dict[CameraKey, int]:
+        """The mean of each camera since it came here, as days and nights differ."""
+        now_s, before, bitrates = time.monotonic(), self._first_seen, {}
+        self._first_seen = {}
+        for status in self._statuses():
+            key = CameraKey(status.tenant, status.camera)
+            if is_sub_stream(key) and camera_of(key) not in self._recorded_sub_streams:
+                continue  # it needs the space of an hour, whatever the rules are
+            first_s, first_bytes = before.get(key, (now_s, status.bytes))
+            if status.bytes < first_bytes:
+                first_s, first_bytes = now_s, status.bytes
+            self._first_seen[key] = first_s, first_bytes
+            bitrates[key] = round(8 * (status.bytes - first_bytes) / max(1.0, now_s - first_s))
+        return bitrates
+
+    @property
+    def _needs_process(self) -> bool:
+        return self._installation.is_shared or bool(self._policy and self._policy.thins)
+
+    async def _run_process(self) -> None:
+        """Run the process `retention` as long as it is needed."""
+        if not self._needs_process:
+            return
+        process = await start_process([sys.executable, "-P", "-m", "kilocam.roles.retention"])
+        try:
+            start = {"parent": os.getpid(), "config": self._installation.to_json()}
+            process.stdin.write(json.dumps(start).encode() + b"\n")
+            while self._needs_process:
+                if process.returncode is not None:
+                    raise KilocamError(f"its process ended with status {process.returncode}")
+                await asyncio.sleep(_FOLLOW_EVERY_S)
+        finally:
+            process.kill()
+            with suppress(TimeoutError):  # a disk that hangs must not hold up the recorder
+                await asyncio.wait_for(process.wait(), _FOLLOW_EVERY_S)

@@ -1,0 +1,196 @@
+"""Retention rules from the API to a machine's file, and event times from the database."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+import pytest_asyncio
+from bench.harness.clock import FakeClock
+from bench.harness.postgres import Installation as Database
+from bench.harness.sample_windows import (
+    T0,
+    VERSION,
+    S,
+    make_contribution,
+    make_result,
+    make_skipped_window,
+)
+from tests.fakes.whole_api import GATE, YARD, WholeApi, ok, open_api, refused_field
+
+from kilocam.analysis import SkipReason
+from kilocam.core import CameraKey, Span, now_us
+from kilocam.core.data_dir import DataDir
+from kilocam.core.settings import Settings
+from kilocam.core.types.retention_rule import RetentionRule
+from kilocam.database import SYSTEM, ControlDatabase, Shard
+from kilocam.events import WindowWriter
+from kilocam.fleet import FleetControl
+from kilocam.installation.installation import ROOMS, Installation
+from kilocam.notifications.rules import RuleConditions
+from kilocam.retention.event_expiry import EventRetention
+from kilocam.retention.event_times import DatabaseEventTimes
+from kilocam.retention.rule_file import RetentionRuleCopy, load_policy
+from kilocam.retention.storage_reports import (
+    REPORT_SUFFIX,
+    StorageReport,
+    StorageReports,
+    oldest_reported_footage,
+)
+from kilocam.roles.retention import report_storage
+
+pytestmark = pytest.mark.asyncio
+DAY = 86_400 * S
+URL = "rtsp://127.0.0.1:9/"
+TILL = CameraKey("default", "till")
+SHARED = {"bus": {"url": "nats://127.0.0.1:9"}, "database": {"url": "postgresql://127.0.0.1:9/a"}}
+Parts = tuple[WholeApi, ControlDatabase]
+
+
+def machine(folder: Path, **settings: object) -> Installation:
+    data = DataDir(folder)
+    data.open()
+    return Installation(data, Settings(analysis={"likeness": ""}, **settings))
+
+
+@pytest_asyncio.fixture
+async def parts(postgres, tmp_path) -> AsyncIterator[Parts]:
+    database = Database(postgres, ROOMS)
+    await database.prepare(partitions=True)
+    till = {"id": "till", "url": URL, "keep_key_frames": "90d"}
+    installation = machine(tmp_path / "main", storage={"keep": "5d"}, camera=[till])
+    async with open_api(installation, database.database()) as api, database.control() as control:
+        cameras = FleetControl(control, api.stores.fleet, installation.keyring)
+        await cameras.apply_declared(installation.settings.camera)
+        await RetentionRuleCopy(installation.data, installation.settings, control).declare(
+            api.stores.fleet.documents
+        )
+        for camera, groups in (("gate", ["Front", "Doors/1"]), ("yard", ["Front"])):
+            given = {"id": camera, "url": URL, "groups": groups}
+            ok(await api.admin().post("/v1/cameras", json=given))
+        yield api, control
+
+
+async def test_rules_reach_a_machine_with_another_settings_file(parts: Parts, tmp_path) -> None:
+    api, control = parts
+
+    async def change(**given):
+        return await api.admin().patch("/v1/retention/rules", json=given)
+
+    other = machine(tmp_path / "other", machine={"name": "b"}, **SHARED)
+    assert load_policy(other.data, other.settings, {GATE: DAY}) is None
+    copy = RetentionRuleCopy(other.data, other.settings, control)
+
+    async def rules() -> dict[CameraKey, RetentionRule]:
+        await copy.refresh()
+        return dict(load_policy(other.data, other.settings).cameras)
+
+    plain = RetentionRule(keep_us=5 * DAY)
+    assert await rules() == {GATE: plain, YARD: plain, TILL: replace(plain, key_frames_us=90 * DAY)}
+
+    ok(await change(group="Front", keep="2d", keep_events="30d", before_event="5s"))
+    ok(await change(group="Doors/1", keep="3d", keep_events="20d", keep_key_frames="200d"))
+    ok(await change(camera="yard", keep="1d"))
+    shown = ok(await change(camera="yard", after_event="1m"))
+    found = await rules()
+    assert found[GATE] == RetentionRule(
+        keep_us=3 * DAY, events_us=30 * DAY, key_frames_us=200 * DAY
+    )
+    assert found[YARD] == RetentionRule(
+        keep_us=DAY, events_us=30 * DAY, before_us=5 * S, after_us=60 * S
+    )
+    assert list(shown["rule"].values()) == ["1d", "30d", "0s", "5s", "1m"]
+    assert ok(await api.admin().get("/v1/cameras/yard"))["keep"] == "1d"
+    assert copy.longest_us == 200 * DAY
+    listed = ok(await api.admin().get("/v1/retention/rules"))
+    assert [each["group"] or each["camera"] for each in listed["items"]] == [
+        "Doors/1", "Front", "gate", "till", "yard",
+    ]  # fmt: skip
+
+    ok(await api.admin().patch("/v1/cameras/gate", json={"groups": []}))
+    ok(await change(camera="yard", keep=None, keep_events="0s"))
+    found = await rules()
+    assert (found[GATE], found[YARD].longest_us) == (plain, 2 * DAY)
+
+    for field, given in [
+        ("camera", {"keep": "1d"}),
+        ("camera", {"camera": "till", "keep": "1d"}),
+        ("group", {"group": "Frnot", "keep": "1d"}),
+        ("keep", {"camera": "gate", "keep": "0s"}),
+        ("keep_events", {"camera": "gate", "keep_events": "30"}),
+        ("before_event", {"camera": "gate", "before_event": "1h"}),
+    ]:
+        assert refused_field(await change(**given)) == field
+
+    # The rule of a camera leaves the database with its lines in the settings file.
+    edited = machine(tmp_path / "main", camera=[{"id": "till", "url": URL}])
+    await RetentionRuleCopy(edited.data, edited.settings, control).declare(
+        api.stores.fleet.documents
+    )
+    assert (await rules())[TILL] == RetentionRule(keep_us=7 * DAY)
+
+
+async def test_events_are_known_only_where_analysis_has_been(parts: Parts) -> None:
+    api, control = parts
+    times = DatabaseEventTimes(control, asyncio.get_running_loop())
+    writer = WindowWriter(api.stores.database, VERSION)
+    parked = replace(make_contribution(1, 1, label="car"), still=True)
+    await writer.write(make_result(1, parked))
+    for window in (3, 5):
+        await writer.write(make_result(window, make_contribution(3, window)))
+    await writer.skip([make_skipped_window(n, SkipReason.TOO_OLD) for n in range(6, 30)])
+    assert await times.read([GATE, YARD], T0, T0 + 100 * S) == {}
+
+    await writer.skip([make_skipped_window(50)])
+    found = await asyncio.to_thread(times.event_times, [GATE, YARD], T0, T0 + 100 * S)
+    assert found.keys() == {GATE}
+    assert found[GATE].events == [Span(start_us=T0 + 6 * S, end_us=T0 + 11 * S)]
+    assert [(e.start_us - T0) // S for e in found[GATE].analysed] == [2, 100]
+
+
+async def test_events_are_unknown_while_the_database_is_away(tmp_path) -> None:
+    secrets = machine(tmp_path).database_secrets
+    shards = (Shard(url=f"postgresql://nobody@/none?host={tmp_path}"),)
+    async with ControlDatabase(shards, secrets, ROOMS) as control:
+        times = DatabaseEventTimes(control, asyncio.get_running_loop())
+        assert await times.read([GATE], T0, T0 + S) == {}
+    assert times.problem
+
+
+async def test_reports_of_other_machines_warn_and_keep_events(parts: Parts, tmp_path) -> None:
+    api, control = parts
+    documents = api.stores.fleet.documents
+    other = machine(tmp_path / "other", machine={"name": "b"}, **SHARED)
+    report = StorageReport(
+        id="b/recorder-0", machine="b", at_us=now_us(), used_bytes=1, capacity_bytes=10,
+        bytes_per_s=1, fits_us=2 * DAY, promised_us=5 * DAY, warning="too little",
+        oldest_us=T0 - 2 * DAY, longest_keep_us=30 * DAY,
+    )  # fmt: skip
+    (other.data.run / f"recorder-0{REPORT_SUFFIX}").write_text(report.model_dump_json())
+    await report_storage(other, documents)
+    reports = StorageReports(api.installation.data.run, documents)
+    async with asyncio.timeout(60):  # it does not wait long for the database
+        while not (current := await reports.current()):
+            await asyncio.sleep(0.01)
+    assert current == [report]
+
+    clock = FakeClock(now_us())
+    events = EventRetention(
+        control, [], lambda: DAY, clock, elsewhere=lambda us: oldest_reported_footage(control, us)
+    )
+    await events.run_once()
+    clock.advance(29 * DAY)
+    assert not await events.run_once()
+    clock.advance(2 * DAY)
+    assert await events.run_once()
+    assert not await documents.list(SYSTEM, StorageReport)
+
+    (api.installation.data.run / f"recorder-0{REPORT_SUFFIX}").write_text(report.model_dump_json())
+    shown = ok(await api.admin().get("/v1/retention"))
+    assert (shown["days_that_fit"], shown["warnings"]) == (2, ["machine b: too little"])
+    health = api.application.notifications.health
+    await health.check("default", T0)
+    _, lasting = await health.check("default", T0 + 30 * S)
+    rule = RuleConditions(name="disks", trigger="health", faults=("disk",))
+    assert [each.kind for each in lasting if rule.matches(each, ())] == ["retention"]
