@@ -5,7 +5,7 @@ import io
 import re
 from collections.abc import Iterable, Mapping, Sequence
 
-from kilocam.core.settings_file import decode_text
+from kilocam.core.settings.file import decode_text
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.fleet.code_page import is_western
 from kilocam.fleet.errors import InvalidField

@@ -13,7 +13,7 @@ from kilocam.cli.api_client import ApiClient
 from kilocam.cli.options import client_options
 from kilocam.client import Client
 from kilocam.client.operations import ClientOperations
-from kilocam.core.settings_file import decode_text
+from kilocam.core.settings.file import decode_text
 
 _EXAMPLES = """\b
 Examples:

@@ -1,0 +1,55 @@
+"""The section `analysis`."""
+
+from typing import Annotated
+
+from pydantic import (
+    AfterValidator,
+    Field,
+)
+
+from kilocam.core.settings.fields import DurationUs, Section, Weight, checked_id, written_as
+from kilocam.core.types.accelerators import Accelerator
+from kilocam.core.units import parse_duration
+
+ModelReference = Annotated[
+    str,
+    written_as(
+        r"([A-Za-z0-9][A-Za-z0-9._+-]*(@[A-Za-z0-9._+-]+)?)?",
+        "model {!r} is not valid: write NAME or NAME@VERSION",
+    ),
+]
+
+
+def _within_a_year(us: int) -> int:
+    if us > _YEAR_US:
+        raise ValueError("it is over a year: write 365d at most")
+    return us
+
+
+_YEAR_US = parse_duration("365d")
+
+
+class AnalysisSettings(Section):
+    """Detection of objects.
+
+    Write a model as `NAME` or `NAME@VERSION`, as in the models directory.
+    """
+
+    detector: Annotated[ModelReference, Field(min_length=1)] = "ssdlite-mobilenet-v2-int8"
+    """Model that detects objects."""
+    accelerator: Accelerator = "cpu"
+    """Device that detects objects. All but `cpu` need another package of ONNX Runtime."""
+    canary: ModelReference = ""
+    """Another detector, on trial on some cameras. It is promoted if it agrees with `detector`, and
+    rolled back if not."""
+    canary_share: Annotated[float, Field(gt=0, le=1)] = 0.25
+    """Share of the cameras on which the canary runs."""
+    canary_least: Annotated[DurationUs, AfterValidator(_within_a_year)] = parse_duration("1d")
+    """Shortest trial before the canary can be promoted; 365 days at most."""
+    likeness: ModelReference = "likeness-mobilenet-v2"
+    """Model that computes embeddings for similarity search. `""` switches similarity search off."""
+    classes: tuple[str, ...] = ()
+    """Classes or groups of objects to detect, such as `["person", "vehicle"]`. Default: all."""
+    tenant_weight: dict[Annotated[str, checked_id("tenant")], Weight] = {}
+    """How often the cameras of a tenant are analysed if the machine is overloaded:
+    `{ acme = 2.0 }` means twice as often as others. Between 0.1 and 10."""

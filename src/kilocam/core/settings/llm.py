@@ -1,0 +1,89 @@
+"""The section `llm`."""
+
+import re
+from typing import Annotated, Self
+from urllib.parse import urlsplit
+
+from pydantic import (
+    BeforeValidator,
+    Field,
+    model_validator,
+)
+
+from kilocam.core.settings.fields import (
+    HOST_FORM,
+    KEY_FORM,
+    Section,
+)
+
+
+def _base_url(value: object) -> object:
+    if isinstance(value, str) and value:
+        try:
+            parts = urlsplit(value)
+            plain = bool(re.fullmatch(HOST_FORM, parts.hostname or "")) and parts.port != 0
+        except ValueError:
+            raise ValueError(_BAD_BASE_URL) from None
+        if parts.scheme not in ("http", "https") or not plain or parts.query or parts.fragment:
+            raise ValueError(_BAD_BASE_URL)
+        if parts.path.rstrip("/").endswith("/chat/completions"):
+            raise ValueError(_BAD_BASE_URL)
+        if "@" in parts.netloc:
+            raise ValueError("it contains a login: put the key into llm.api_key")
+    return value
+
+
+def _name_of_model(value: object) -> object:
+    if isinstance(value, str) and not value.isprintable():
+        raise ValueError("it contains characters that no model name has: copy it again")
+    return value
+
+
+_BAD_BASE_URL = "write it as https://host/v1, up to and without /chat/completions"
+_LOOKS = 8
+
+
+class LlmSettings(Section):
+    """A language model that writes captions and helps to answer questions."""
+
+    base_url: Annotated[str, BeforeValidator(_base_url)] = ""
+    """OpenAI-compatible endpoint, up to `/v1`. Pictures are sent there. Default: no language
+    model."""
+    model: Annotated[str, BeforeValidator(_name_of_model)] = ""
+    """Name of the model at that endpoint. Required with `base_url`."""
+    api_key: Annotated[str, KEY_FORM, Field(repr=False)] = ""
+    """Key for the endpoint, if it requires one."""
+    descriptions_per_day: Annotated[int, Field(ge=0, le=1_000_000)] = 500
+    """Captions for each tenant and UTC day. `0`: none."""
+    tokens_per_question: Annotated[int, Field(ge=0, le=1_000_000)] = 30_000
+    """Limit for the tokens of one question, in both directions. `0`: the model gets no
+    questions."""
+    looks_per_question: Annotated[int, Field(ge=0, le=50)] | None = None
+    """Pictures that the model may see for one question. Default: 8, or 0 if
+    `descriptions_per_day` is 0."""
+
+    @model_validator(mode="after")
+    def _names_a_model(self) -> Self:
+        if self.base_url and not self.model:
+            raise ValueError("base_url is set and model is not: set the name of the model")
+        return self
+
+    @property
+    def describes(self) -> bool:
+        """Whether new events get captions."""
+        return bool(self.base_url) and self.descriptions_per_day > 0
+
+    @property
+    def answers(self) -> bool:
+        """Whether the model helps to answer questions."""
+        return bool(self.base_url) and self.tokens_per_question > 0
+
+    @property
+    def looks(self) -> int:
+        """Pictures that the model may see for one question.
+
+        The default is 0 if captions are off: the user may not want to send pictures to the model.
+        """
+        if self.looks_per_question is None:
+            return _LOOKS if self.describes else 0
+        return self.looks_per_question

@@ -1,0 +1,64 @@
+"""The tables `[[stream]]`."""
+
+from typing import Annotated, Literal, Self
+
+from pydantic import (
+    Field,
+    model_validator,
+)
+
+from kilocam.core.settings.fields import DurationUs, Section, checked_id
+
+_OUTPUT_KEYS: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
+    "kafka": (("url",), ("user", "secret")),
+    "webhook": (("url", "secret"), ("alerts",)),
+    "mqtt": (("url",), ("user", "secret")),
+    "parquet": (("path",), ("every",)),
+}
+"""Required and optional keys for each kind of output."""
+
+
+class StreamSettings(Section):
+    """An output, which sends events to another program. Write one `[[stream]]` for each."""
+
+    name: Annotated[str, checked_id("stream")]
+    """Name of the output."""
+    kind: Literal["kafka", "webhook", "mqtt", "parquet"]
+    """Kind of the receiver."""
+    url: str = ""
+    """Address of the receiver. Not for `parquet`."""
+    path: str = ""
+    """Folder for the files. Only for `parquet`."""
+    tenant: Annotated[str, checked_id("tenant")] = "default"
+    """Tenant whose events are sent."""
+    classes: tuple[Annotated[str, Field(min_length=1)], ...] = ()
+    """Classes or groups of objects whose events are sent. Default: all."""
+    alerts: bool = False
+    """Send only alerts of saved searches. Only for `webhook`."""
+    user: str = ""
+    """Login at the receiver. Only for `kafka` and `mqtt`."""
+    secret: Annotated[str, Field(repr=False)] = ""
+    """Password of `user`. For `webhook` the key that signs requests, at least 16 characters."""
+    since: Literal["", "all", "now"] = ""
+    """Where a new output begins: with `all` stored events, or with new ones from `now` on.
+    Default: `all` for `kafka` and `parquet`, else `now`."""
+    every: DurationUs | None = None
+    """How often a file is written. Only for `parquet`. Default: `1m`."""
+
+    @model_validator(mode="after")
+    def _fits_its_kind(self) -> Self:
+        needed, known = _OUTPUT_KEYS[self.kind]
+        for key in needed:
+            if not getattr(self, key):
+                raise ValueError(f"{key} is missing; an output of kind {self.kind!r} needs it")
+        for key in ("url", "path", "user", "secret", "every", "alerts"):
+            if getattr(self, key) and key not in (*needed, *known):
+                raise ValueError(f"{key} does not belong to kind {self.kind!r}; leave it out")
+        if "user" in known and bool(self.user) != bool(self.secret):
+            raise ValueError("user and secret belong together: write both or neither")
+        return self
+
+    @property
+    def begins(self) -> Literal["all", "now"]:
+        """Where a new output begins: copies need all events, notifications only new ones."""
+        return self.since or ("all" if self.kind in ("kafka", "parquet") else "now")

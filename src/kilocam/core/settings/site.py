@@ -1,0 +1,79 @@
+"""The sections `site` and `edge`."""
+
+from datetime import tzinfo
+from typing import Annotated, Self
+from urllib.parse import urlsplit
+
+from pydantic import (
+    BeforeValidator,
+    Field,
+    model_validator,
+)
+
+from kilocam.core.errors import ConfigError
+from kilocam.core.settings.fields import KEY_FORM, Section, checked_id
+from kilocam.core.types.camera_url import is_loopback
+from kilocam.core.units import find_timezone
+
+
+def _zone(value: object) -> object:
+    if isinstance(value, str):
+        try:
+            find_timezone(value)
+        except ConfigError as error:
+            raise ValueError(str(error)) from None
+    return value
+
+
+class SiteSettings(Section):
+    """The place of the cameras."""
+
+    timezone: Annotated[str, BeforeValidator(_zone)] = ""
+    """Time zone of searches, questions and digests, such as `Europe/Berlin`. Default: the
+    machine's."""
+
+    @property
+    def zone(self) -> tzinfo:
+        """The time zone object."""
+        return find_timezone(self.timezone)
+
+
+def _centre(value: object) -> object:
+    if isinstance(value, str) and value:
+        try:
+            parts = urlsplit(value)
+            good = bool(parts.hostname) and parts.port != 0
+        except ValueError:
+            raise ValueError("write it as https://host") from None
+        local = is_loopback(parts.hostname or "")
+        if parts.scheme not in ("https", "http") or not good or "@" in parts.netloc:
+            raise ValueError("write it as https://host")
+        if parts.scheme == "http" and not local:
+            raise ValueError("http:// would send the token unencrypted: write it as https://host")
+    return value
+
+
+class EdgeSettings(Section):
+    """A site: this machine sends its events to a central server."""
+
+    centre: Annotated[str, BeforeValidator(_centre)] = ""
+    """Address of the central server: `https://host`. Default: this machine is no site."""
+    token: Annotated[str, KEY_FORM, Field(repr=False)] = ""
+    """Token from the central server: `kilocam token create --role site --name SITE`."""
+    tenant: Annotated[str, checked_id("tenant")] = "default"
+    """Tenant whose cameras the central server shows."""
+    rate: Annotated[int, Field(ge=0, le=10_000_000)] = 0
+    """Limit for what is sent, in kbit/s: 64 or more. `0`: no limit."""
+    pictures: bool = True
+    """Send the best picture of each event."""
+    footage: tuple[Annotated[str, Field(min_length=1)], ...] = ()
+    """Classes or groups whose events are sent with their footage, 2 minutes at most. Default:
+    none."""
+
+    @model_validator(mode="after")
+    def _can_speak(self) -> Self:
+        if bool(self.centre) != bool(self.token):
+            raise ValueError("centre and token belong together: write both or neither")
+        if 0 < self.rate < 64:
+            raise ValueError("rate is below 64 kbit/s, which is too little: raise it")
+        return self
