@@ -15,6 +15,7 @@ from kilocam.accounts.passwords import (
 from kilocam.accounts.sessions import SessionManager
 from kilocam.accounts.user import User, user_id
 from kilocam.core import Clock, SystemClock
+from kilocam.core.units import DAY_US
 from kilocam.fleet import (
     AddressCipher,
     InvalidField,
@@ -24,7 +25,7 @@ from kilocam.fleet import (
     random_id,
 )
 
-INVITATION_US = 7 * 86_400_000_000
+INVITATION_US = 7 * DAY_US
 
 
 class Credentials:

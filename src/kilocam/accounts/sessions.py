@@ -15,12 +15,13 @@ from typing import Any, Literal
 
 from kilocam.accounts.revocations import Revocations
 from kilocam.core import Clock, SystemClock
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.fleet.errors import Unauthenticated
 from kilocam.fleet.keys.keyring import Keyring, KeyUse
 from kilocam.fleet.types import Principal, Role
 
-SESSION_US = 12 * 3_600_000_000
-USER_SESSION_US = 30 * 86_400_000_000
+SESSION_US = 12 * HOUR_US
+USER_SESSION_US = 30 * DAY_US
 """Sessions of users are renewed while they are used."""
 LINK_US = 600_000_000
 _PREFIX = "kcs"

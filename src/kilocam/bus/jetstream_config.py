@@ -11,6 +11,7 @@ from nats.js.errors import APIError, NotFoundError
 from nats.js.manager import JetStreamManager
 
 from kilocam.bus.errors import BusConflict
+from kilocam.core.units import DAY_S
 
 WINDOWS_STREAM = "GOPS"
 EVENTS_STREAM = "INSIGHTS"
@@ -20,7 +21,6 @@ DUPLICATES_S = 120.0
 REPLICAS = 3
 """Copies of each stream in a cluster; two of them are enough to go on."""
 _API_S = 5.0
-_DAY_S = 86_400.0
 _MIB = 1 << 20
 
 _log = logging.getLogger(__name__)
@@ -70,14 +70,14 @@ STREAMS = (
     StreamSpec(
         name=EVENTS_STREAM,
         subjects=("insights.>",),
-        max_age_s=7 * _DAY_S,
+        max_age_s=7 * DAY_S,
         max_per_subject=-1,
         max_bytes=256 * _MIB,
     ),
     StreamSpec(
         name=DEAD_LETTERS_STREAM,
         subjects=("dead.>",),
-        max_age_s=30 * _DAY_S,
+        max_age_s=30 * DAY_S,
         max_per_subject=-1,
         max_bytes=64 * _MIB,
     ),

@@ -10,6 +10,12 @@ from zoneinfo import ZoneInfo, available_timezones
 from kilocam.core.errors import ConfigError
 from kilocam.core.machine_timezone import machine_timezone
 
+SECOND_US = 1_000_000
+MINUTE_US = 60 * SECOND_US
+HOUR_US = 60 * MINUTE_US
+DAY_US = 24 * HOUR_US
+DAY_S = 86_400
+
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _FIRST, _LAST = datetime(1900, 1, 1, tzinfo=UTC), datetime(9999, 12, 31, tzinfo=UTC)
 """Narrower than `datetime`, so that adding an offset or a duration cannot overflow."""
@@ -18,13 +24,13 @@ _SPACED_OFFSET = re.compile(r"([T ]\d\d:?\d\d\S*) (\d\d(?::?\d\d)?)$", re.ASCII)
 _DURATION = re.compile(r"(\d{1,18}(?:\.\d{1,18})?)(ms|s|m|h|d|w)", re.ASCII)
 _DURATION_US = {
     "ms": 1_000,
-    "s": 1_000_000,
-    "m": 60_000_000,
-    "h": 3_600_000_000,
-    "d": 86_400_000_000,
-    "w": 604_800_000_000,
+    "s": SECOND_US,
+    "m": MINUTE_US,
+    "h": HOUR_US,
+    "d": DAY_US,
+    "w": 7 * DAY_US,
 }
-_MAX_RETRY_AFTER_US = 3_600_000_000
+_MAX_RETRY_AFTER_US = HOUR_US
 _SIZE = re.compile(r"(\d{1,18}(?:\.\d{1,18})?)\s*([KMGTP]i?B|B)", re.ASCII)
 
 
@@ -109,7 +115,7 @@ def parse_retry_after(text: str, now_us: int) -> int:
     The header has seconds or a date; the result is 0 for any other text.
     """
     if text.isascii() and text.isdigit() and len(text) < 10:
-        return min(int(text) * 1_000_000, _MAX_RETRY_AFTER_US)
+        return min(int(text) * SECOND_US, _MAX_RETRY_AFTER_US)
     try:
         date = parsedate_to_datetime(text)
         until_us = int((date if date.tzinfo else date.replace(tzinfo=UTC)).timestamp() * 1e6)

@@ -12,6 +12,7 @@ from datetime import UTC, date, datetime, timedelta
 from functools import lru_cache
 
 from kilocam.core import parse_timed_id
+from kilocam.core.units import DAY_US
 from kilocam.database import (
     SYSTEM,
     ControlDatabase,
@@ -32,7 +33,6 @@ DAYS_BEHIND = 1
 DAYS_AHEAD = 4
 PARTITION_REQUEST_TOPIC = "insight-day"
 """Outbox topic of requests for partitions."""
-DAY_US = 86_400_000_000
 DROP_WAIT_MS = 200
 """Time limit for the lock to drop a partition. Readers and writers of events wait that long at
 most."""

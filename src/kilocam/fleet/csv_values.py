@@ -6,21 +6,21 @@ from decimal import Decimal
 
 from kilocam.core import ConfigError, format_duration, parse_duration
 from kilocam.core.types.retention_rule import FOR_EVER_US
+from kilocam.core.units import DAY_S
 from kilocam.fleet.errors import InvalidFleetRequest
 
 _NUMBER = r"\+?(?:\d{1,9}(?:[.,]\d{0,18})?|[.,]\d{1,18})(?:[eE][+-]?\d\d?)?"
 _THOUSANDS = re.compile(r"[1-9]\d{0,2}[.,]\d{3}")
 _AMOUNT = re.compile(rf"({_NUMBER})\s*([^\W\d_]*)\.?")
-_DAY_S = 86_400
 _UNIT_WORDS = {
     1: "s sec secs second seconds sek sekunde sekunden",
     60: "min mins minute minutes minuten minuto minutos",
     3600: "h hr hrs hour hours std stunde stunden heure heures hora horas",
-    _DAY_S: "d day days tag tage tagen jour jours día días dia dias giorno giorni dag dagen",
-    7 * _DAY_S: "w wk wks week weeks woche wochen semaine semaines semana semanas",
+    DAY_S: "d day days tag tage tagen jour jours día días dia dias giorno giorni dag dagen",
+    7 * DAY_S: "w wk wks week weeks woche wochen semaine semaines semana semanas",
     # The longest month and year, so that no footage goes earlier than meant.
-    31 * _DAY_S: "mo mos month months monat monate monaten mois mes meses",
-    366 * _DAY_S: "y yr yrs year years jahr jahre jahren an ans año años",
+    31 * DAY_S: "mo mos month months monat monate monaten mois mes meses",
+    366 * DAY_S: "y yr yrs year years jahr jahre jahren an ans año años",
 }
 _UNITS_S = {word: seconds for seconds, words in _UNIT_WORDS.items() for word in words.split()}
 _SWITCH_WORDS = {

@@ -12,6 +12,7 @@ from itertools import chain, count
 from typing import Any
 
 from kilocam.core import SITE_SCHEME, CameraKey, check_id, now_us, url_scheme
+from kilocam.core.units import HOUR_US
 from kilocam.database import TenantDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet.camera_details import CameraDetails
@@ -22,7 +23,7 @@ from kilocam.fleet.types import CameraInput
 
 _SQL = load_queries("kilocam.fleet")
 
-_MAX_RANGE_US = 3_600_000_000
+_MAX_RANGE_US = HOUR_US
 _SITE_MASK_NAME = re.compile(r"site-\d+")
 """Names of rules that were copied from a site."""
 

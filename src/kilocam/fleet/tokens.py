@@ -15,6 +15,7 @@ from collections import OrderedDict
 from dataclasses import dataclass
 
 from kilocam.core import Clock, ConfigError, check_id
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import SYSTEM, Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet.errors import (
@@ -38,10 +39,10 @@ _SQL = load_queries("kilocam.fleet")
 
 _PREFIX = "kct"
 _CACHE_US = 30_000_000
-_OFFLINE_CACHE_US = 3_600_000_000
+_OFFLINE_CACHE_US = HOUR_US
 _MAX_CACHED = 10_000
 _MAX_NAME_LENGTH = 200
-_MAX_LIFETIME_US = 36_525 * 86_400_000_000
+_MAX_LIFETIME_US = 36_525 * DAY_US
 
 
 @dataclass(frozen=True, slots=True)

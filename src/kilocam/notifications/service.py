@@ -11,6 +11,7 @@ from kilocam.accounts import UserDirectory
 from kilocam.core import Clock, SystemClock
 from kilocam.core.retry import RetryDelay
 from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.core.units import HOUR_US
 from kilocam.events import ChangeCursor, Event, EventQueries, SavedSearchStore
 from kilocam.fleet import Document, DocumentStore, InvalidFleetRequest, Principal
 from kilocam.notifications.health import HealthMonitor
@@ -19,7 +20,7 @@ from kilocam.notifications.rules import NotificationRule, Occurrence, Presence, 
 from kilocam.notifications.sender import NotificationSender
 
 _BATCH = 500
-_MAX_AGE_US = 6 * 3_600_000_000
+_MAX_AGE_US = 6 * HOUR_US
 """Older events, such as those of a backfill, are no news."""
 _log = logging.getLogger(__name__)
 

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from kilocam.core import CameraKey
 from kilocam.core.types.retention_rule import FootageParts
+from kilocam.core.units import DAY_US
 from kilocam.object_store.bucket import Bucket
 from kilocam.object_store.catalogue.describe import describe
 from kilocam.object_store.catalogue.format import PageHead, PageRef, StoredFile, camera_key
@@ -32,7 +33,7 @@ from kilocam.record.maintain.rewrite import origin_of, read_contents
 
 _REWRITES_A_PASS = 8
 """Then deletions come first again."""
-_STUCK_RETRY_US = 86_400_000_000
+_STUCK_RETRY_US = DAY_US
 """For a file that cannot be thinned: damaged, or without its key. Each attempt is a download."""
 _log = logging.getLogger(__name__)
 

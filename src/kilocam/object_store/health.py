@@ -5,13 +5,16 @@ import threading
 from collections.abc import Mapping
 
 from kilocam.core import Clock
-from kilocam.core.units import format_size, format_time
+from kilocam.core.units import (
+    HOUR_US,
+    format_size,
+    format_time,
+)
 from kilocam.object_store.local_files import Backlog, Loss
 
-_HOUR_US = 3_600_000_000
-_SLOW_US = _HOUR_US // 6
+_SLOW_US = HOUR_US // 6
 """A backlog that has grown over this time means that the store is too slow."""
-_SHOW_LOSS_US = 24 * _HOUR_US
+_SHOW_LOSS_US = 24 * HOUR_US
 _WARN_AT_HOURS = (24, 1)
 _log = logging.getLogger(__name__)
 
@@ -101,7 +104,7 @@ class CopyHealth:
         """Files that have a copy give way to new ones, so they count as space."""
         recorded_us = backlog.files[-1].name.last_us - backlog.files[0].name.created_us
         room = free_bytes + backlog.copied_count * backlog.size // len(backlog.files)
-        hours = room * max(recorded_us, 1_000_000) // max(backlog.size, 1) // _HOUR_US
+        hours = room * max(recorded_us, 1_000_000) // max(backlog.size, 1) // HOUR_US
         self._space = f"{format_size(backlog.size)} wait for their copy"
         limit = min((each for each in _WARN_AT_HOURS if hours < each), default=None)
         if limit is not None:

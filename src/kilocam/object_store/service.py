@@ -13,6 +13,7 @@ from pathlib import Path
 from kilocam.core import Clock
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import StorageSettings
+from kilocam.core.units import HOUR_US
 from kilocam.object_store.bucket import Bucket
 from kilocam.object_store.catalogue.format import FOOTAGE, ROOTS, PageRef, Root
 from kilocam.object_store.catalogue.heads import PageHeads
@@ -32,7 +33,7 @@ from kilocam.record import RetentionClock
 from kilocam.record.file_names import FileName
 from kilocam.record.maintain.retention_policy import RetentionPolicy
 
-GONE_AFTER_US = 3_600_000_000
+GONE_AFTER_US = HOUR_US
 """Then another machine applies the rules to the files of a silent one. Clocks differ by less."""
 _CATALOGUE_TIMEOUT_S = 20.0
 _PART_TIMEOUT_S = 600.0

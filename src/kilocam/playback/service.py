@@ -13,6 +13,7 @@ from typing import ParamSpec, TypeVar
 
 from kilocam.core import CameraKey, Clock, SystemClock
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.media import (
     UNALTERED_VIEW,
     DecoderFactory,
@@ -52,11 +53,11 @@ UNMASKED_VIEW = ViewOptions(masks="all")
 """The view for users who may see masked areas. Cameras without masks use `UNALTERED_VIEW`."""
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
-_OPEN_US = _LONGEST_US = 24 * 3_600_000_000
+_OPEN_US = _LONGEST_US = 24 * HOUR_US
 """Longest playlist, and how far ahead a playlist without an end reaches."""
 _RELOADED_US = 600_000_000
 """Time after the end of a range in which players may still reload its playlist."""
-_MAX_CLIP_FILE_US = 30 * 60_000_000
+_MAX_CLIP_FILE_US = 30 * MINUTE_US
 _MAX_TIMELAPSE_FILE_S = 60.0
 """Longer clips and timelapses are not written to a file first, because players would time out."""
 

@@ -11,9 +11,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from kilocam.core import format_time
+from kilocam.core.units import HOUR_US
 from kilocam.playback.errors import MediaUrlRefused
 
-PERIOD_US = 6 * 3_600_000_000
+PERIOD_US = 6 * HOUR_US
 _MAC_BYTES = 16
 _PURPOSE = b"kilocam media capability 1"
 

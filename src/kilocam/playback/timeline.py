@@ -4,6 +4,7 @@ from dataclasses import dataclass
 
 from kilocam.core import CameraKey, Gap, GapCause, Span, merge_spans
 from kilocam.core.types.footage import MAX_PAUSE_US
+from kilocam.core.units import DAY_US
 from kilocam.playback.errors import NoFootage
 from kilocam.playback.footage_source import MAX_JITTER_US, FootageSource
 
@@ -12,7 +13,7 @@ LAG_US = 3_000_000
 
 _MIN_PAUSE_US = 1_000_000
 _RECENT_US = 60_000_000
-_RECENT_AT_SITE_US = 86_400_000_000
+_RECENT_AT_SITE_US = DAY_US
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

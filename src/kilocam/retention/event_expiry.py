@@ -11,6 +11,7 @@ from pathlib import Path
 
 from kilocam.core import CameraKey, Clock
 from kilocam.core.types.retention_rule import RetentionRule
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import ControlDatabase, delete_in_batches
 from kilocam.database.named_queries import load_queries
 from kilocam.events import create_partitions, drop_partitions
@@ -19,10 +20,10 @@ from kilocam.record import BootTimeClock, OldestFootage, RetentionClock
 
 _SQL = load_queries("kilocam.events")
 
-_EVERY_US = 3_600_000_000
-_ALERTS_US = 30 * 86_400_000_000
+_EVERY_US = HOUR_US
+_ALERTS_US = 30 * DAY_US
 """How long alerts are listed."""
-_FILE_US = 3_600_000_000
+_FILE_US = HOUR_US
 """Longest time range of a footage file; its footage may begin this long before its end."""
 
 

@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 
 from kilocam.core import CameraKey, RetryDelay, Span
 from kilocam.core.types.analysis_results import SkipReason
+from kilocam.core.units import HOUR_US
 from kilocam.database import ControlDatabase, DatabaseError, Row
 from kilocam.database.named_queries import load_queries
 from kilocam.record import EventTimes
@@ -17,7 +18,7 @@ _LOOK_AROUND_US = 90_000_000
 """An object that stands still is reported every 30 s, and may be unseen for 60 s."""
 _WINDOW_DISTANCE_US = 12_000_000
 """Windows begin every 2 s, or every 10 s in video without key frames."""
-_SETTLED_US = 3_600_000_000
+_SETTLED_US = HOUR_US
 """A camera without later windows has stopped recording, if analysis is this far with others."""
 _NOT_ANALYSED = [SkipReason.TOO_OLD, SkipReason.UNREADABLE, SkipReason.FAILED, SkipReason.REFUSED]
 _log = logging.getLogger(__name__)

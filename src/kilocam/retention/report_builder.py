@@ -10,11 +10,11 @@ from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.retention_rule import RetentionRule
+from kilocam.core.units import HOUR_US
 from kilocam.record import RetentionPolicy, StorageUsage
 from kilocam.retention.forecast import RetentionForecast, forecast_retention
 from kilocam.retention.storage_reports import StorageReport
 
-_HOUR_US = 3_600_000_000
 _MIN_MEASURED_S = 600
 """A shorter recording says too little about the rate to wake anybody, unless space is ending."""
 _NEARLY_FULL = 0.8
@@ -93,7 +93,7 @@ class StorageReporter:
         self, usage: StorageUsage, forecast: RetentionForecast | None, capacity: int, now_us: int
     ) -> str:
         early = usage.early
-        is_deleting = now_us - early.last_us < _HOUR_US and (
+        is_deleting = now_us - early.last_us < HOUR_US and (
             forecast is None or early.age_us < forecast.promised_us
         )
         if is_deleting and self._storage.cold:
@@ -126,7 +126,7 @@ class StorageReporter:
 
 
 def _days(duration_us: int) -> str:
-    hours = duration_us / _HOUR_US
+    hours = duration_us / HOUR_US
     if hours < 2:
         return f"{hours * 60:.0f} minutes"
     return f"{hours:.0f} hours" if hours < 48 else f"{hours / 24:.1f}".removesuffix(".0") + " days"

@@ -19,6 +19,7 @@ from uuid import UUID, uuid4, uuid5
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, now_us
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import EdgeSettings
+from kilocam.core.units import HOUR_US
 from kilocam.database import TenantDatabase
 from kilocam.events import (
     ChangeCursor,
@@ -41,7 +42,6 @@ from kilocam.supervisor.role_process import RoleProcess
 
 _SETTLED_US = 15_000_000
 """An event without a change for this time is finished, or its object stands still."""
-_HOUR_US = 3_600_000_000
 _NEWEST_US = 5_000_000
 """Younger footage is still being written."""
 _LATE_US = 120_000_000
@@ -156,7 +156,7 @@ class LocalSiteStatus:
             from_us = await asyncio.to_thread(self._read_progress)
             to_us = now_us() - _NEWEST_US
             # Always the whole hour, so that the central server has one file for it, not sixty.
-            hour_us = (from_us - _LATE_US) // _HOUR_US * _HOUR_US
+            hour_us = (from_us - _LATE_US) // HOUR_US * HOUR_US
             upload = FootageUpload(file, str(uuid5(self._machine, str(hour_us))))
             await asyncio.to_thread(upload.write, self._coverage(hour_us, to_us))
             self._upload = upload, from_us, to_us
@@ -167,7 +167,7 @@ class LocalSiteStatus:
             self._upload = None  # made anew next time: its times may come from a wrong clock
             raise
         # Windows are analysed up to an hour late.
-        hours = await hourly_window_counts(self._database, self._tenant, from_us - _HOUR_US)
+        hours = await hourly_window_counts(self._database, self._tenant, from_us - HOUR_US)
         counts = [{name: getattr(hour, name) for name in hour.__slots__} for hour in hours]
         for first in range(0, len(counts), _HOURS_AT_ONCE):
             await central.post("/v1/site/hours", {"hours": counts[first : first + _HOURS_AT_ONCE]})

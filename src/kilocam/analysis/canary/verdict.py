@@ -18,6 +18,7 @@ from kilocam.analysis.detection.detector import KIND_OF, THRESHOLD
 from kilocam.analysis.detection.object_tracker import CONFIDENT_SCORE
 from kilocam.core import CameraKey, Detection, wilson_interval
 from kilocam.core.types.geometry import iou
+from kilocam.core.units import DAY_US
 
 MIN_OVERLAP = 0.5
 """Boxes of one kind, from two models or two pictures, show the same object if they overlap more."""
@@ -46,7 +47,7 @@ class CanaryLimits:
     least_looks: int = 100
     """Pictures that a verdict about cost needs."""
     promoting_looks: int = 1000
-    promoting_us: int = 86_400_000_000
+    promoting_us: int = DAY_US
     """The least time before a promotion, because night pictures differ from day pictures."""
 
 

@@ -44,6 +44,7 @@ from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
 from kilocam.core.types.device_reports import DetectionDuty
 from kilocam.core.types.late_footage import available_since_us
 from kilocam.core.types.sub_streams import ANALYSED_CODECS, window_stream
+from kilocam.core.units import HOUR_US
 
 WINDOW_US = 2_000_000
 BACKLOG_GROUP_US = 10_000_000
@@ -76,7 +77,7 @@ class SchedulerOptions:
     """... and under overload."""
     audit_every: int = 500
     """One in so many quiet windows is analysed to measure what is missed."""
-    max_age_us: int = 3_600_000_000
+    max_age_us: int = HOUR_US
     max_whole_window_lag_us: int = 1_000_000
     """The rest of the previous window is analysed only if the newest one is no older than this."""
     codecs: frozenset[str] = ANALYSED_CODECS

@@ -14,6 +14,7 @@ from kilocam.api.operations.footage import Moment, SpanOut, span_out
 from kilocam.core import format_time, now_us
 from kilocam.core.types.analysis_results import StageCount
 from kilocam.core.types.api_model import ApiModel
+from kilocam.core.units import DAY_US
 from kilocam.events import (
     AUDIT,
     GATE,
@@ -26,7 +27,6 @@ from kilocam.events import (
 from kilocam.events.ask import AnalysisCoverage
 from kilocam.fleet import Role
 
-_DAY_US = 86_400_000_000
 _STAGES = (GATE, "decode", "difference", "detector", "whole", "tiles", AUDIT)
 """In the order in which a window goes through them."""
 
@@ -149,7 +149,7 @@ class AnalysisOperations:
     async def analysis(self, caller: Caller, given: AnalysisIn) -> AnalysisOut:
         """The numbers of windows, in total and by camera."""
         cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))
-        since_us = now_us() - _DAY_US if given.start is None else given.start
+        since_us = now_us() - DAY_US if given.start is None else given.start
         analysed = await read_analysis(
             self._events, self._backfills, caller.tenant, cameras, since_us
         )

@@ -26,6 +26,7 @@ from kilocam.api.operations.case_schemas import (
     case_out,
 )
 from kilocam.core import format_time, now_us
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import EventQueries
 from kilocam.events.public_event import event_title
 from kilocam.evidence import Case, CaseEvent, CaseNote, ClipFiles, KeptClip, ShareLink, export_zip
@@ -41,8 +42,8 @@ from kilocam.fleet import (
 )
 from kilocam.playback import Playback
 
-_MAX_CLIP_US = 3_600_000_000
-_MAX_LINK_US = 365 * 86_400_000_000
+_MAX_CLIP_US = HOUR_US
+_MAX_LINK_US = 365 * DAY_US
 _MAX_PARTS = 200
 
 

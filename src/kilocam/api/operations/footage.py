@@ -20,6 +20,7 @@ from kilocam.api.stream_choice import StreamParams, StreamRequest
 from kilocam.api.view_params import FisheyeParams, ViewParams
 from kilocam.core import CameraKey, ConfigError, Gap, Span, format_time, now_us, parse_time
 from kilocam.core.types.api_model import ApiModel
+from kilocam.core.units import HOUR_US
 from kilocam.fleet import Role
 from kilocam.playback import (
     CONTENT_TYPE,
@@ -33,12 +34,11 @@ from kilocam.playback import (
     ViewOptions,
 )
 
-_HOUR_US = 3_600_000_000
-MAX_FOOTAGE_US = 7 * 24 * _HOUR_US
+MAX_FOOTAGE_US = 7 * 24 * HOUR_US
 """The operation reads every piece of the range, two per second."""
-MAX_PLAYLIST_US = 24 * _HOUR_US
+MAX_PLAYLIST_US = 24 * HOUR_US
 """A day's playlist has 21,600 entries already."""
-MAX_TIMELAPSE_US = 31 * 24 * _HOUR_US
+MAX_TIMELAPSE_US = 31 * 24 * HOUR_US
 _MAX_GAPS = 20
 _HEADER_CHARACTERS = 1000
 _PRIVATE = {"Cache-Control": "private, no-store"}
@@ -225,7 +225,7 @@ class FootageOperations:
         end = given.start + MAX_PLAYLIST_US if given.end is None else given.end
         _check_range(given.start, end, MAX_PLAYLIST_US)
         if given.end is None and now_us() - given.start > MAX_PLAYLIST_US:
-            hours = MAX_PLAYLIST_US // _HOUR_US
+            hours = MAX_PLAYLIST_US // HOUR_US
             raise Problem(
                 422, "invalid", f"without 'to' a playlist begins at most {hours} h ago; give 'to'"
             )
@@ -364,7 +364,7 @@ def file_headers(what: str, from_us: int, zone: tzinfo = UTC) -> dict[str, str]:
 def _check_range(from_us: int, to_us: int, longest_us: int) -> None:
     check_time_order(from_us, to_us)
     if to_us - from_us > longest_us:
-        hours = longest_us // _HOUR_US
+        hours = longest_us // HOUR_US
         raise Problem(422, "invalid", f"the range is longer than {hours} h; ask for parts of it")
 
 

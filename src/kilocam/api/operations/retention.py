@@ -11,6 +11,7 @@ from kilocam.core import SITE_SCHEME, format_duration
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.retention_rule import FOR_EVER_US, RetentionRule, check_margin
+from kilocam.core.units import DAY_US
 from kilocam.fleet import (
     SYSTEM,
     CameraChange,
@@ -31,7 +32,6 @@ from kilocam.retention.rule_store import (
 from kilocam.retention.storage_reports import StorageReport, StorageReports
 from kilocam.retention.store_reports import StoreReports, store_problems, store_summary
 
-_DAY_US = 86_400_000_000
 _FIELDS = {
     "keep": "keep_us",
     "keep_events": "events_us",
@@ -305,8 +305,8 @@ def _forecast(reports: Sequence[StorageReport], *, with_names: bool = False) -> 
         capacity_bytes=sum(each.capacity_bytes for each in reports),
         bytes_per_day=round(sum(each.bytes_per_s for each in reports) * 86_400),
         needed_bytes=sum(each.needed_bytes for each in reports),
-        promised_days=round(promised_us / _DAY_US, 4),
-        days_that_fit=None if fits_us is None else round(fits_us / _DAY_US, 4),
+        promised_days=round(promised_us / DAY_US, 4),
+        days_that_fit=None if fits_us is None else round(fits_us / DAY_US, 4),
         warnings=[named(each, each.warning) for each in reports if each.warning],
         problems=[named(each, each.thinning_problem) for each in reports if each.thinning_problem],
     )

@@ -16,9 +16,8 @@ from kilocam.api.stream_choice import (
 from kilocam.core import now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.sub_streams import StreamFit
+from kilocam.core.units import DAY_S
 from kilocam.fleet import Fleet, Role
-
-_DAY_S = 86_400
 
 
 class CameraStreamOut(ApiModel):
@@ -122,5 +121,5 @@ class _Stream:
             recorded=recorded, analysed=analysed, codec=figures.codec, width=figures.width,
             height=figures.height, has_audio=figures.has_audio, fps=round(figures.fps, 1),
             bitrate_bps=round(8 * figures.bytes_per_s),
-            bytes_per_day=round(figures.bytes_per_s * _DAY_S) if recorded else 0,
+            bytes_per_day=round(figures.bytes_per_s * DAY_S) if recorded else 0,
         )  # fmt: skip

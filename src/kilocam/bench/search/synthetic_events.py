@@ -19,6 +19,7 @@ from kilocam.analysis import Contribution, StageCount, TimedBox, WindowResult, e
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import EventFilter
 
 DAYS = 28
@@ -26,10 +27,9 @@ DAYS = 28
 LENGTH = 384
 MODEL = "made@1"
 VERSION = "bench"
-_HOUR_US = 3_600_000_000
-_DAY_US = 24 * _HOUR_US
+DAY_US = 24 * HOUR_US
 _FIRST_US = int(datetime(2026, 10, 5, tzinfo=UTC).timestamp()) * 1_000_000
-NOW_US = _FIRST_US + DAYS * _DAY_US - 6 * _HOUR_US
+NOW_US = _FIRST_US + DAYS * DAY_US - 6 * HOUR_US
 _LATENT, _REGULARS = 32, 300
 _SMALLEST = 0.01
 
@@ -68,7 +68,7 @@ _SPOKEN = """
 """
 _WORDS = tuple(_SPOKEN.split())
 _WORD_SHARES = 1 / np.arange(1, len(_WORDS) + 1)
-_SPANS_US = np.array([_HOUR_US, 6 * _HOUR_US, _DAY_US, 7 * _DAY_US, DAYS * _DAY_US])
+_SPANS_US = np.array([HOUR_US, 6 * HOUR_US, DAY_US, 7 * DAY_US, DAYS * DAY_US])
 _SPAN_SHARES = (0.2, 0.2, 0.25, 0.25, 0.1)
 Floats = npt.NDArray[np.float32]
 
@@ -216,7 +216,7 @@ class SyntheticFleet:
 
     def _question(self, random: np.random.Generator, tenant: SyntheticTenant) -> SearchQuestion:
         span = int(random.choice(_SPANS_US, p=_SPAN_SHARES))
-        back = random.uniform(0, DAYS * _DAY_US - span) if random.random() < 0.7 else 0.0
+        back = random.uniform(0, DAYS * DAY_US - span) if random.random() < 0.7 else 0.0
         to_us = NOW_US - int(back)
         camera = str(random.choice(tenant.cameras, p=_falling(len(tenant.cameras))))
         label = str(random.choice(_SEEN[:4]))
@@ -249,7 +249,7 @@ ALL_TIME = EventFilter(from_us=_FIRST_US, to_us=NOW_US)
 
 def day_us(day: int) -> int:
     """Start time of a day."""
-    return _FIRST_US + day * _DAY_US
+    return _FIRST_US + day * DAY_US
 
 
 def _falling(count: int) -> npt.NDArray[np.float64]:
@@ -262,7 +262,7 @@ def _moments(random: np.random.Generator, day: int, count: int) -> npt.NDArray[n
     morning = random.random(count) < 0.45
     hours = np.where(morning, random.normal(9, 2, count), random.normal(16, 3, count))
     end = 18.0 if day == DAYS - 1 else 24.0
-    moments = np.sort((np.mod(hours, end) * _HOUR_US).astype(np.int64))
+    moments = np.sort((np.mod(hours, end) * HOUR_US).astype(np.int64))
     return moments + np.arange(count) + day_us(day)
 
 

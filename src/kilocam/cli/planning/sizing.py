@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from kilocam.cli.planning import costs
 from kilocam.cli.planning.costs import LOAD
 from kilocam.core.ids import PARTITIONS
+from kilocam.core.units import DAY_S
 
-_DAY_S = 86_400
 _LINKS_GBIT = (1, 2.5, 10, 25, 40, 100, 200, 400, 800)
 _ENGINE_MACHINES = 3
 """NATS and Patroni need a majority."""
@@ -49,7 +49,7 @@ class Demand:
 
     def terabytes(self, days: float) -> float:
         """Stored footage of so many days."""
-        return self.written_bytes_per_s * _DAY_S * days * costs.STORAGE_OVERHEAD / 1e12
+        return self.written_bytes_per_s * DAY_S * days * costs.STORAGE_OVERHEAD / 1e12
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

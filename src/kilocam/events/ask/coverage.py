@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 from kilocam.core import Gap, Span
 from kilocam.core.spans import merge_spans
 from kilocam.core.types.analysis_results import SPEECH, TEXT
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.ask.caller_data import AnalysisCoverage, CallerData, ToolRefused
 from kilocam.events.ask.text_format import (
     format_camera,
@@ -39,15 +40,14 @@ _MAX_QUIET_ALONE = 20
 """Quiet windows that may lie between the start of an hour and its first analysis."""
 LIVE_LAG_US = 60_000_000
 """Live sound is analysed within this time; older sound is analysed when there is capacity."""
-MAX_AUDIO_AGE_US = 3_600_000_000
+MAX_AUDIO_AGE_US = HOUR_US
 """Older sound will not be analysed any more."""
 _MAX_CHECKS = 5
 """How often the progress of sound analysis is checked."""
 MAX_CAMERAS = 20
 """Cameras whose footage is checked for one answer, at most."""
-_MAX_RANGE_US = 7 * 86_400_000_000
+_MAX_RANGE_US = 7 * DAY_US
 """Longest time that the API reports at once."""
-_HOUR_US = 3_600_000_000
 _MIN_GAP_US = 500_000
 """Shorter gaps are ignored: a reconnection takes longer, and nothing relevant fits into them."""
 _SHOWN_CAMERAS, _SHOWN_GAPS, _SHOWN_CLASSES, _SHOWN_TIMES = 8, 4, 4, 3
@@ -184,7 +184,7 @@ async def _count_windows(
     data: CallerData, analysed: Mapping[str, AnalysisCoverage], to_us: int, now_us: int
 ) -> dict[str, dict[str, int]]:
     """Count the windows of each camera by outcome, in the whole hours around the time."""
-    after_us = -(-to_us // _HOUR_US) * _HOUR_US
+    after_us = -(-to_us // HOUR_US) * HOUR_US
     found = {camera: _outcomes(each) for camera, each in analysed.items()}
     later = await data.analysis(list(found), after_us) if found and after_us <= now_us else ()
     for each in later:

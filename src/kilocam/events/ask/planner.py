@@ -9,6 +9,7 @@ from dataclasses import replace
 from datetime import tzinfo
 
 from kilocam.core import format_time
+from kilocam.core.units import DAY_US
 from kilocam.events.ask.answer_text import (
     MAX_CITATIONS,
     PlanResult,
@@ -58,7 +59,6 @@ from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.query_parser import COLOURS, parse_query
 from kilocam.events.types import Event, EventFilter, SimilarEvent
 
-DAY_US = 86_400_000_000
 _NOTHING_CHECKED = "Nothing was checked."
 _ONLY_STORED = "Only stored events were looked up."
 _ABOUT_ONE = frozenset({Intent.FIRST, Intent.LAST, Intent.WHEN, Intent.HOW_LONG})

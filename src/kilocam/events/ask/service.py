@@ -12,6 +12,7 @@ from datetime import UTC, tzinfo
 
 from kilocam.core import Clock, SystemClock
 from kilocam.core.tracing import add_span_event, child_span
+from kilocam.core.units import DAY_US
 from kilocam.events.ask.answer_check import DraftKind, ExpectedAnswer, UnusableAnswer
 from kilocam.events.ask.answer_text import MAX_CITATIONS
 from kilocam.events.ask.caller_data import (
@@ -31,7 +32,7 @@ from kilocam.events.ask.plan import (
     QuestionPlan,
     UnsupportedQuestion,
 )
-from kilocam.events.ask.planner import DAY_US, QuestionPlanner, refusal_reply
+from kilocam.events.ask.planner import QuestionPlanner, refusal_reply
 from kilocam.events.ask.text_format import use_camera_names, use_timezone
 from kilocam.events.ask.types import Reply, ReportStep, Step
 from kilocam.events.ask.visual_check import VisionModel, VisualCheck, tokens_per_question

@@ -7,9 +7,9 @@ from contextvars import ContextVar
 from datetime import UTC, datetime, time, timedelta, tzinfo
 
 from kilocam.core.names import NamedCamera
+from kilocam.core.units import DAY_US, SECOND_US
 
-_SECOND_US = 1_000_000
-_DAY_US = 86_400 * _SECOND_US
+DAY_US = 86_400 * SECOND_US
 _WITHOUT_SECONDS = timedelta(minutes=2)
 """Longer times are shown without seconds."""
 _zone: ContextVar[tzinfo] = ContextVar("zone", default=UTC)
@@ -102,15 +102,15 @@ def _date_prefix(local: datetime) -> str:
 
 
 def _local(at: int) -> datetime:
-    return datetime.fromtimestamp(at // _SECOND_US, _zone.get())
+    return datetime.fromtimestamp(at // SECOND_US, _zone.get())
 
 
 def format_period(from_us: int | None, to_us: int, now_us: int) -> str:
     """Format the time of a question: `today`, `since 15:30`, `between 15:30 and 15:40`."""
     if from_us is None:
         return "so far"
-    ends_now = to_us >= now_us - _SECOND_US
-    if ends_now and abs(now_us - from_us - _DAY_US) < _SECOND_US:
+    ends_now = to_us >= now_us - SECOND_US
+    if ends_now and abs(now_us - from_us - DAY_US) < SECOND_US:
         return "in the last 24 hours"
     begins, ends = _local(from_us), _local(to_us)
     if begins.time() == time():
@@ -126,7 +126,7 @@ def format_period(from_us: int | None, to_us: int, now_us: int) -> str:
 
 def format_length(duration_us: int) -> str:
     """Format a duration: `2 h 3 min`, `4 min 10 s`, `8 s`."""
-    seconds = round(duration_us / _SECOND_US)
+    seconds = round(duration_us / SECOND_US)
     hours, rest = divmod(seconds, 3600)
     minutes, seconds = divmod(rest, 60)
     if hours:

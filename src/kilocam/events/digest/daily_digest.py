@@ -17,6 +17,7 @@ from itertools import pairwise
 from kilocam.core import Clock, Span, SystemClock, merge_spans
 from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.core.units import HOUR_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
@@ -36,7 +37,6 @@ _SQL = load_queries("kilocam.events.digest")
 
 MAX_ANOMALIES = 10
 DAYS_BEFORE = 7
-_HOUR_US = 3_600_000_000
 _PARTS = len(PartOfDay)
 _TODAY = DAYS_BEFORE * _PARTS
 """Index of the day's first part among the parts of all days."""
@@ -218,12 +218,12 @@ def part_of_day_bounds(day: date, zone: tzinfo) -> list[int]:
 
 def _hour_near(at_us: int) -> int:
     """The first UTC hour whose middle is not before a time; some time zones have half hours."""
-    return -(-(at_us - _HOUR_US // 2) // _HOUR_US) * _HOUR_US
+    return -(-(at_us - HOUR_US // 2) // HOUR_US) * HOUR_US
 
 
 def _analysed_parts(rows: Iterable[Row], bounds: Sequence[int], now_us: int) -> dict[str, set[int]]:
     """Parts of days that are over and were analysed in all hours but one, by camera."""
-    hours = [round((end - start) / _HOUR_US) for start, end in pairwise(bounds)]
+    hours = [round((end - start) / HOUR_US) for start, end in pairwise(bounds)]
     return {
         row["camera"]: {
             part
@@ -292,7 +292,7 @@ def _accounts(
     for row in rows:
         outcomes.setdefault(row["camera"], {})[row["outcome"]] = row["windows"]
         hours[row["camera"]] |= row["hours"]
-    over = range(first_us, until_us - _HOUR_US + 1, _HOUR_US)
+    over = range(first_us, until_us - HOUR_US + 1, HOUR_US)
     accounts = [
         CameraDay(
             camera=camera,
@@ -300,7 +300,7 @@ def _accounts(
             skipped={reason: many for reason, many in of_one.items() if reason != ANALYSED},
             gaps=tuple(
                 merge_spans(
-                    Span(start_us=hour, end_us=hour + _HOUR_US)
+                    Span(start_us=hour, end_us=hour + HOUR_US)
                     for number, hour in enumerate(over)
                     if camera in expected
                     and hour >= expected[camera]

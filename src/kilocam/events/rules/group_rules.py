@@ -10,11 +10,11 @@ from itertools import pairwise
 
 from kilocam.core.types.camera_rules import Crowd, LeftObject, Rule, Zone
 from kilocam.core.types.geometry import contains
+from kilocam.core.units import MINUTE_US
 from kilocam.events.rules.track_rules import RuleHit, rule_labels
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint
 
 GROUP_RULE_KINDS = ("crowd", "left_object")
-MINUTE_US = 60_000_000
 MAX_UNSEEN_US = 65_000_000
 """Two positions further apart are separate stays. Still objects are reported every 30 s, and
 tracking continues for 60 s without a detection."""

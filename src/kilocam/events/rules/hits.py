@@ -15,13 +15,13 @@ from uuid import UUID
 
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.camera_rules import Rule, Zone
+from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.group_rules import (
     GROUP_RULE_KINDS,
-    MINUTE_US,
     affected_minutes,
     find_group_hits,
     reach_us,
@@ -35,7 +35,7 @@ _SQL = load_queries("kilocam.events.rules")
 LoadRules = Callable[[Transaction, str, str], Awaitable[Sequence[Rule]]]
 """Loads the rules of a tenant's camera in the given transaction."""
 
-MAX_EVALUATED_US = 86_400_000_000
+MAX_EVALUATED_US = DAY_US
 """Longest time that one request can evaluate."""
 BATCH_EVENTS = 100
 BATCH_MINUTES = 10

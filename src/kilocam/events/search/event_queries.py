@@ -10,6 +10,7 @@ from uuid import UUID
 from kilocam.core import Clock, Span, SystemClock, now_us
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.analysis_results import StageCount, TimedBox
+from kilocam.core.units import DAY_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
@@ -58,7 +59,7 @@ _HIDDEN_RESERVE = 100
 PageStart = tuple[int | None, str | None]
 """Start and id of the event before the page."""
 _NO_CONTEXT = QueryContext()
-_RECENT_CAMERAS_US = 31 * 86_400_000_000
+_RECENT_CAMERAS_US = 31 * DAY_US
 """The id of a removed camera is understood in a question if it was analysed in this time."""
 
 

@@ -12,9 +12,9 @@ from collections.abc import Mapping
 from math import ceil
 
 from kilocam.core import now_us
+from kilocam.core.units import DAY_US
 from kilocam.database import Row, Transaction
 from kilocam.database.named_queries import load_queries
-from kilocam.events.partitions import DAY_US
 from kilocam.events.search.query_parser import SearchQuery, stored_labels
 from kilocam.events.types import Event, EventFilter, SearchMatch, event_from_row
 

@@ -11,6 +11,7 @@ from itertools import accumulate, chain
 
 from kilocam.core import Clock, SystemClock, format_duration
 from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultDeferred
+from kilocam.core.units import DAY_US
 from kilocam.database import TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import (
@@ -33,12 +34,12 @@ from kilocam.events.types import EventFilter, SimilarEvent
 
 _SQL = load_queries("kilocam.events")
 
-DEFAULT_RANGE_US = 7 * 86_400_000_000
+DEFAULT_RANGE_US = 7 * DAY_US
 """Similar events are searched in this time before and after an event, unless the request names a
 time."""
-MAX_RANGE_US = 31 * 86_400_000_000
+MAX_RANGE_US = 31 * DAY_US
 """Longest time of one search."""
-_SHORT_RANGE_US = 2 * 86_400_000_000
+_SHORT_RANGE_US = 2 * DAY_US
 _EMBEDDING_DELAY_US = 60_000_000
 """Embeddings are made some seconds after the event."""
 _EVER_US = 0

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime, time, timedelta, tzinfo
 from typing import Literal
 
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.errors import InvalidEventRequest
 
 _HOUR = 60
@@ -38,10 +39,9 @@ _CLOCK_PARTS = re.compile(r"(\d{1,2})(?::(\d\d))?(?::\d\d)?(?: ?([ap])\.?m\.?| ?
 _NAMED_TIMES = {"noon": _HALF_DAY, "midday": _HALF_DAY, "midnight": 0}
 Minutes = tuple[int, int]
 
-_DAY_US = 86_400_000_000
 _UNIT_US = {
-    "second": 1_000_000, "minute": 60_000_000, "hour": 3_600_000_000, "day": _DAY_US,
-    "week": 7 * _DAY_US, "month": 30 * _DAY_US,
+    "second": 1_000_000, "minute": 60_000_000, "hour": HOUR_US, "day": DAY_US,
+    "week": 7 * DAY_US, "month": 30 * DAY_US,
 }  # fmt: skip
 _UNIT_ABBREVIATIONS = {"sec": "second", "min": "minute", "hr": "hour", "h": "hour"}
 _FEW = 5

@@ -11,6 +11,7 @@ from typing import Any
 from kilocam.core import CameraKey, Clock, SystemClock
 from kilocam.core.types.reported_events import EventSource, FaultVerdict, ReportedEvent
 from kilocam.core.types.reported_status import CameraFault
+from kilocam.core.units import HOUR_US
 from kilocam.database import NoPartition, Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import map_event_errors
@@ -27,7 +28,7 @@ MAX_EXTENSIONS = 3
 TURN_US = 60_000_000
 """So long after a command, a camera may still travel and focus."""
 _CAUSED_BY_TURNS = frozenset({"moved", "covered", "out_of_focus"})
-_CLOCK_VALID_US = 3_600_000_000
+_CLOCK_VALID_US = HOUR_US
 
 
 class CameraFaultStore:

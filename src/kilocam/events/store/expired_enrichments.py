@@ -12,16 +12,17 @@ from typing import NamedTuple
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import SPEECH, TEXT
 from kilocam.core.types.retention_rule import RetentionRule
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import ControlDatabase, SchemaLocation
 from kilocam.database.named_queries import load_queries
-from kilocam.events.partitions import DAY_US, day_of, day_start_us
+from kilocam.events.partitions import day_of, day_start_us
 
 _SQL = load_queries("kilocam.events.store", "expired_enrichments.sql")
 _EVENT_SQL = load_queries("kilocam.events")
 
-_RECENT_US = 3_600_000_000
+_RECENT_US = HOUR_US
 """A usual pass reads only what began at most this long before the end of the retention."""
-_SWEEP_EVERY_US = 6 * 3_600_000_000
+_SWEEP_EVERY_US = 6 * HOUR_US
 """A sweep reads all days: for signs that stayed longer, and for footage that came late."""
 _CAMERAS_AT_ONCE = 20
 """A long transaction would delay live events."""

@@ -22,6 +22,7 @@ from datetime import date, timedelta
 
 from blake3 import blake3
 
+from kilocam.core.units import HOUR_US
 from kilocam.database import ControlDatabase, DatabaseError, SchemaLocation, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.partitions import day_of, day_start_us
@@ -39,7 +40,7 @@ MIN_INDEXED_EVENTS = 50_000
 """Minimum number of events of a day for the index by camera and class."""
 _MAX_COPIED_DIMENSIONS = 1_024
 """An entry of a B-tree has 2704 bytes at most, and a dimension takes two."""
-_WRITE_GRACE_US = 2 * 3_600_000_000
+_WRITE_GRACE_US = 2 * HOUR_US
 """Windows are still written for an hour after the day has ended."""
 _VACUUMED_TABLES = ("event", "contribution", "window_count", "likeness")
 _STATEMENT_S = 3_600.0

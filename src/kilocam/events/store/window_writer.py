@@ -25,6 +25,7 @@ from kilocam.core.types.analysis_results import (
     UnwrittenResults,
     WindowResult,
 )
+from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.database import (
     SYSTEM,
     DatabaseError,
@@ -38,7 +39,7 @@ from kilocam.database import (
     UnknownTenant,
 )
 from kilocam.database.named_queries import load_queries
-from kilocam.events.partitions import DAY_US, day_of, valid_day
+from kilocam.events.partitions import day_of, valid_day
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.ranking import use_custom_plans
 from kilocam.events.store.contributions import ContributionKind, add_contributions
@@ -56,7 +57,7 @@ _SQL = load_queries("kilocam.events")
 _log = logging.getLogger(__name__)
 
 _INVALID_DATE = "the window's date is before 1970 or after 2999: check the camera's clock"
-_RECENT_US = 70 * 60_000_000
+_RECENT_US = 70 * MINUTE_US
 """The queue keeps windows for an hour, so older ones are not delivered again."""
 
 _write_order = attrgetter("partition", "window.camera", "window.start_us")

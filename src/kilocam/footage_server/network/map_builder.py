@@ -16,6 +16,7 @@ from blake3 import blake3
 
 from kilocam.core import CameraKey, Clock, SystemClock
 from kilocam.core.files import write_atomic
+from kilocam.core.units import HOUR_US
 from kilocam.footage_server.errors import InvalidResponseError
 from kilocam.footage_server.network.footage_map import FootageMap, HeldFootage
 from kilocam.record import FormatError
@@ -29,7 +30,6 @@ from kilocam.record.sealed_file import SealedFile
 MAX_SPANS = 200
 """Spans of a camera; beyond that its shortest holes count as footage."""
 _REBUILD_US = 300_000_000
-_HOUR_US = 3_600_000_000
 _RECORDING_US = 5_000_000
 """A camera is being recorded if its footage ends this recently."""
 _ASSIGNED_US = 90_000_000
@@ -189,7 +189,7 @@ class FootageMapBuilder:
         self._summary, self._scanned, self._listed = _Summary(), {}, ()
         self._added, self._has_deleted = {file.path for file in sealed}, False
         used = set()
-        for _, group in groupby(sealed, key=lambda file: file.name.created_us // _HOUR_US):
+        for _, group in groupby(sealed, key=lambda file: file.name.created_us // HOUR_US):
             paths = [file.path for file in group]
             names = b"\0".join(map(os.fsencode, paths))
             used.add(file := self._summaries / f"{blake3(names).hexdigest(16)}.json")

@@ -13,6 +13,7 @@ from functools import partial
 
 from kilocam.core import CameraKey, Span, format_duration, format_time
 from kilocam.core.types.card_fills import CardFill, CardLedger, FillState
+from kilocam.core.units import HOUR_US
 from kilocam.ingest import CertificatePins
 from kilocam.onvif.card.errors import ReplayFailed
 from kilocam.onvif.card.missing_footage import forget_old_fills, missing_in, note_gaps
@@ -32,7 +33,7 @@ MAX_TRANSFERS = 4
 """Transfers of a machine at the same time."""
 SETTLE_US = 10_000_000
 """A gap is filled this long after its end, when log and card have the next key frame."""
-RETRY_US = (60_000_000, 600_000_000, 3_600_000_000)
+RETRY_US = (60_000_000, 600_000_000, HOUR_US)
 """Waits after attempts without progress. Cameras put footage on the card minutes late."""
 _NO_RECORDINGS = (
     "it offers no recordings by ONVIF (profile G); to have gaps filled, insert a card and switch "

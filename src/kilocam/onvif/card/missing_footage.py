@@ -4,6 +4,7 @@ from operator import attrgetter
 
 from kilocam.core import CameraKey, Gap, GapCause, Span
 from kilocam.core.types.card_fills import CardFill, CardLedger, FillState
+from kilocam.core.units import DAY_US
 from kilocam.record import Archive
 
 CAMERA_CAUSES = frozenset(
@@ -21,7 +22,7 @@ RESTART_CAUSES = frozenset(
 MAX_UNFINISHED = 200
 """Later gaps are noted when these are done."""
 MAX_FINISHED = 50
-_STEP_US = 86_400_000_000
+_STEP_US = DAY_US
 
 
 def note_gaps(archive: Archive, key: CameraKey, ledger: CardLedger, within: Span) -> None:

@@ -14,6 +14,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from kilocam.core import CameraKey, Gap, GapCause, now_us
+from kilocam.core.units import DAY_S, HOUR_US
 from kilocam.record.disk import Disk
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.errors import FormatError
@@ -45,9 +46,8 @@ _PARTIAL_TIMEOUT_S = 7 * 86_400
 _MAX_PARTIAL = 8
 """Incomplete uploads of one sender; beyond that the least recently used one is deleted."""
 _REMEMBERED = 1000
-MAX_CLOCK_AHEAD_US = 3_600_000_000
+MAX_CLOCK_AHEAD_US = HOUR_US
 """Tolerated difference between the clocks of two machines."""
-_DAY_S = 86_400
 CameraMapping = Callable[[CameraKey], CameraKey]
 
 
@@ -219,7 +219,7 @@ def import_footage(
             "its footage is from the future: set the clock of the machine that recorded it"
         )
     # Retention counts from the time of recording. Whole days limit the number of retentions in use.
-    keep_s += -(-max(0, age_s) // _DAY_S) * _DAY_S
+    keep_s += -(-max(0, age_s) // DAY_S) * DAY_S
     name = FileName(created_us=moment_us, recorder=_RECORDER, keep_s=keep_s)
     disk = Disk()
     # Not a log file until it is complete. After a crash the next import overwrites it.

@@ -17,6 +17,7 @@ from typing import TypeVar
 
 from kilocam.core import CameraKey, Clock
 from kilocam.core.types.retention_rule import FootageParts, RetentionRule
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.record.copy_marks import is_copied
 from kilocam.record.disk import Disk
 from kilocam.record.errors import FormatError
@@ -39,7 +40,7 @@ _MEASURE_EVERY = 6
 """Passes between two measurements of the usage."""
 _FILES_A_PASS = 1000
 """Files checked by age in a pass; a changed `keep` may affect tens of thousands."""
-_DAY_US = _WARN_AHEAD_US = 86_400_000_000
+_WARN_AHEAD_US = DAY_US
 _GIB = 1 << 30
 _MEMORY = 64
 """Bytes of the stored `RetentionClock` state."""
@@ -149,7 +150,7 @@ class Retention:
         """Renew `usage` from the last pass."""
         storages = [each for each in self._paths if each.lock >= 0 and not each.error]
         keeps = [rule.keep_us for rule in self._policy.cameras.values()] if self._policy else []
-        since_us = self.now_us - min([_DAY_US, self._options.keep_us, *keeps])
+        since_us = self.now_us - min([DAY_US, self._options.keep_us, *keeps])
         recent = [file for each in storages for file in each.files.written_since(since_us)]
         oldest = [name.first_us for each in storages if (name := each.files.oldest())]
         free = dict(filter(None, map(self._spare_space, storages)))
@@ -263,7 +264,7 @@ class Retention:
             _log.warning(
                 "the clock is %d hours ahead of the last recording, so expired footage and events "
                 "stay for 24 more hours of running time; set the clock if it is wrong",
-                self._retention_clock.ahead_us // 3_600_000_000,
+                self._retention_clock.ahead_us // HOUR_US,
             )  # fmt: skip
 
     def _shrink(self, storages: list[PathRetention]) -> list[Path]:

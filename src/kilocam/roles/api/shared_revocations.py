@@ -16,10 +16,11 @@ from kilocam.accounts.revocations import Revocations
 from kilocam.api.peers import ApiPeers
 from kilocam.bus import Bus, BusError, KeyValueChange, KeyValueStore, RevisionConflict
 from kilocam.core import RetryDelay, now_us
+from kilocam.core.units import HOUR_US
 
 _SHORT_S, _LONG_S = 2 * 3600, 32 * 86_400
 """How long the buckets keep entries: an hour and more beyond their end, for clocks that differ."""
-_SHORT_US = 3_600_000_000
+_SHORT_US = HOUR_US
 _CLAIM_S = 1.5
 _log = logging.getLogger(__name__)
 

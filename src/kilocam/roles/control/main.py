@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 
 from kilocam.bus import Bus
 from kilocam.core import CameraKey, RetryDelay, now_us
+from kilocam.core.units import DAY_US
 from kilocam.database import (
     ControlDatabase,
     DatabaseConflict,
@@ -67,7 +68,7 @@ _RETRY_S = 1.0
 _ASSIGN_EVERY_S = 1.0
 _RETENTION_EVERY_S = 60.0
 _MAINTAIN_EVERY_S = 600.0
-_SOON_DELETED_US = 2 * 86_400_000_000
+_SOON_DELETED_US = 2 * DAY_US
 """Partitions that are deleted within this time get no maintenance."""
 _SEND_S = 10.0
 

@@ -13,6 +13,7 @@ from kilocam.bus import BusError
 from kilocam.core import CameraKey, GopRef, GopRefs
 from kilocam.core.types.card_fills import CardLedger, CardReport, FillState
 from kilocam.core.types.late_footage import LATE_EPOCH
+from kilocam.core.units import HOUR_US
 from kilocam.ingest import CertificatePins
 from kilocam.installation.archives import open_archive
 from kilocam.installation.assignment_file import AssignedCamera
@@ -30,7 +31,7 @@ from kilocam.roles.onvif.cameras import OnvifCamera, OnvifServices
 _MIN_INTERVAL_S = 5.0
 _INTERVAL_PER_CAMERA_S = 0.1
 """The coverage of ten cameras is read in a second at most, as their recorder has to answer."""
-_SAVE_EVERY_US = 3_600_000_000
+_SAVE_EVERY_US = HOUR_US
 """A ledger in which only the checked time advances is stored this often."""
 _ANNOUNCED_US = 600_000_000
 """Footage whose windows go into one message."""

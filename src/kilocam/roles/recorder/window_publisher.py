@@ -20,6 +20,7 @@ from typing import Protocol
 from kilocam.bus import Bus, BusError, BusUnavailable
 from kilocam.core import GopRef, GopRefs, now_us
 from kilocam.core.status_file import StatusFile
+from kilocam.core.units import HOUR_US
 from kilocam.installation.message_schemas import gop_subject, gops_message_id
 from kilocam.record import NO_KEYS, LogPosition, LogStatus, RecordCipher, replay
 from kilocam.roles.recorder.published_windows import trace_published
@@ -27,7 +28,7 @@ from kilocam.roles.recorder.window_selector import SILENT_US, WindowSelector
 
 _log = logging.getLogger(__name__)
 
-MAX_WINDOW_AGE_US = 3_600_000_000
+MAX_WINDOW_AGE_US = HOUR_US
 """Older windows are not analysed any more, so they are not published either."""
 _BATCH = 2_000
 """Windows published at once. They fit into one message of 1 MiB, if they have the same subject."""

@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 from kilocam.core import ConfigError
 from kilocam.core.types.camera_rules import Rule, parse_rule
 from kilocam.core.types.geometry import contains, edges, segments_touch
+from kilocam.core.units import MINUTE_US
 from kilocam.events.rules.group_rules import (
     GROUP_RULE_KINDS,
-    MINUTE_US,
     affected_minutes,
     find_group_hits,
     reach_us,

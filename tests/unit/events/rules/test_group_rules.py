@@ -6,7 +6,8 @@ from typing import Any
 from tests.unit.events.rules.test_track_rules import HALL, S
 
 from kilocam.core.types.camera_rules import parse_rule
-from kilocam.events.rules.group_rules import MINUTE_US, affected_minutes, find_group_hits
+from kilocam.core.units import MINUTE_US
+from kilocam.events.rules.group_rules import affected_minutes, find_group_hits
 from kilocam.events.rules.track_rules import RuleHit, zones_by_name
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
 
