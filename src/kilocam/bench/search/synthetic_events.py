@@ -27,7 +27,6 @@ DAYS = 28
 LENGTH = 384
 MODEL = "made@1"
 VERSION = "bench"
-DAY_US = 24 * HOUR_US
 _FIRST_US = int(datetime(2026, 10, 5, tzinfo=UTC).timestamp()) * 1_000_000
 NOW_US = _FIRST_US + DAYS * DAY_US - 6 * HOUR_US
 _LATENT, _REGULARS = 32, 300

@@ -20,6 +20,8 @@ from kilocam.core.units import parse_duration, parse_size
 
 
 def checked_id(kind: str) -> BeforeValidator:
+    """Refuse text that is no id of a `kind`, such as a tenant."""
+
     def check(value: object) -> object:
         try:
             return check_id(kind, value) if isinstance(value, str) else value
@@ -84,6 +86,8 @@ SizeBytes = Annotated[
 
 
 class Section(BaseModel):
+    """A section of the settings file; unknown keys are refused."""
+
     model_config = ConfigDict(extra="forbid", frozen=True)
 
 

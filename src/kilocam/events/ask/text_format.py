@@ -9,7 +9,6 @@ from datetime import UTC, datetime, time, timedelta, tzinfo
 from kilocam.core.names import NamedCamera
 from kilocam.core.units import DAY_US, SECOND_US
 
-DAY_US = 86_400 * SECOND_US
 _WITHOUT_SECONDS = timedelta(minutes=2)
 """Longer times are shown without seconds."""
 _zone: ContextVar[tzinfo] = ContextVar("zone", default=UTC)
