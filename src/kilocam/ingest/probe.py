@@ -267,7 +267,7 @@ def advise_on_track(track: TrackReport, seconds: float) -> str:
     if track.codec == "h265":
         advice.append(
             "h265 is converted to H.264 for browsers that cannot show it, which takes up to a "
-            "processor core: H.264 is played without conversion"
+            "CPU core: H.264 is played without conversion"
         )
     elif track.codec != "h264":
         advice.append(

@@ -53,7 +53,7 @@ class StageOut(ApiModel):
     cost_ms: Annotated[
         float | None,
         Field(
-            description="Processor time for each input. Null: it is counted in the recorder, or "
+            description="CPU time for each input. Null: it is counted in the recorder, or "
             "there is none."
         ),
     ]

@@ -77,7 +77,7 @@ class PlanOut(ApiModel):
     looks: Annotated[
         int, Field(description="Windows that need the detector. In the others, nothing moves.")
     ]
-    core_seconds: Annotated[float, Field(description="Time on one processor core.")]
+    core_seconds: Annotated[float, Field(description="Time on one CPU core.")]
     wall_seconds: Annotated[float, Field(description="Duration on a machine with spare time.")]
     basis: Annotated[str, Field(description="Basis of the estimate.")]
 

@@ -34,7 +34,7 @@ class TrialOut(ApiModel):
     looks: Annotated[int, Field(description="Pictures that both models analysed.")]
     failed: Annotated[int, Field(description="Pictures at which the canary crashed or hung.")]
     kinds: dict[str, AgreementOut]
-    cost_us: Annotated[int, Field(description="Processor time of the model in use.")]
+    cost_us: Annotated[int, Field(description="CPU time of the model in use.")]
     candidate_cost_us: int
 
 

@@ -24,7 +24,7 @@ from kilocam.supervisor.child_spec import ChildTimeouts, RoleChild
     help="Number of simulated cameras.",
 )
 @data_option("Data directory; created if it does not exist.")
-@click.option("--http", help="HOST:PORT of the page and the API; default: 127.0.0.1:8000.")
+@click.option("--http", help="HOST:PORT of the web UI and the API; default: 127.0.0.1:8000.")
 def demo(*, cameras: int, data: Path, http: str | None) -> None:
     """Run Kilocam with simulated cameras, which play real footage."""
     cache = cache_directory()

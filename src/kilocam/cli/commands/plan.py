@@ -66,7 +66,7 @@ class _PlanCommand(click.Command):
     type=_QuantityType(quantities.DAYS),
     help="Plan with an object store, and only so many days on the disks.",
 )
-@_option("--cores", quantities.CORES, "16", "Processor cores of a machine, at most.")
+@_option("--cores", quantities.CORES, "16", "CPU cores of a machine, at most.")
 @_option("--network", quantities.LINK, "10G", "Network link of a machine, at most.")
 @_option("--disk-slots", quantities.SLOTS, "12", "Disks of a machine, at most.")
 @_option("--disk-size", quantities.TERABYTES, "16TB", "Size of one disk.")

@@ -44,7 +44,7 @@ def _with_name(settings: Settings, name: str | None) -> Settings:
 @click.command(epilog="\b\nExample:\n  kilocam up --config kilocam.toml --data data")
 @config_option()
 @data_option("Data directory; created if it does not exist.")
-@click.option("--http", help="HOST:PORT of the page and the API, in place of http.listen.")
+@click.option("--http", help="HOST:PORT of the web UI and the API, in place of http.listen.")
 @click.option(
     "--roles",
     default=",".join(ROLES),
@@ -55,7 +55,7 @@ def _with_name(settings: Settings, name: str | None) -> Settings:
 def up(*, config: Path | None, data: Path, http: str | None, roles: str, name: str | None) -> None:
     """Run Kilocam until Ctrl-C.
 
-    It prints `ready http://HOST:PORT` when the page can be opened.
+    It prints `ready http://HOST:PORT` when the web UI can be opened.
     """
     settings = _with_name(load_settings(config), name)
     chosen = parse_roles(roles, is_site=bool(settings.edge.centre))

@@ -23,12 +23,12 @@ def _network(text: str) -> str:
 
 
 class HttpSettings(Section):
-    """The web page and the HTTP API."""
+    """The web UI and the HTTP API."""
 
     listen: str = "127.0.0.1:8000"
-    """Address and port of the web page and the HTTP API. `0.0.0.0:8000` accepts other machines."""
+    """Address and port of the web UI and the HTTP API. `0.0.0.0:8000` accepts other machines."""
     public_url: Annotated[str, _ORIGIN] = ""
-    """Address at which people open the page, such as `https://cams.example.org`. Links in
+    """Address at which people open the web UI, such as `https://cams.example.org`. Links in
     notifications need it."""
     trusted_proxies: list[Annotated[str, AfterValidator(_network)]] = []
     """Addresses or networks of load balancers on other machines, such as `["10.0.0.0/24"]`. Kilocam

@@ -43,7 +43,7 @@ class MachineSettings(Section):
     """Address and port at which other machines read the footage of this one. Default: the address
     that leads to the queue, and port 8001."""
     recorders: Annotated[int, Field(ge=1, le=64)] = 1
-    """Recorder processes. Use several if one processor core is not enough."""
+    """Recorder processes. Use several if one CPU core is not enough."""
 
 
 def _bus_url(value: object) -> object:

@@ -49,7 +49,7 @@ def show_metrics(child: RoleProcess, service: BackfillService) -> None:
     """Publish the counters of back-fill."""
     child.metrics("analyse").watch_counters(
         "seeking",
-        "Back-fill: ranges by result, their windows, and processor time.",
+        "Back-fill: ranges by result, their windows, and CPU time.",
         ("what",),
         lambda: counts_by_label(service.counts),
     )

@@ -75,13 +75,13 @@ class Enrichments:
         metrics, ocr, audio = child.metrics("analyse"), self._ocr, self._audio
         metrics.watch_counters(
             "reading",
-            "OCR: pictures by result, lines of text, and processor time.",
+            "OCR: pictures by result, lines of text, and CPU time.",
             ("what",),
             lambda: counts_by_label(ocr.counts),
         )
         metrics.watch_counters(
             "listening",
-            "Audio analysis: runs by result, audio for each stage, and processor time.",
+            "Audio analysis: runs by result, audio for each stage, and CPU time.",
             ("what",),
             lambda: counts_by_label(audio.counts),
         )
@@ -96,14 +96,14 @@ class Enrichments:
         if (captions := self._captions) is not None:
             metrics.watch_counters(
                 "describing",
-                "Captions: events by result, and processor time for their pictures.",
+                "Captions: events by result, and CPU time for their pictures.",
                 ("what",),
                 lambda: counts_by_label(captions.counts),
             )
         if (embeddings := self.embeddings) is not None:
             metrics.watch_counters(
                 "likeness",
-                "Embeddings: pictures of objects by result, and processor time.",
+                "Embeddings: pictures of objects by result, and CPU time.",
                 ("what",),
                 lambda: counts_by_label(embeddings.counts),
             )

@@ -164,7 +164,7 @@ async def _work(child: RoleProcess) -> None:
     )
     async with database, bus, AsyncExitStack() as stack:
         await _wait_for_database(child, WindowWriter(database, PIPELINE_VERSION))
-        # One worker more than processor cores for it: workers sometimes wait for footage.
+        # One worker more than CPU cores for it: workers sometimes wait for footage.
         pool = await _start_pool(child, models, PoolOptions(workers=workers + 1))
         stack.push_async_exit(pool)
         archive = open_archive(installation)
@@ -345,7 +345,7 @@ def _show_metrics(
     )
     metrics.watch_counters(
         "stages",
-        "Windows seen and passed on by each stage, and its processor time.",
+        "Windows seen and passed on by each stage, and its CPU time.",
         ("stage", "what"),
         stages,
     )
