@@ -8,6 +8,7 @@ of metrics. A page holds its generated part between two comments; the rest is wr
 
 import ast
 import inspect
+import json
 import re
 import textwrap
 from collections.abc import Iterable, Iterator
@@ -113,9 +114,7 @@ def _default(value: ast.expr | None) -> str:
     if isinstance(value, ast.Call):  # parse_duration("7d")
         [value] = value.args
     given = ast.literal_eval(value)
-    if given in ("", None, (), {}):
-        return "none"
-    return f"`{str(given).lower()}`" if isinstance(given, bool | int | float) else f'`"{given}"`'
+    return "none" if given in ("", None, (), [], {}) else f"`{json.dumps(given)}`"
 
 
 # -- commands --------------------------------------------------------------------------------------
