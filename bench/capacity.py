@@ -4,7 +4,7 @@
 
 Two cores are full with these options:
 
-    --cameras 2000 --busy 0.03 --settling 60 --late 900
+    --cameras 2000 --busy 0.03 --settling 60
 
 The test runs `kilocam up` with its queue and database next to simulated cameras (640x360, 15 fps,
 256 kbit/s, key frame every 2 s). Half of them have a strictly constant bit rate. At any time, the
@@ -17,8 +17,11 @@ it takes less, and the wait of its frames counts as latency.
 
 Latency is the time from the first packet of the picture that first shows the object (by the ledger)
 until a client of `/v1/events/stream` receives the event. `appear` uses the times known from the
-footage, `event` the start of the event. If time is short, many events are only found in windows
-that are analysed later. `--late` is the limit for these.
+footage, `event` the start of the event.
+
+If time is short, the analysis leaves windows out, and catches up on them within an hour. An event
+is of this kind if a newer window of its camera was analysed before its own. Such events are late by
+design, so `catch_up` gives their number and latency apart from the others.
 """
 
 import os
@@ -42,6 +45,7 @@ from bench.harness.measurements import (
 from bench.harness.people_scenes import (
     END_S,
     CameraMix,
+    CatchUpWindows,
     events_per_minute,
     match_appearances,
     percentiles,
@@ -65,7 +69,10 @@ class Result(AnalysisRun):
     reported: int = 0
     """Number of events of people that a client received."""
     event_s: dict[str, float] = field(default_factory=dict)
-    """Latency from the picture with which an event begins."""
+    """Latency from the picture with which an event begins, without the events of catch-up."""
+    catch_up_events: int = 0
+    """Number of the reported events that catch-up found."""
+    catch_up_s: dict[str, float] = field(default_factory=dict)
     appearances: int = 0
     missed: int = 0
     """Number of appearances without an event within 12 s."""
@@ -133,7 +140,7 @@ def prove(
         period = from_us, to_us
         # The street also has parked cars and signs when there are no people.
         events = [each for each in events if each.label == "person"]
-        _evaluate_delays(result, it, events, mix, period)
+        _evaluate_delays(result, it, events, mix, period, CatchUpWindows(report.stored))
         result.analyses_per_s = _analyses_per_s(report.stored, mix, period)
         result.by_minute = _by_minute(report.stored, cameras, period)
         for figures, (_, shares) in zip(result.by_minute, minutes, strict=False):
@@ -153,18 +160,21 @@ def _evaluate_delays(
     events: Sequence[ReportedEvent],
     mix: CameraMix,
     period: tuple[int, int],
+    catch_up: CatchUpWindows,
 ) -> None:
     from_us, to_us = period
     numbers = mix.numbers()
     counted = [each for each in events if from_us <= each.start_us < to_us - END_S * 1e6]
     result.reported = len(counted)
-    delays = []
+    live, late = [], []
     for each in counted:
         # The log's clock may be slightly behind the camera's clock.
         shown = it.ledger.picture_at(int(each.camera[3:]), each.start_us + 1000)
         if shown is not None:
+            delays = late if catch_up.contains(each.camera, each.start_us + 1000) else live
             delays.append((each.received_us - shown.taken_us) / 1e6)
-    result.event_s = percentiles(delays)
+    result.event_s = percentiles(live)
+    result.catch_up_events, result.catch_up_s = len(late), percentiles(late)
     found = match_appearances(it.ledger, events, numbers["appearing"], period)
     result.appearances, result.missed = found.appearances, found.missed
     result.appear_s = percentiles(found.delays_s)
@@ -218,19 +228,23 @@ def main() -> int:
         cameras=200,
         seconds=120.0,
         busy=(0.1, "share of cameras with people, at any time"),
-        latency=(5.0, "limit in seconds for 95 of 100 appearances"),
-        late=(0.0, "the same for events, from their own first picture; 0: as --latency"),
+        latency=(5.0, "limit in seconds for p95 of appearances and of events"),
+        late=(3600.0, "limit in seconds for the events that catch-up finds"),
         missed=(0.0, "limit for the share of missed appearances"),
         settling=(_SETTLING_S, "seconds before the measurement"),
         gather=(0.0, "seconds for which a simulated camera collects frames to send together"),
     )
     result = prove(options.cameras, options.seconds, options.busy, options.settling, options.gather)
-    late = options.late or options.latency
     checks = [
         *result.checks(),
         at_most("longest pause of a camera, s", result.longest_pause_s, PAUSE_S),
         within("appearance to event, p95 s", result.appear_s["p95"], options.latency),
-        within("event's first picture to event, p95 s", result.event_s["p95"], late),
+        within("event's first picture to event, p95 s", result.event_s["p95"], options.latency),
+        at_most(
+            f"the same for {result.catch_up_events} events of catch-up, p95 s",
+            result.catch_up_s["p95"],
+            options.late,
+        ),
         at_most(
             f"missed of {result.appearances} appearances",
             result.missed,

@@ -4,11 +4,14 @@
 """
 
 import dataclasses
+from bisect import bisect_right
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from itertools import chain, islice
 
+from bench.harness.consistency_check import StoredWindow
 from bench.harness.measurements import ReportedEvent
 from bench.harness.report import percentile
 
@@ -172,6 +175,34 @@ def appearances(ledger: Ledger, camera: int, from_us: int, to_us: int) -> list[i
         for near_us in range(from_us, to_us + loop_us, loop_us // 2)
     }
     return sorted(at for at in moments if from_us <= at < to_us - END_S * 1e6)
+
+
+class CatchUpWindows:
+    """The windows that were analysed after a newer one of their camera.
+
+    Only the order counts, so a live analysis that is merely slow is not among them.
+    """
+
+    def __init__(self, windows: Sequence[StoredWindow]) -> None:
+        self._starts = defaultdict[str, list[int]](list)
+        self._overtaken: set[tuple[str, int]] = set()
+        first_newer_us: dict[str, int] = {}
+        for each in sorted(windows, key=lambda row: row.start_us, reverse=True):
+            self._starts[each.camera].append(each.start_us)
+            if each.analysed_us is None:
+                continue
+            if each.analysed_us > first_newer_us.get(each.camera, each.analysed_us):
+                self._overtaken.add((each.camera, each.start_us))
+            else:
+                first_newer_us[each.camera] = each.analysed_us
+        for starts in self._starts.values():
+            starts.reverse()
+
+    def contains(self, camera: str, at_us: int) -> bool:
+        """Whether a moment lies in such a window."""
+        starts = self._starts[camera]
+        after = bisect_right(starts, at_us)
+        return after > 0 and (camera, starts[after - 1]) in self._overtaken
 
 
 def events_per_minute(
