@@ -1,4 +1,4 @@
-"""The same environment on each machine, and the order in which several workers run the files."""
+"""The same environment on each machine, and the files that share a worker."""
 
 import gc
 import os
@@ -17,19 +17,13 @@ if TYPE_CHECKING:
 settings.register_profile("kilocam", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("kilocam")
 
-HEAVY = ("tests/acceptance/", "tests/chaos/")
-WHOLE_SYSTEM = (*HEAVY, "tests/released/")
-NEVER_WAITING = ("tests/property/", "tests/unit/")
-SHARED_SYSTEM = {
-    f"tests/acceptance/{name}.py" for name in ("test_mcp_client", "test_page", "test_page_rules")
+SHARED_WORKER = {
+    "tests/acceptance/page/": "page",
+    "tests/integration/object_store/": "store",
+    "tests/integration/evidence/test_clip_": "store",
+    "tests/integration/playback/test_encrypted_footage.py": "store",
 }
-"""These files run one after the other in one worker, on one Kilocam."""
-SHARED_STORE = (
-    "tests/integration/object_store/",
-    "tests/integration/evidence/test_clip_",
-    "tests/integration/playback/test_encrypted_footage.py",
-)
-"""These share a worker too, because each worker waits for an object store of its own to start."""
+"""Files that run in one worker, by the start of their paths, and the slow server that they share."""
 
 
 def pytest_configure() -> None:
@@ -59,45 +53,13 @@ def pytest_collection_finish() -> None:
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
-    """Distribute files, so that both cores are used, but not by more than two whole Kilocams.
-
-    Two workers take the files in order. The third leaves out tests that start a whole Kilocam: they
-    wait a lot, and the small tests use that time. The fourth begins when the heavy tests are over.
-    It runs the tests that never wait, beside the integration tests, which mostly do.
-    """
+    """Distribute whole files among the workers, and those of `SHARED_WORKER` in groups."""
     from xdist.scheduler import LoadFileScheduling
 
     class Scheduler(LoadFileScheduling):
-        is_heavy = True
-
-        def mark_test_complete(self, node: Any, item_index: int, duration: float = 0) -> None:
-            super().mark_test_complete(node, item_index, duration)
-            self.is_heavy = self.is_heavy and any(
-                scope.startswith(HEAVY) and not all(done.values())
-                for work in (self.workqueue, *self.assigned_work.values())
-                for scope, done in work.items()
-            )
-            for late in self.nodes[3:]:
-                if late in self.registered_collections:
-                    self._reschedule(late)
-
         def _split_scope(self, nodeid: str) -> str:
-            file = super()._split_scope(nodeid)
-            if file.startswith(SHARED_STORE):
-                return SHARED_STORE[0]
-            return "tests/acceptance/" if file in SHARED_SYSTEM else file
-
-        def _assign_work_unit(self, node: Any) -> None:
-            number, first = self.nodes.index(node), None
-            if number == 2:
-                first = next((s for s in self.workqueue if not s.startswith(WHOLE_SYSTEM)), None)
-            elif number > 2:
-                if self.is_heavy:
-                    return
-                first = next((s for s in self.workqueue if s.startswith(NEVER_WAITING)), None)
-            if first:
-                self.workqueue.move_to_end(first, last=False)
-            super()._assign_work_unit(node)
+            groups = (group for start, group in SHARED_WORKER.items() if nodeid.startswith(start))
+            return next(groups, None) or super()._split_scope(nodeid)
 
     return Scheduler(config, log)
 
