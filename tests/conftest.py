@@ -23,7 +23,7 @@ SHARED_WORKER = {
     "tests/integration/evidence/test_clip_": "store",
     "tests/integration/playback/test_encrypted_footage.py": "store",
 }
-"""Files that run in one worker, by the start of their paths, and the slow server that they share."""
+"""Files that run in one worker, by the start of their paths: they share a slow server."""
 
 
 def pytest_configure() -> None:
