@@ -21,7 +21,8 @@ from bench.harness.recorder_harness import (
 )
 from tests.fakes.media_samples import check_decodes, probe_packets
 
-from kilocam.analysis.audio.audio_reader import AudioReader, AudioSegment, has_decodable_audio
+from kilocam.analysis.audio.audio_reader import AudioReader, AudioSegment
+from kilocam.analysis.types import has_supported_audio
 from kilocam.core import CameraKey
 from kilocam.media import AudioDecoder, OpusFormat, aac_format
 from kilocam.playback import FootageCache, FootageRange, clip, export, init_name, make_init
@@ -97,7 +98,7 @@ def test_every_packet_is_stored_as_it_was_sent(recorded: Recorded) -> None:
 def heard(recorded: Recorded, number: int) -> list[AudioSegment]:
     wanted = recorded.range(number)
     footage = list(recorded.archive.pieces(key(number), *EVER))
-    assert has_decodable_audio(footage[0][0])
+    assert has_supported_audio(footage[0][0])
     source = AudioReader()
     sounds = list(source(footage, wanted.from_us, wanted.to_us))
     assert source.skipped == 0
