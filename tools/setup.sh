@@ -7,7 +7,7 @@ setup() {
   lock="requirements/$1.txt"
   stamp=".venv/.kilocam-$1"
   # The page and the compiled modules are built when Kilocam is installed: newer ones are a reason to install it again.
-  want=$( (cat "$lock" pyproject.toml hatch_build.py tools/setup.sh
+  want=$( (cat "$lock" pyproject.toml hatch_build.py tools/setup.sh src/kilocam/__init__.py
     find src/kilocam -name node_modules -prune -o -name "*.[ch]" -print | sort | xargs cat
     find src/kilocam/web/page src/kilocam/analysis/models/setup src/kilocam/cli/footage_download.py \
       -name node_modules -prune -o -name __pycache__ -prune -o -type f -print |
