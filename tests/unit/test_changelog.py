@@ -1,9 +1,12 @@
 """The texts of changes become a section of the changelog."""
 
+import re
 from pathlib import Path
 
 import pytest
-from tools.changelog import release
+from tools.changelog import ROOT, SUBJECTS, release
+
+from kilocam import __version__
 
 
 @pytest.fixture
@@ -12,22 +15,41 @@ def changes(tmp_path: Path) -> Path:
     folder = tmp_path / "changes"
     folder.mkdir()
     (folder / "README.md").write_text("How to.\n")
-    (folder / "clips.fix.md").write_text("Clips\nplay.\n")
+    (folder / "clips.web.md").write_text("Clips\nplay.\n")
     return folder
 
 
-def test_release_moves_texts_above_earlier_versions(changes: Path) -> None:
-    (changes / "3-search.feature.md").write_text("Search.\n")
+def test_release_puts_upgrade_notes_first_above_earlier_versions(changes: Path) -> None:
+    (changes / "a-search.search.md").write_text("Search.\n")
+    (changes / "tokens.upgrade.md").write_text("Add a token.\n")
     release("0.2.0", changes.parent)
     assert (changes.parent / "CHANGELOG.md").read_text() == (
-        "# Changelog\n\n## 0.2.0\n\n### New\n- Search.\n\n### Fixed\n- Clips play.\n"
+        "# Changelog\n\n## 0.2.0\n\n### Before you upgrade\n- Add a token.\n"
+        "\n### Search and questions\n- Search.\n\n### Web UI and playback\n- Clips play.\n"
         "\n## 0.1.0\n\n### New\n- Old.\n"
     )
     assert [path.name for path in changes.iterdir()] == ["README.md"]
 
 
-def test_unknown_kind_is_refused_and_changes_nothing(changes: Path) -> None:
+def test_unknown_subject_is_refused_and_changes_nothing(changes: Path) -> None:
     (changes / "search.new.md").write_text("Search.\n")
     with pytest.raises(ValueError, match=r"search\.new\.md"):
         release("0.2.0", changes.parent)
-    assert (changes / "clips.fix.md").exists()
+    assert (changes / "clips.web.md").exists()
+
+
+def test_released_version_is_refused_and_changes_nothing(changes: Path) -> None:
+    with pytest.raises(ValueError, match="already"):
+        release("0.1.0", changes.parent)
+    assert (changes / "clips.web.md").exists()
+
+
+def test_readme_lists_the_subjects() -> None:
+    rows = re.findall(r"^\| `([a-z]+)` \| (.+) \|$", (ROOT / "changes/README.md").read_text(), re.M)
+    assert rows == list(SUBJECTS.items())
+
+
+def test_changelog_and_chart_have_the_version_of_the_program() -> None:
+    assert re.findall(r"^## (.+)", (ROOT / "CHANGELOG.md").read_text(), re.M)[0] == __version__
+    chart = (ROOT / "deploy/helm/kilocam/Chart.yaml").read_text()
+    assert re.findall(r'^(?:version|appVersion): "?([^"\n]+)', chart, re.M) == [__version__] * 2

@@ -3,7 +3,12 @@
 import pytest
 from click.testing import CliRunner
 
+from kilocam import __version__
 from kilocam.cli.main import cli
+
+
+def test_version_is_printed() -> None:
+    assert CliRunner().invoke(cli, ["--version"]).output == f"kilocam, version {__version__}\n"
 
 
 @pytest.mark.parametrize(

@@ -42,6 +42,18 @@ def test_unfit_machine_gets_no_cameras(state):
     assert loads(replan(view)) == {"a": 6}
 
 
+@pytest.mark.parametrize(("older", "newer"), [("0.1.0", "0.2.0"), ("0.9.0", "0.10.0")])
+def test_machine_with_an_older_version_records_and_is_named(older, newer):
+    view = view_of("")
+    join(view, "a", version=older)
+    join(view, "b", version=newer)
+    assert loads(settle(view)) == {"a": 3, "b": 3}
+    old, new = describe_machines(view, KEYS).machines
+    assert (old.state, new.state) == ("running", "running")
+    assert "upgrade" in old.problems["version"]
+    assert "version" not in new.problems
+
+
 def test_drained_machine_keeps_its_cameras_only_if_it_is_the_last():
     view = view_of("ab")
     settle(view)
