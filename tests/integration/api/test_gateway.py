@@ -14,6 +14,7 @@ from fastapi.routing import APIRoute
 from starlette.routing import Mount, WebSocketRoute
 from tests.integration.api.conftest import SPEC, GatewayFixture, Stored, open_gateway
 
+from kilocam import __version__
 from kilocam.api import RateLimit
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.api.operations.similarity import MAX_UPLOAD_BYTES
@@ -225,6 +226,7 @@ async def test_sign_in_link_works_once(gateway: GatewayFixture) -> None:
     assert who.json() == {
         "tenant": "default", "role": "viewer", "subject": "user/anna", "timezone": "Asia/Tokyo",
         "name": "", "user": "", "all_cameras": True, "operated": [], "live_only": False,
+        "version": __version__,
     }  # fmt: skip
     assert after.status_code == 401
     assert "used" in assert_problem(again)["detail"]

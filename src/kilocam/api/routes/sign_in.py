@@ -13,6 +13,7 @@ from pydantic import Field, model_validator
 from starlette.requests import Request
 from starlette.responses import JSONResponse, RedirectResponse, Response
 
+from kilocam import __version__
 from kilocam.accounts.sessions import SessionManager
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator, client_address
 from kilocam.api.rate_limit import RateLimit
@@ -57,6 +58,7 @@ class SessionOut(ApiModel):
             "it."
         ),
     ]
+    version: Annotated[str, Field(description="Version of Kilocam on the answering server.")]
 
 
 def mount_sign_in(
@@ -121,6 +123,7 @@ def mount_sign_in(
             all_cameras=caller.principal.cameras is None,
             operated=sorted(caller.principal.operated),
             live_only=caller.principal.live_only,
+            version=__version__,
         )
 
     @app.delete("/v1/session", operation_id="sign_out", summary="Sign out.", status_code=204)
