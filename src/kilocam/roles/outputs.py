@@ -44,7 +44,7 @@ async def main(child: RoleProcess) -> None:
             for each in installation.settings.stream
         ]
         _register_metrics(child, outputs, clock)
-        running = map(partial(_run, installation), installation.settings.stream, outputs)
+        running = map(partial(run_output, installation), installation.settings.stream, outputs)
         states = [
             OutputStateWriter(output, _cursors(database, each), clock).run()
             for each, output in zip(installation.settings.stream, outputs, strict=True)
@@ -52,9 +52,9 @@ async def main(child: RoleProcess) -> None:
         await child.until_stopped(*running, *states, _report(child, outputs, clock))
 
 
-async def _run(installation: Installation, stream: StreamSettings, output: Delivery) -> None:
-    """Of several machines with the same output, one sends; another takes over if it fails."""
-    if not installation.is_shared:
+async def run_output(installation: Installation, stream: StreamSettings, output: Delivery) -> None:
+    """Of the machines that share a database and an output, one sends; another can take over."""
+    if not installation.settings.database.url:
         await output.run()
         return
     url, name = installation.database_url, f"output {stream.tenant}/{stream.name}"

@@ -11,7 +11,7 @@ from bench.harness.postgres import Installation, PostgresServer
 from bench.harness.sample_windows import VERSION, make_contribution, make_result
 
 from kilocam.core import CameraKey, SystemClock
-from kilocam.database import TenantDatabase
+from kilocam.database import ADMIN, TenantDatabase
 from kilocam.events import EventQueries, WindowWriter
 from kilocam.installation.installation import ROOMS
 from kilocam.outputs import Delivery, Output, OutputCursorStore
@@ -23,6 +23,7 @@ class OutputsFixture:
     database: TenantDatabase
     windows: WindowWriter
     insight: EventQueries
+    url: str
 
     async def happens(self, first: int, many: int, camera: str = "gate", **more: str) -> None:
         """Write `many` events of a camera in windows from `first` on; each is extended once."""
@@ -100,4 +101,9 @@ async def env(postgres: PostgresServer) -> AsyncIterator[OutputsFixture]:
     installation = Installation(postgres, ROOMS)
     await installation.prepare(partitions=True)
     async with installation.database() as database:
-        yield OutputsFixture(database, WindowWriter(database, VERSION), EventQueries(database))
+        yield OutputsFixture(
+            database,
+            WindowWriter(database, VERSION),
+            EventQueries(database),
+            installation.url(ADMIN),
+        )
