@@ -7,6 +7,8 @@ import { keepFootage } from "../evidence/KeepFootage";
 import { operates, useCameraName, useShared } from "../session";
 import { t } from "../i18n";
 
+const RETRY_MS = [1000, 5000, 30_000]; // a picture may fail because the server is busy or restarts
+
 export type Card = {
   id: string;
   camera: string;
@@ -72,6 +74,10 @@ export function EventCard({ card, playing, play, findLike, opened, open, reviewe
     });
   };
   const [come, setCome] = useState(false); // before, a box would be drawn on nothing
+  const [attempt, setAttempt] = useState(0); // at loading the picture
+  const retry = () => {
+    if (attempt < RETRY_MS.length) setTimeout(() => setAttempt(attempt + 1), RETRY_MS[attempt]);
+  };
   const video = useRef<HTMLVideoElement>(null);
   useEffect(() => {
     // With sound only because somebody asked for it; where it does not start, the controls do.
@@ -101,10 +107,12 @@ export function EventCard({ card, playing, play, findLike, opened, open, reviewe
             onClick={() => play(card.id)}
           >
             <img
+              key={attempt}
               src={`${card.picture}&width=480`}
               alt={title}
               loading="lazy"
               onLoad={() => setCome(true)}
+              onError={retry}
             />
             {come && card.box && <span class="box" style={place(card.box)} />}
             <span class="play" aria-hidden="true">
