@@ -8,6 +8,7 @@
 """
 
 import asyncio
+import atexit
 import os
 import secrets as random_names
 import shutil
@@ -16,7 +17,8 @@ import subprocess
 import tempfile
 import time
 from collections.abc import AsyncIterator, Iterator, Sequence
-from contextlib import asynccontextmanager, contextmanager, suppress
+from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
+from functools import cache
 from pathlib import Path
 
 import asyncpg
@@ -209,8 +211,11 @@ class Installation:
             await database.place_tenant("default")
 
 
-_SHORT_LIVED = ("-c", "fsync=off", "-c", "autovacuum=off")
-"""No test cuts the power, and hundreds of databases that live for seconds need no vacuum."""
+_SHORT_LIVED = ("-c", "fsync=off", "-c", "autovacuum=off", "-c", "shared_buffers=128MB")
+"""No test cuts the power, and hundreds of databases that live for seconds need no vacuum.
+
+Postgres searches its whole cache whenever a database is copied or dropped.
+"""
 
 
 def _memory_directory() -> Path | None:
@@ -219,12 +224,28 @@ def _memory_directory() -> Path | None:
     return path if os.access(path, os.W_OK) and shutil.disk_usage(path).free > 8 << 30 else None
 
 
+@cache
+def _new_cluster() -> Path:
+    """Files of a server that never ran. A copy of them costs much less than `initdb`."""
+    stack = ExitStack()
+    atexit.register(stack.close)
+    root = stack.enter_context(open_directory(_memory_directory()))
+    server = PostgresServer(root)
+    server.engine.prepare(server.log)
+    return root / "postgres"
+
+
+def _start_copy(server: PostgresServer) -> None:
+    subprocess.run(["cp", "-a", _new_cluster(), server.engine.cluster.parent], check=True)
+    server.start()
+
+
 @asynccontextmanager
 async def running_postgres(*, in_memory: bool = False) -> AsyncIterator[PostgresServer]:
     """A server of its own, for a test that kills or freezes it."""
     with open_directory(_memory_directory() if in_memory else None) as root:
         server = PostgresServer(root, *_SHORT_LIVED)
-        await asyncio.to_thread(server.start)
+        await asyncio.to_thread(_start_copy, server)
         try:
             await server.serves()
             yield server

@@ -10,6 +10,8 @@ import pytest_asyncio
 from bench.harness.postgres import Installation, PostgresServer, running_postgres
 from tests.fakes.whole_api import WholeApi, store_ten_seconds, whole_api
 
+from kilocam.events.store import change_feed
+
 _SHARED: list[PostgresServer] = []
 
 
@@ -36,6 +38,13 @@ async def installation(postgres: PostgresServer) -> AsyncIterator[Installation]:
     fresh = Installation(postgres)
     await fresh.prepare()
     yield fresh
+
+
+@pytest.fixture
+def quick_feed(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A feed without notifications from the bus finds changes at once."""
+    monkeypatch.setattr(change_feed, "POLL_S", 0.05)
+    monkeypatch.setattr(change_feed, "MIN_READ_INTERVAL_S", 0.01)
 
 
 @pytest.fixture(scope="session")

@@ -137,7 +137,9 @@ async def _likeness_problem() -> str:
 
 
 @pytest_asyncio.fixture
-async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[GatewayFixture]:
+async def gateway(
+    postgres: PostgresServer, tmp_path: Path, quick_feed: None
+) -> AsyncIterator[GatewayFixture]:
     installation = Installation(postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS))
     await installation.prepare(partitions=True)
     keyring = Keyring.open(tmp_path / "keys.json")

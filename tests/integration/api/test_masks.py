@@ -20,7 +20,8 @@ from websockets.asyncio.client import connect
 
 from kilocam.api import mask_access
 from kilocam.api.authentication import SESSION_COOKIE
-from kilocam.api.mask_access import FRESH_S, MaskAccess
+from kilocam.api.mask_access import MaskAccess
+from kilocam.api.routes import websocket
 from kilocam.core import CameraKey
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.fleet import Role
@@ -29,6 +30,13 @@ from kilocam.media import Pixels, read_frame_number
 pytestmark = pytest.mark.asyncio
 NUMBER = (((0.0, 0.0), (1.0, 0.0), (1.0, 0.2), (0.0, 0.2)),)
 """Hides the number that each picture bears at its top."""
+
+
+@pytest.fixture
+def uncached(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Masks are read again for each request, and often during a live view."""
+    monkeypatch.setattr(mask_access, "FRESH_S", 0.0)
+    monkeypatch.setattr(websocket, "RECHECK_S", 0.05)
 
 
 def pictures(data: bytes) -> list[Pixels]:
@@ -125,12 +133,12 @@ async def test_live_view_is_hidden_if_people_cannot_be_located(served: ServedGat
     assert [read_frame_number(picture) for picture in shown] == [None] * len(shown)
 
 
+@pytest.mark.usefixtures("uncached")
 async def test_older_playlist_link_is_refused_after_a_new_mask(gateway: GatewayFixture) -> None:
     async with gateway.signed_in() as viewer:
         shown, links = await played(viewer)
         check(pictures(shown), hidden=False)
         gateway.masks.hidden["gate"] = NUMBER
-        await asyncio.sleep(FRESH_S)
         answer = await viewer.get(links[-1])
     assert answer.status_code == 404
     assert "playlist" in answer.json()["detail"]
@@ -195,6 +203,7 @@ async def test_download_ends_after_a_new_mask_or_sign_out(
     assert (len(sent) <= 3) == ends
 
 
+@pytest.mark.usefixtures("uncached")
 async def test_live_view_is_masked_and_ends_after_a_new_mask(served: ServedGateway) -> None:
     async def watch(role: Role, more: str = "", *, ends: bool = False) -> tuple[list[Pixels], int]:
         headers = {"Cookie": f"{SESSION_COOKIE}={served.house.cookie(role=role)}"}
@@ -216,13 +225,13 @@ async def test_live_view_is_masked_and_ends_after_a_new_mask(served: ServedGatew
     check((await watch(Role.VIEWER, "?quality=low"))[0], hidden=True)
 
 
+@pytest.mark.usefixtures("uncached")
 async def test_masks_apply_without_the_database(
     gateway: GatewayFixture,
 ) -> None:
     async with masked(gateway, Role.VIEWER) as viewer:
         await played(viewer)
         gateway.masks.away = True
-        await asyncio.sleep(FRESH_S)
         check(pictures((await played(viewer))[0]), hidden=True)
     again = MaskAccess(gateway.masks.ask, gateway.folder / "masks.json")
     assert await again.masks(CameraKey("default", "gate")) == NUMBER

@@ -10,6 +10,7 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed
 
 from kilocam.api.authentication import SESSION_COOKIE
+from kilocam.api.routes import websocket
 from kilocam.fleet import Role
 
 pytestmark = pytest.mark.asyncio
@@ -74,7 +75,10 @@ async def test_live_view_needs_authentication(served: ServedGateway) -> None:
         assert await closed(socket) == 4401
 
 
-async def test_sign_out_ends_live_view(served: ServedGateway) -> None:
+async def test_sign_out_ends_live_view(
+    served: ServedGateway, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(websocket, "RECHECK_S", 0.05)
     session = served.house.cookie()
     async with (
         watch(served, Cookie=f"{SESSION_COOKIE}={session}") as socket,

@@ -16,6 +16,7 @@ from kilocam.api import mask_access
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.fleet import Role
 from kilocam.media import Pixels
+from kilocam.playback import webrtc_sessions
 from kilocam.playback.webrtc_sessions import MAX_WEBRTC_SESSIONS
 
 pytestmark = pytest.mark.asyncio
@@ -128,7 +129,10 @@ async def test_invalid_offer_is_refused(gateway: GatewayFixture) -> None:
     await ended(gateway)
 
 
-async def test_sign_out_ends_the_session(gateway: GatewayFixture) -> None:
+async def test_sign_out_ends_the_session(
+    gateway: GatewayFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(webrtc_sessions, "ACCESS_CHECK_S", 0.05)
     gateway.replay.pause_s = 1  # pictures go on coming
     session = gateway.cookie()
     async with gateway.client() as client, browser() as viewer:
