@@ -197,21 +197,26 @@ async def test_bad_and_changed_cameras_do_not_affect_others() -> None:
     def broken(camera: RtpSender, n: int) -> bytes:
         return b"\xee" * 3000 if n % 5 == 4 else camera.gop(1)
 
+    async def states_after(**frames: int):
+        """The states as soon as these cameras have more frames."""
+        async with asyncio.timeout(30):
+            while True:
+                now = {status.camera: status for status in ingest.status()}
+                if all(name in now and now[name].frames > n for name, n in frames.items()):
+                    return now
+                await asyncio.sleep(0.05)
+
     async with server(plays(good)) as port, server(plays(broken)) as bad:
         specs = [spec("good", port), spec("lost", port, "/x"), spec("broken", bad)]
         ingest.apply([*specs, spec("refused", free_port())])
         running = asyncio.create_task(ingest.run())
-        await asyncio.sleep(2)
-        states = {status.camera: status for status in ingest.status()}
+        states = await states_after(good=50, broken=50)
         assert states["good"].state is CameraState.RECORDING
-        assert states["good"].frames > 50
         assert states["lost"].cause is GapCause.NOT_FOUND
         assert states["refused"].cause is GapCause.REFUSED
-        assert states["broken"].frames > 50
         sessions = [s.session for s in sink.sessions if s.camera == "good"]
         ingest.apply([spec("good", port), spec("more", port)])
-        await asyncio.sleep(1)
-        states = {status.camera: status for status in ingest.status()}
+        states = await states_after(good=states["good"].frames, more=0)
         assert set(states) == {"good", "more"}
         assert states["more"].state is CameraState.RECORDING
         assert [s.session for s in sink.sessions if s.camera == "good"] == sessions

@@ -163,7 +163,7 @@ async def test_changed_camera_without_footage_has_a_complete_gap() -> None:
         async with asyncio.timeout(20):
             while not sink.sessions:
                 await asyncio.sleep(0.05)
-        await asyncio.sleep(0.3)
+        await asyncio.sleep(0.3)  # the input: a time without footage
         ingest.apply(specs(f"rtsp://127.0.0.1:{port}/cam"))
         async with asyncio.timeout(20):
             while len(sink.sessions) < 2:
@@ -299,12 +299,13 @@ async def test_probe_time_begins_with_the_first_packet() -> None:
 
 @pytest.mark.asyncio
 async def test_cancelled_probe_disconnects() -> None:
-    left = asyncio.Event()
+    playing, left = asyncio.Event(), asyncio.Event()
 
     async def watched(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with suppress(TimeoutError):
             async with asyncio.timeout(0.5):
                 await plays(silent)(reader, writer)
+        playing.set()
         await reader.read()
         left.set()
 
@@ -313,7 +314,8 @@ async def test_cancelled_probe_disconnects() -> None:
 
     async with server(watched) as port:
         probing = asyncio.create_task(probe(f"rtsp://127.0.0.1:{port}/cam", seconds=30))
-        await asyncio.sleep(0.7)
+        async with asyncio.timeout(20):
+            await playing.wait()
         probing.cancel()
         await asyncio.gather(probing, return_exceptions=True)
         del probing

@@ -7,9 +7,10 @@ import socket
 import subprocess
 import time
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
-from contextlib import AbstractContextManager, asynccontextmanager, contextmanager
+from contextlib import ExitStack, asynccontextmanager, contextmanager
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from itertools import islice
 from pathlib import Path
 from random import Random
 from threading import Thread
@@ -39,7 +40,7 @@ from kilocam.ingest import (
 )
 from kilocam.ingest.gstreamer_source import gstreamer_pipeline_for
 from kilocam.installation.camera_status_reader import CameraStatusReader
-from kilocam.media import GStreamerPipelines, decode_pictures, open_media
+from kilocam.media import GStreamerPipelines, MediaFile, decode_pictures, open_media
 from kilocam.roles.recorder.camera_status_writer import CameraStatusWriter
 from kilocam.rtsp import AccessUnit, AccessUnitReader, Credentials, UnitKind
 from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
@@ -152,9 +153,6 @@ def rtmp(video_file: Path, folder: Path) -> Iterator[str]:
 @contextmanager
 def file(video_file: Path, _: Path) -> Iterator[str]:
     yield f"file://{video_file}"
-
-
-Source = Callable[[Path, Path], AbstractContextManager[str]]
 
 
 @asynccontextmanager
@@ -308,7 +306,8 @@ async def test_motion_jpeg_is_converted_to_h264(video_file: Path) -> None:
     packets = [b"".join(b"\0\0\0\1" + nal for nal in unit.units) for unit in units(sink)]
     shown = [f for data in packets for f in decoder.decode(av.Packet(data))][:FRAMES]
     assert len(shown) > FRAMES // 2
-    original = [np.asarray(picture.mean(axis=2)) for picture in decode_pictures(video_file)]
+    first = islice(decode_pictures(video_file), 3 * FRAMES)  # sending begins with the connection
+    original = [np.asarray(picture.mean(axis=2)) for picture in first]
     for frame in shown[::10]:
         picture = frame.to_ndarray(format="rgb24").mean(axis=2)
         errors = [np.mean((picture - other) ** 2) for other in original]
@@ -355,7 +354,7 @@ def units(sink: MemoryPieceSink, session: CameraSession | None = None) -> list[A
     """NAL units of the last session or another one."""
     session = session or sink.sessions[-1]
     reader = AccessUnitReader(session.tracks)
-    pieces = [piece for piece in sink.pieces if piece.session == session.session]
+    pieces = [p for p in sink.pieces if (p.camera, p.session) == (session.camera, session.session)]
     return [
         u for p in pieces for u in reader.feed(p.payload, p.media_ts if p.media_ts >= 0 else None)
     ]
@@ -369,17 +368,27 @@ def check_follows(received: list[bytes], sent_: list[bytes]) -> None:
 
 
 @pytest.mark.asyncio
-@pytest.mark.parametrize("source", [srt, udp, rtp, hls, rtmp, file])
-async def test_video_and_audio_are_recorded_unchanged(
-    source: Source, video_file: Path, tmp_path: Path
-) -> None:
+async def test_video_and_audio_are_recorded_unchanged(video_file: Path, tmp_path: Path) -> None:
+    with ExitStack() as senders:
+        sources = hls, srt, udp, rtp, rtmp, file
+        urls = [senders.enter_context(source(video_file, tmp_path)) for source in sources]
+        async with recorded(*urls) as (_, sink):
+
+            def frames(number: int) -> int:
+                return sum(each.frames for each in sink.pieces if each.camera == str(number))
+
+            await until(lambda: min(map(frames, range(len(urls)))) >= FRAMES, within_s=60)
+    last = {session.camera: session for session in sink.sessions}
+    assert len(last) == len(sources)
     original = open_media(video_file)
+    for session in last.values():
+        print(session.source)  # names the source if it fails
+        check_unchanged(units(sink, session), original)
+
+
+def check_unchanged(came: list[AccessUnit], original: MediaFile) -> None:
     assert original.video is not None
     assert original.audio is not None
-    with source(video_file, tmp_path) as url:
-        async with recorded(url) as (ingest, sink):
-            await until_recorded(ingest, sink)
-    came = units(sink)
     pictures = [u for unit in came for u in unit.units if unit.kind is UnitKind.H264]
     check_follows(
         [nal for nal in pictures if h264_nal_kind(nal) in SLICES],
@@ -416,7 +425,7 @@ async def test_udp_packets_are_read_at_once_by_a_single_camera(
             with pytest.raises(ConnectFailed, match="in use") as caught:
                 await connect_camera(url, TcpDialler(), pipelines)
             assert caught.value.cause is GapCause.NOT_CONNECTED
-            await asyncio.sleep(1)
+            await asyncio.sleep(1)  # the input: a second of packets that no client takes
             await until(lambda: not waiting_bytes(int(url.rpartition(":")[2])))
             writer.close()
     finally:
@@ -479,8 +488,8 @@ def played(sink: MemoryPieceSink) -> list[list[bytes]]:
     ]
 
 
-async def until(true: Callable[[], bool]) -> None:
-    async with asyncio.timeout(30):
+async def until(true: Callable[[], bool], within_s: float = 30) -> None:
+    async with asyncio.timeout(within_s):
         while not true():
             await asyncio.sleep(0.1)
 

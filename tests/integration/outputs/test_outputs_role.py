@@ -5,6 +5,7 @@ import re
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import duckdb
@@ -133,8 +134,9 @@ def test_outputs_continue_after_kills_and_do_not_delay_each_other(
     shown = [streams.log, *streams.data.joinpath("run").rglob("*")]
     for pid in process_family(streams.running.pid):
         shown += [Path(f"/proc/{pid}/cmdline"), Path(f"/proc/{pid}/environ")]
-    for file in shown:
-        if file.is_file():
-            assert SECRET.encode() not in file.read_bytes(), file
-            assert b"path-nobody-may-see" not in file.read_bytes(), file
+    for file in filter(Path.is_file, shown):
+        with suppress(FileNotFoundError, ProcessLookupError):  # it has gone meanwhile
+            content = file.read_bytes()
+            assert SECRET.encode() not in content, file
+            assert b"path-nobody-may-see" not in content, file
     assert streams.stop() == 0

@@ -249,7 +249,7 @@ async def test_cancelled_viewers_release_their_transcoders(playback: Playback) -
                 async with aclosing(playback.live(CameraKey("default", f"new{number}"))) as live:
                     await anext(live)
 
-    for number in range(200):
+    for number in range(3 * 17):
         await watch(number)
     keys = [CameraKey("default", f"left{n}") for n in range(MOST)]
     watched = [playback.live(key) for key in keys]

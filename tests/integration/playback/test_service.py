@@ -325,7 +325,7 @@ async def test_started_clip_waits_and_is_completed(troubled: PlayableLog) -> Non
         with pytest.raises(Busy):
             await playback.footage(GATE, at(0), at(40))
         following = asyncio.create_task(anext(chunks))
-        await asyncio.sleep(0.3)
+        await asyncio.sleep(3 * limits.wait_s)  # the input: longer than a new reader may wait
         held.go_on.set()
         assert (await following)[4:8] == b"moof"
         await slow

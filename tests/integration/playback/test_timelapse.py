@@ -30,12 +30,12 @@ def film_of(
 
 def test_timelapse_shows_key_frames_at_even_distances(plain: PlayableLog, tmp_path: Path) -> None:
     keys = [shot.number for shot in plain.truth.shots if shot.key]
-    assert film_of(plain, tmp_path / "all.mp4", 0, 24, 30) == keys
+    assert film_of(plain, tmp_path / "all.mp4", 0, 24, 3) == keys
     assert film_of(plain, tmp_path / "some.mp4", 0, 24, 4 / FPS) == keys[2::3]
 
 
 def test_timelapse_skips_gaps_and_scales_other_sizes(troubled: PlayableLog, tmp_path: Path) -> None:
-    numbers = film_of(troubled, tmp_path / "out.mp4", 0, 40, 30)
+    numbers = film_of(troubled, tmp_path / "out.mp4", 0, 40, 3)
     dark = [shot.wall_us for shot in troubled.truth.shots if at(12) <= shot.wall_us < at(15)]
     assert dark == []
     assert len(numbers) >= 12

@@ -91,26 +91,35 @@ SOUNDS: list[tuple[Codec, int, str, str]] = [
 ]
 
 
-@pytest.mark.parametrize(("codec", "rate", "name", "_depay"), SOUNDS)
-async def test_ffmpeg_decodes_g711_and_opus(
-    tmp_path: Path, codec: Codec, rate: int, name: str, _depay: str
-) -> None:
-    file = film_with_sound(tmp_path / "street.mov" if codec != "opus" else tmp_path / "street.mp4",
-                           codec, rate)  # fmt: skip
-    async with Simulator(SimulatedFleet(groups=[CameraGroup(source=file, count=1)])) as simulator:
-        told, errors = await run(
-            *("ffprobe", "-v", "warning", "-rtsp_transport", "tcp", "-of", "json"),
-            *("-show_streams", simulator.url(0)),
-        )
-        assert errors == ""
-        out, errors = await run(
-            *("ffmpeg", "-v", "warning", "-rtsp_transport", "tcp", "-i", simulator.url(0)),
-            *("-map", "0:a", "-t", "4", "-ac", "1", "-ar", "16000", "-f", "f32le", "-"),
-        )
+async def test_ffmpeg_and_gstreamer_decode_g711_and_opus(tmp_path: Path) -> None:
+    files = [
+        film_with_sound(tmp_path / f"{codec}.{'mp4' if codec == 'opus' else 'mov'}", codec, rate)
+        for codec, rate, _, _ in SOUNDS
+    ]
+    fleet = SimulatedFleet(groups=[CameraGroup(source=file, count=1) for file in files])
+    async with Simulator(fleet) as simulator, asyncio.TaskGroup() as players:
+        for number, (_, rate, name, depay) in enumerate(SOUNDS):
+            players.create_task(check_format(simulator.url(number), name, rate))
+            players.create_task(check_tone(simulator.url(number)))
+            players.create_task(check_gstreamer_plays(simulator.url(number), depay))
+
+
+async def check_format(url: str, name: str, rate: int) -> None:
+    told, errors = await run(
+        *("ffprobe", "-v", "warning", "-rtsp_transport", "tcp", "-of", "json", "-show_streams", url)
+    )
     assert errors == ""
     video, audio = json.loads(told)["streams"]
     assert video["codec_name"] == "h264"
     assert (audio["codec_name"], audio["sample_rate"]) == (name, str(rate))
+
+
+async def check_tone(url: str) -> None:
+    out, errors = await run(
+        *("ffmpeg", "-v", "warning", "-rtsp_transport", "tcp", "-i", url),
+        *("-map", "0:a", "-t", "4", "-ac", "1", "-ar", "16000", "-f", "f32le", "-"),
+    )
+    assert errors == ""
     heard = np.frombuffer(out, np.float32)
     assert len(heard) >= 3.8 * 16_000
     # The loop is half silence, half tone, and playing begins anywhere in it.
@@ -121,25 +130,19 @@ async def test_ffmpeg_decodes_g711_and_opus(
     assert abs(pitch(heard[begins + 800 : begins + 16_000]) - 1000) < 5
 
 
-@pytest.mark.parametrize(("codec", "rate", "_name", "depay"), SOUNDS)
-async def test_gstreamer_decodes_g711_and_opus(
-    tmp_path: Path, codec: Codec, rate: int, _name: str, depay: str
-) -> None:
-    file = film_with_sound(tmp_path / "street.mov" if codec != "opus" else tmp_path / "street.mp4",
-                           codec, rate)  # fmt: skip
-    async with Simulator(SimulatedFleet(groups=[CameraGroup(source=file, count=1)])) as simulator:
-        command = (
-            *("gst-launch-1.0", "-q", "rtspsrc", "name=source"),
-            *(f"location={simulator.url(0)}", "protocols=tcp", "source."),
-            *("!", "application/x-rtp,media=audio", "!", depay, "!", "decodebin", "!"),
-            *("identity", "eos-after=100", "!", "fakesink"),
-            # Else the first packet of the picture may find nobody, which ends it.
-            *("source.", "!", "application/x-rtp,media=video", "!", "fakesink"),
-        )
-        try:
-            _, errors = await run(*command, within_s=12)
-        except TimeoutError:  # one in thirty hangs while it links, whatever it is sent
-            _, errors = await run(*command)
+async def check_gstreamer_plays(url: str, depay: str) -> None:
+    command = (
+        *("gst-launch-1.0", "-q", "rtspsrc", "name=source"),
+        *(f"location={url}", "protocols=tcp", "source."),
+        *("!", "application/x-rtp,media=audio", "!", depay, "!", "decodebin", "!"),
+        *("identity", "eos-after=100", "!", "fakesink"),
+        # Else the first packet of the picture may find nobody, which ends it.
+        *("source.", "!", "application/x-rtp,media=video", "!", "fakesink"),
+    )
+    try:
+        _, errors = await run(*command, within_s=12)
+    except TimeoutError:  # one in thirty hangs while it links, whatever it is sent
+        _, errors = await run(*command)
     assert "from element" not in errors
 
 

@@ -29,7 +29,8 @@ def test_text_survives_the_faults_around_it(prefix, fault, text, is_escaped, has
 @settings(max_examples=60)
 @given(st.binary())
 def test_repair_gives_utf8(content):
-    repair_xml(b'<?xml version="1.0" encoding="gb2312"?><a>' + content).decode()
+    repaired = repair_xml(b'<?xml version="1.0" encoding="gb2312"?><a>' + content)
+    assert repaired.decode().startswith("<a")
 
 
 @given(st.lists(PARTS, max_size=12).map("".join).filter(str.strip))

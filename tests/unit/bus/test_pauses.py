@@ -23,7 +23,7 @@ async def test_frozen_process_does_not_blame_the_queue():
     running = asyncio.create_task(publisher.run())
     await asyncio.sleep(0.01)
     stored = publisher.publish("gops.1", {}, b"")
-    time.sleep(0.4)
+    time.sleep(0.4)  # the input: a freeze
     with pytest.raises(BusUnavailable):
         await stored
     running.cancel()

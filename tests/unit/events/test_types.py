@@ -1,7 +1,6 @@
 """Conversion of cursors and event changes."""
 
 import json
-from contextlib import suppress
 from dataclasses import asdict
 
 import pytest
@@ -27,11 +26,12 @@ def test_cursor_round_trip(transaction: int, event: object) -> None:
     assert ChangeCursor.before(transaction) <= cursor
 
 
-@given(st.text(max_size=60))
+@given(st.text(max_size=33), st.sampled_from(["", f"7-{'0' * 32}\n", f"x-{'0' * 32}"]))
 @settings(max_examples=100)
-def test_invalid_cursor_is_refused(text: str) -> None:
-    with suppress(InvalidEventRequest):
-        ChangeCursor.parse(text)
+def test_invalid_cursor_is_refused(text: str, start: str) -> None:
+    """The shortest cursor has 34 characters."""
+    with pytest.raises(InvalidEventRequest, match="cursor"):
+        ChangeCursor.parse(start + text)
 
 
 def test_event_change_round_trip() -> None:

@@ -75,13 +75,16 @@ def test_wrong_password_does_not_block_the_host() -> None:
 async def test_host_has_at_most_fifty_handshakes_at_once() -> None:
     pacing = ReconnectLimiter(SystemClock())
     running = peak = 0
+    full = asyncio.Event()
 
     async def shake() -> None:
         nonlocal running, peak
         async with pacing.permit("nvr:554"):
             running += 1
             peak = max(peak, running)
-            await asyncio.sleep(0.3)
+            if running == HANDSHAKES_PER_HOST:
+                asyncio.get_running_loop().call_later(0.1, full.set)  # time for one too many
+            await full.wait()
             running -= 1
 
     async with asyncio.TaskGroup() as group:

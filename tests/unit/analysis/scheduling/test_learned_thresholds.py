@@ -43,3 +43,4 @@ def test_damaged_threshold_file_is_ignored_with_a_warning(
 
 def test_unwritable_threshold_file_is_ignored(tmp_path: Path) -> None:
     save_thresholds(tmp_path / "gone" / "quiet.json", LEARNT)
+    assert load_thresholds(tmp_path / "gone" / "quiet.json") == {}

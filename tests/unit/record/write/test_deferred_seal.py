@@ -3,6 +3,7 @@
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from threading import Event
 
 import pytest
 from bench.harness.clock import FakeClock
@@ -57,12 +58,22 @@ def test_only_files_with_unsynced_data_delay_the_durable_position(
 
 
 def test_new_file_restarts_with_the_short_interval(
-    sealer: DeferredSealer, disk: UnreadableFilesDisk
+    sealer: DeferredSealer, disk: UnreadableFilesDisk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    waits = []
+
+    def wait(seconds: float) -> bool:
+        """Short intervals pass at once; from 4 s on, only a new file ends the wait."""
+        waits.append(seconds)
+        return Event.wait(sealer._added, 0 if seconds < 4 else None)
+
+    monkeypatch.setattr(sealer._added, "wait", wait)
     disk.unreadable.add(str(name(1)))
     sealer.add(name(1))
-    while disk.tries < 3:  # the fourth attempt is 4 s later
+    while 4 not in waits:
         time.sleep(0.02)
     sealer.add(name(2), hold=True)
-    time.sleep(2)
+    while waits.count(4) < 2:
+        time.sleep(0.02)
+    assert waits[-3:] == [1, 2, 4]
     assert not sealer.delays_durable
