@@ -1,5 +1,5 @@
 // Inputs, outputs and routes of the API. `python -m tools.clients` writes this file.
-export type SessionOut = { tenant: string; role: string; subject: string; name: string; user: string; all_cameras: boolean; operated: Array<string>; live_only: boolean; timezone: string; };
+export type SessionOut = { tenant: string; role: string; subject: string; name: string; user: string; all_cameras: boolean; operated: Array<string>; live_only: boolean; timezone: string; version: string; };
 export type SignedIn = { signed_in: boolean; };
 export type Grant = { role?: "operator" | "viewer"; groups?: Array<string>; cameras?: Array<string>; };
 export type PasskeyOut = { id: string; name: string; };
