@@ -96,11 +96,6 @@ class Installation:
         """The recorder processes of this machine."""
         return [f"recorder-{number}" for number in range(self.settings.machine.recorders)]
 
-    @property
-    def recorder_sockets(self) -> list[Path]:
-        """The Unix sockets of the recorders of this machine."""
-        return [self.data.recorder_socket(name) for name in self.recorder_names]
-
     @cached_property
     def machine_name(self) -> str:
         """The name of this machine among several."""
