@@ -2,24 +2,34 @@
 
 -- name: one_camera
 -- What the query returns and why it is written this way.
-select …
+select {{camera_columns}} from …
+
+`{{name}}` stands for a fragment: a piece of SQL that several queries share.
 """
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cache, cached_property
 from importlib.resources import files
 
 _HEAD = re.compile(r"^-- name: (\w+)\n((?:--.*\n)*)", re.MULTILINE)
+_FRAGMENT = re.compile(r"\{\{(\w+)\}\}")
+
+Fragments = Callable[[], Mapping[str, str]]
+"""Returns pieces of SQL by name."""
 
 
 class _NamedQueries(Mapping[str, str]):
-    def __init__(self, package: str, file: str) -> None:
-        self._package, self._file = package, file
+    def __init__(self, package: str, file: str, fragments: Fragments | None) -> None:
+        self._package, self._file, self._fragments = package, file, fragments
 
     @cached_property
     def _queries(self) -> dict[str, str]:
-        return parse_queries(files(self._package).joinpath(self._file).read_text(), self._file)
+        queries = parse_queries(files(self._package).joinpath(self._file).read_text(), self._file)
+        if self._fragments is None:
+            return queries
+        fragments = self._fragments()
+        return {name: insert_fragments(sql, fragments) for name, sql in queries.items()}
 
     def __getitem__(self, name: str) -> str:
         return self._queries[name]
@@ -32,15 +42,29 @@ class _NamedQueries(Mapping[str, str]):
 
 
 @cache
-def load_queries(package: str, file: str = "queries.sql") -> Mapping[str, str]:
+def load_queries(
+    package: str, file: str = "queries.sql", fragments: Fragments | None = None
+) -> Mapping[str, str]:
     """The queries of `file` in `package` by name; the file is read at their first use.
 
-    Modules keep the result as `_SQL = load_queries("kilocam.events")`.
+    Modules keep the result as `_SQL = load_queries("kilocam.fleet")`.
 
     Raises:
-        ValueError: at the first use: a query has no description, or a name is used twice.
+        ValueError: at the first use: a query has no description, a name is used twice, or a
+            fragment is unknown.
     """
-    return _NamedQueries(package, file)
+    return _NamedQueries(package, file, fragments)
+
+
+def insert_fragments(sql: str, fragments: Mapping[str, str]) -> str:
+    """Replace each `{{name}}` by its fragment, which may name others."""
+
+    def fragment(match: re.Match[str]) -> str:
+        if match[1] not in fragments:
+            raise ValueError(f"SQL fragment {match[1]!r} is not defined")
+        return insert_fragments(fragments[match[1]], fragments)
+
+    return _FRAGMENT.sub(fragment, sql)
 
 
 def parse_queries(text: str, file: str) -> dict[str, str]:

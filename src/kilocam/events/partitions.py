@@ -20,9 +20,9 @@ from kilocam.database import (
     StatementTimeout,
     TenantDatabase,
 )
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 
-_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries()
 
 PARTITIONED_TABLES = (
     "window_state", "window_count", "stage_count", "contribution", "event", "rule_hit", "likeness",

@@ -1,12 +1,16 @@
-"""An event as the API, the outputs and the event stream show it."""
+"""An event as the API, the outputs and the event stream show it, and as a site sends it."""
 
-from typing import Annotated
+from collections.abc import Mapping, Sequence
+from typing import Annotated, Any
 from urllib.parse import quote
+from uuid import UUID
 
 from pydantic import Field
 
 from kilocam.core import format_time
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.analysis_results import TimedBox
+from kilocam.core.types.api_model import ApiModel, Ids, Micro
+from kilocam.core.types.event_attributes import attributes_of
 from kilocam.events.types import Event
 
 CLIP_MARGIN_US = 2_000_000
@@ -29,6 +33,7 @@ Description = Annotated[
     ),
 ]
 DescribedBy = Annotated[str, Field(description="Model that wrote `description`.")]
+Share = Annotated[float, Field(ge=-1, le=2)]
 
 
 class EventOut(ApiModel):
@@ -69,13 +74,42 @@ class EventOut(ApiModel):
     clip_url: str
 
 
+class SiteEventIn(ApiModel):
+    """An event in its present version; without sights it is withdrawn."""
+
+    id: UUID
+    camera: Ids
+    label: Annotated[str, Field(alias="class", max_length=80)]
+    still: bool = False
+    sights: Annotated[
+        tuple[tuple[Micro, float, tuple[Share, Share, Share, Share]], ...],
+        Field(max_length=100, description="Time, score, [x, y, width, height]."),
+    ] = ()
+    colours: Annotated[tuple[str, ...], Field(max_length=10)] = ()
+    text: Annotated[str, Field(max_length=10_000)] = ""
+    description: Annotated[str, Field(max_length=10_000)] = ""
+    described_by: Annotated[str, Field(max_length=200)] = ""
+
+
+def site_event_body(shown: Mapping[str, Any], positions: Sequence[TimedBox]) -> dict[str, Any]:
+    """The JSON of `SiteEventIn` from that of `EventOut`.
+
+    Empty fields are left out: they cost bandwidth, and a central server refuses unknown ones.
+    """
+    names = (field.alias or name for name, field in SiteEventIn.model_fields.items())
+    return {
+        **{name: shown[name] for name in names if shown.get(name)},
+        "text": "".join(shown["text"]),
+        "sights": [(p.at_us, round(p.score, 3), [round(v, 4) for v in p.box]) for p in positions],
+    }
+
+
 def event_out(event: Event) -> EventOut:
     """An event in the form of the API."""
     return EventOut(
         id=event.id,
         camera=event.camera,
         label=event.label,
-        colours=list(event.colours),
         title=event_title(event),
         score=round(event.score, 4),
         start=format_time(event.start_us),
@@ -90,6 +124,7 @@ def event_out(event: Event) -> EventOut:
         best=format_time(event.best_us),
         snapshot_url=snapshot_url(event),
         clip_url=clip_url(event),
+        **attributes_of(event),
     )
 
 

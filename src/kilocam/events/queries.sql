@@ -90,38 +90,25 @@ returning event::text as id;
 
 -- name: put_contributions
 -- Adds contributions of one kind from many windows of a tenant.
-insert into contribution (tenant, camera, start, sense, event, label, still, first, last, best, score,
-  box, sights, colours, text)
-select $1, camera, start, $2, event, label, still, first, last, best, score, box, sights, colours,
-  text
-from rows from (unnest($3::text[], $4::timestamptz[], $5::text[]::uuid[], $6::text[], $7::bool[],
-  $8::timestamptz[], $9::timestamptz[], $10::timestamptz[], $11::float8[]),
-  jsonb_array_elements($12::jsonb), jsonb_array_elements($13::jsonb), unnest($14::text[], $15::text[]))
-  each (camera, start, event, label, still, first, last, best, score, box, sights, colours, text);
+{{insert_contributions}};
 
 -- name: open_events
 -- Creates events with a single contribution and publishes them, in one statement. Such an event
 -- equals its contribution (see `rebuild_events`).
 with added as (
-  insert into contribution (tenant, camera, start, sense, event, label, still, first, last, best, score,
-    box, sights, colours, text)
-  select $1, camera, start, $2, event, label, still, first, last, best, score, box, sights, colours,
-    text
-  from rows from (unnest($3::text[], $4::timestamptz[], $5::text[]::uuid[], $6::text[], $7::bool[],
-    $8::timestamptz[], $9::timestamptz[], $10::timestamptz[], $11::float8[]),
-    jsonb_array_elements($12::jsonb), jsonb_array_elements($13::jsonb), unnest($14::text[], $15::text[]))
-    each (camera, start, event, label, still, first, last, best, score, box, sights, colours, text)
-  returning event, first, last, camera, label, still, score, box, best, colours, text
+  {{insert_contributions}}
+  returning event, first, last, camera, label, still, score, box, best, {{attributes}}, text
 ), made as (
-  insert into event (tenant, id, start, ends, camera, class, still, score, box, best, colours, text,
-    words)
-  select $1, event, first, last, camera, label, still, score, box, best, colours, text,
-    concat_ws(' ', nullif(colours, ''), label, camera, nullif(text, ''))
+  insert into event (tenant, id, start, ends, camera, class, still, score, box, best, {{attributes}},
+    text, words)
+  select $1, event, first, last, camera, label, still, score, box, best, {{attributes}}, text,
+    concat_ws(' ', {{attribute_words}}, label, camera, nullif(text, ''))
   from added
   returning id, start, ends, camera, class, score, box, best, text
 )
 insert into kilocam.outbox (tenant, topic, body)
-select $1, $16 || '.' || camera, jsonb_build_object('tenant', $1::text, 'camera', camera,
+select $1, {{parameter_after_attributes}} || '.' || camera,
+  jsonb_build_object('tenant', $1::text, 'camera', camera,
   'event_id', id, 'kind', 'opened', 'label', class, 'score', score,
   'start_us', (extract(epoch from start) * 1000000)::bigint,
   'end_us', (extract(epoch from ends) * 1000000)::bigint,
@@ -133,22 +120,20 @@ from made order by id;
 -- Deletes events that are about to be rebuilt; they began since a time, or at any time.
 delete from event
 where tenant = $1 and id = any($2::text[]::uuid[]) and start >= coalesce($3, '-infinity'::timestamptz)
-returning id::text as id, start as start_us, ends as end_us, class as label, score, camera,
-  box, best as best_us, colours, text, description, described_by;
+returning {{event_content}};
 
 -- name: rebuild_events
--- Rebuilds events from their contributions: label, colours and stillness from the last one, the
+-- Rebuilds events from their contributions: label, attributes and stillness from the last one, the
 -- picture and the text from the best one, zones from rule hits. Captions are passed in. All
 -- contributions are after a time, or at any time.
-insert into event (tenant, id, start, ends, camera, class, still, score, box, best, colours, text,
-  description, described_by, words, zones)
+insert into event (tenant, id, start, ends, camera, class, still, score, box, best, {{attributes}},
+  text, description, described_by, words, zones)
 select tenant, event, min(first), max(last), camera, (array_agg(label order by start desc))[1],
   (array_agg(still order by start desc))[1], max(score),
   (array_agg(box order by score desc, best))[1], (array_agg(best order by score desc, best))[1],
-  coalesce((array_agg(colours order by start desc) filter (where colours <> ''))[1], ''),
+  {{newest_attributes}},
   (array_agg(text order by score desc, best))[1], coalesce(said, ''), coalesce(by, ''),
-  concat_ws(' ', (array_agg(colours order by start desc) filter (where colours <> ''))[1],
-    (array_agg(label order by start desc))[1], camera,
+  concat_ws(' ', {{newest_attribute_words}}, (array_agg(label order by start desc))[1], camera,
     nullif((array_agg(text order by score desc, best))[1], ''), said),
   array(select distinct h.rule from rule_hit h
     where h.tenant = $1 and h.event = contribution.event and h.kind = 'zone'
@@ -158,8 +143,7 @@ from contribution
 where tenant = $1 and event = any($2::text[]::uuid[])
   and start >= coalesce($6, '-infinity'::timestamptz)
 group by tenant, event, camera, said, by
-returning id::text as id, start as start_us, ends as end_us, class as label, score, camera,
-  box, best as best_us, colours, text, description, described_by;
+returning {{event_content}};
 
 -- name: add_to_outbox
 -- Adds messages to the outbox, which the control process publishes.
@@ -202,8 +186,7 @@ where tenant = $1 and version = $3 and start >= $4 and camera in (
 -- name: events
 -- A page of events, newest first, after the last one of the page before: events that began since
 -- $11, and earlier ones that last over a day.
-select id::text as id, start as start_us, ends as end_us, camera, class as label, still, score,
-  box, best as best_us, colours, text, description, described_by, zones, changed from (
+select {{event_columns}} from (
   (select * from event
   where tenant = $1 and ($2::text[] is null or camera = any($2))
     and ($3::text[] is null or class = any($3))
@@ -228,8 +211,7 @@ order by start desc, id desc limit $10;
 
 -- name: event
 -- One event, which began since a time.
-select id::text as id, start as start_us, ends as end_us, camera, class as label, still, score,
-  box, best as best_us, colours, text, description, described_by, zones, changed from event
+select {{event_columns}} from event
 where tenant = $1 and id = $2::text::uuid and start >= coalesce($3, '-infinity'::timestamptz)
 order by start limit 1;
 
@@ -249,8 +231,7 @@ select pg_snapshot_xmin(pg_current_snapshot())::text::bigint + changes_ahead();
 
 -- name: changes
 -- Events created or rebuilt after a cursor, in the order of changes.
-select id::text as id, start as start_us, ends as end_us, camera, class as label, still, score,
-  box, best as best_us, colours, text, description, described_by, zones, changed from event
+select {{event_columns}} from event
 where tenant = $1 and (changed, id) > ($2::bigint, $3::text::uuid)
   and changed < pg_snapshot_xmin(pg_current_snapshot())::text::bigint + changes_ahead()
 order by changed, id limit $4;
@@ -318,8 +299,7 @@ select set_config('plan_cache_mode', 'force_generic_plan', true);
 with asked as materialized (
   select word, plainto_tsquery('english', word) as wanted from unnest($11::text[]) word
 )
-select id::text as id, start as start_us, ends as end_us, camera, class as label, still, score,
-  box, best as best_us, colours, text, description, described_by, zones, changed,
+select {{event_columns}},
   array(select word from asked where document @@ wanted) as matched, rank, fitting
 from (
   select *, count(*) over () as fitting, round((($9 + case when cardinality($11) = 1 then 1
@@ -342,8 +322,7 @@ order by rank desc, start desc, ranked.id;
 
 -- name: search_others
 -- The same for the newest events with none of the words; without words ($11 is null) for all.
-select id::text as id, start as start_us, ends as end_us, camera, class as label, still, score,
-  box, best as best_us, colours, text, description, described_by, zones, changed, '{}'::text[] as matched, rank,
+select {{event_columns}}, '{}'::text[] as matched, rank,
   count(*) over () as fitting
 from (
   select *, round(($9::float8 / $10 * (0.5 + 0.5 * least(score, 1)))::numeric, 4) as rank from (
@@ -371,8 +350,7 @@ select exists (select from event where tenant = $1 and start < $2 and ends >= $3
 with asked as materialized (
   select word, plainto_tsquery('english', word) as wanted from unnest($11::text[]) word
 )
-select id::text as id, start as start_us, ends as end_us, camera, class as label, still, score,
-  box, best as best_us, colours, text, description, described_by, zones, changed, matched, rank
+select {{event_columns}}, matched, rank
 from (
   select *, round((($9 + cardinality(matched))::float8 / $10 * (0.5 + 0.5 * least(score, 1)))::numeric,
     4) as rank
@@ -394,8 +372,7 @@ order by rank desc, start desc, ranked.id limit $8;
 select event.* from unnest($2::text[]::uuid[], $3::timestamptz[], $4::timestamptz[])
   as asked (event, since, until)
   cross join lateral (
-    select id::text as id, start as start_us, ends as end_us, camera, class as label, still, score,
-      box, best as best_us, colours, text, description, described_by, zones, changed
+    select {{event_columns}}
     from event where tenant = $1 and id = asked.event and start >= since and start <= until limit 1
   ) event;
 
@@ -407,8 +384,7 @@ select word from unnest($1::text[]) word where numnode(plainto_tsquery('english'
 -- The same for misspelt classes, cameras and texts, among the newest events that pass the filters;
 -- needs pg_trgm.
 select *, '{}'::text[] as matched from (
-  select id::text as id, start as start_us, ends as end_us, camera, class as label, still, score,
-    box, best as best_us, colours, text, description, described_by, zones, changed
+  select {{event_columns}}
   from event
   where tenant = $1 and ($2::text[] is null or camera = any($2))
     and ($3::text[] is null or class = any($3)) and ($9::text[] is null or zones && $9)
@@ -632,8 +608,7 @@ delete from description_budget where tenant = $1 and day < $2::date - 7;
 update event set description = $3, described_by = $4, words = words || ' ' || $3,
   changed = pg_current_xact_id()::text::bigint + changes_ahead()
 where tenant = $1 and id = $2::text::uuid and description = ''
-returning id::text as id, start as start_us, ends as end_us, class as label, score, camera,
-  box, best as best_us, colours, text, description, described_by;
+returning {{event_content}};
 
 -- name: drop_site_events
 -- Deletes the contributions of a site's events before they are stored again; they began since a

@@ -9,8 +9,10 @@ from uuid import UUID
 
 from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.types.analysis_results import EmbeddingOutcome, StageCount
+from kilocam.core.types.event_attributes import EventAttributes
 from kilocam.core.types.geometry import Box
 from kilocam.database import Row
+from kilocam.events.columns import decode_attributes
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase
 
@@ -58,7 +60,7 @@ class ChangeCursor:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Event:
+class Event(EventAttributes):
     """One tracked object, OCR text, utterance, detection of the camera, or fault."""
 
     id: str
@@ -72,8 +74,6 @@ class Event:
     """Time of the best picture."""
     box: Box
     """Position of the object in the best picture."""
-    colours: tuple[str, ...]
-    """Colours of the object, the largest area first; may be empty."""
     text: str
     """OCR text or transcript; empty for objects."""
     description: str
@@ -239,7 +239,6 @@ def event_from_row(row: Row) -> Event:
         id=row["id"],
         camera=row["camera"],
         label=row["label"],
-        colours=tuple(row["colours"].split()),
         text=row["text"],
         description=row["description"],
         described_by=row["described_by"],
@@ -251,4 +250,5 @@ def event_from_row(row: Row) -> Event:
         still=row["still"],
         zones=tuple(row["zones"]),
         changed=ChangeCursor(row["changed"], row["id"]),
+        **decode_attributes(row),
     )

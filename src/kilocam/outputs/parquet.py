@@ -20,12 +20,14 @@ import pyarrow as pa
 from pyarrow import parquet
 
 from kilocam.core.settings import StreamSettings
+from kilocam.core.types.event_attributes import ATTRIBUTES
 from kilocam.outputs.errors import OutputUnavailable
 from kilocam.outputs.interfaces import OutgoingEvent
 
 EVERY_S = 60.0
 _MOMENT = pa.timestamp("us", tz="UTC")
 _STRINGS = pa.list_(pa.string())
+_TYPES: dict[type, pa.DataType] = {str: pa.string(), tuple: _STRINGS}
 COLUMNS = pa.schema([
     pa.field("id", pa.string(), nullable=False),
     pa.field("changed", pa.int64(), nullable=False),
@@ -38,7 +40,7 @@ COLUMNS = pa.schema([
     pa.field("title", pa.string()),
     pa.field("score", pa.float64()),
     pa.field("box", pa.list_(pa.float64())),
-    pa.field("colours", _STRINGS),
+    *(pa.field(name, _TYPES[kind]) for name, kind in ATTRIBUTES.items()),
     pa.field("zones", _STRINGS),
     pa.field("text", _STRINGS),
     pa.field("description", pa.string()),

@@ -28,6 +28,7 @@ from kilocam.events import (
     labels_of_class,
     thin_positions,
 )
+from kilocam.events.public_event import site_event_body
 from kilocam.fleet import CameraRuleStore
 from kilocam.installation.archives import open_archive, watch_machines
 from kilocam.installation.camera_status_reader import CameraStatusReader
@@ -52,10 +53,10 @@ _HOURS_AT_ONCE = 2000
 class SiteEventSource:
     """Events in the short format of the central server, with the positions of each object."""
 
-    def __init__(self, insight: EventQueries, tenant: str) -> None:
-        self._events = insight
+    def __init__(self, events: EventQueries, tenant: str) -> None:
+        self._events = events
         self._tenant = tenant
-        self._source = EventChangeSource(insight, tenant)
+        self._source = EventChangeSource(events, tenant)
 
     async def now_at(self) -> str:
         """See `EventChangeSource`."""
@@ -68,16 +69,10 @@ class SiteEventSource:
         return replace(batch, items=tuple(items))
 
     async def _body(self, item: OutgoingEvent) -> dict[str, Any]:
-        body: dict[str, Any] = {"id": item.id, "camera": item.camera, "class": item.label}
         if item.withdrawn:
-            return body
-        found = thin_positions(await self._events.object_positions(self._tenant, item.id))
-        optional = {name: item.body[name] for name in _OPTIONAL_FIELDS if item.body[name]}
-        positions = [(p.at_us, round(p.score, 3), [round(v, 4) for v in p.box]) for p in found]
-        return {**body, **optional, "text": "".join(item.body["text"]), "sights": positions}
-
-
-_OPTIONAL_FIELDS = ("still", "colours", "description", "described_by")
+            return {"id": item.id, "camera": item.camera, "class": item.label}
+        positions = await self._events.object_positions(self._tenant, item.id)
+        return site_event_body(item.body, thin_positions(positions))
 
 
 class FinishedEventSource:

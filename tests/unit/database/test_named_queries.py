@@ -4,7 +4,7 @@ import pytest
 
 from kilocam.database import MigrationError, MigrationPackage
 from kilocam.database.migration_runner import Migration, sort_migrations
-from kilocam.database.named_queries import load_queries, parse_queries
+from kilocam.database.named_queries import insert_fragments, load_queries, parse_queries
 
 GOOD = """-- name: one
 -- Gives one.
@@ -30,6 +30,16 @@ def test_a_query_without_a_description_is_refused() -> None:
 def test_a_duplicate_query_name_is_refused() -> None:
     with pytest.raises(ValueError, match=r"x\.sql.*'one'.*twice"):
         parse_queries(GOOD + GOOD, "x.sql")
+
+
+def test_fragments_are_inserted_and_arrays_stay() -> None:
+    fragments = {"all": "id, {{more}}", "more": "name"}
+    assert insert_fragments("select {{all}}, '{a}'", fragments) == "select id, name, '{a}'"
+
+
+def test_an_unknown_fragment_is_refused() -> None:
+    with pytest.raises(ValueError, match="'colums'"):
+        insert_fragments("select {{colums}}", {"columns": "id"})
 
 
 @pytest.mark.parametrize("room", ["database", "fleet"])

@@ -22,9 +22,11 @@ from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, format_time, now_us
 from kilocam.core.types.analysis_results import TimedBox
-from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.api_model import ApiModel, Ids, Micro
+from kilocam.core.types.event_attributes import attributes_of
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
+from kilocam.events.public_event import SiteEventIn
 from kilocam.fleet import FootageRequest, Role, SiteCameras
 from kilocam.fleet.site_cameras import SiteCameraNames
 from kilocam.record import MAX_CLOCK_AHEAD_US, FormatError
@@ -40,13 +42,7 @@ _PART_BYTES = 512 << 10
 _MAX_RUNS = 100
 """Runs of a site that are remembered: messages of an earlier run may still arrive."""
 
-Ids = Annotated[str, Field(max_length=63)]
 Count = Annotated[int, Field(ge=0, le=2**53)]
-Micro = Annotated[
-    int, Field(ge=0, lt=32_503_680_000_000_000, description="Microseconds since 1970 UTC.")
-]
-"""Before the year 3000: later times cannot be shown or stored."""
-Share = Annotated[float, Field(ge=-1, le=2)]
 Why = Annotated[str, AfterValidator(lambda text: text[:500])]
 """Cut, not refused: a long address in the text must not stop the reports of a site."""
 
@@ -127,23 +123,6 @@ class SiteHours(SiteMessage):
     """Analysed windows of a site."""
 
     hours: Annotated[list[HourIn], Field(max_length=10_000)]
-
-
-class SiteEventIn(ApiModel):
-    """An event in its present version; without sights it is withdrawn."""
-
-    id: UUID
-    camera: Ids
-    label: Annotated[str, Field(alias="class", max_length=80)]
-    still: bool = False
-    sights: Annotated[
-        tuple[tuple[Micro, float, tuple[Share, Share, Share, Share]], ...],
-        Field(max_length=100, description="Time, score, [x, y, width, height]."),
-    ] = ()
-    colours: Annotated[tuple[str, ...], Field(max_length=10)] = ()
-    text: Annotated[str, Field(max_length=10_000)] = ""
-    description: Annotated[str, Field(max_length=10_000)] = ""
-    described_by: Annotated[str, Field(max_length=200)] = ""
 
 
 class SiteEvents(SiteMessage):
@@ -463,10 +442,10 @@ def _site_event(camera: str, event: SiteEventIn) -> SiteEvent:
         label=event.label,
         still=event.still,
         boxes=[TimedBox(at_us=at, score=score, box=box) for at, score, box in sorted(event.sights)],
-        colours=event.colours,
         text=event.text,
         description=event.description,
         described_by=event.described_by,
+        **attributes_of(event),
     )
 
 

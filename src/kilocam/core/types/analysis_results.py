@@ -12,6 +12,7 @@ from enum import Enum, StrEnum, auto
 from kilocam.core.errors import KilocamError
 from kilocam.core.ids import CameraKey
 from kilocam.core.light_values import light_value
+from kilocam.core.types.event_attributes import EventAttributes
 from kilocam.core.types.footage import StreamPosition, Window
 from kilocam.core.types.geometry import Box
 
@@ -59,7 +60,7 @@ class TimedBox:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Contribution:
+class Contribution(EventAttributes):
     """What one window adds to one event: an object, OCR text, speech or a sound."""
 
     event_id: str
@@ -71,8 +72,6 @@ class Contribution:
     """The object has not moved for a while. A vehicle or other thing is still until it moves."""
     boxes: Sequence[TimedBox]
     """In order of time; at least one."""
-    colours: Sequence[str] = ()
-    """The object's main colours so far, the largest first; empty if unknown."""
     text: str = ""
     """OCR text or transcript; empty for an object."""
 

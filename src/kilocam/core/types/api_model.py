@@ -1,6 +1,14 @@
 """The base of the JSON forms that other programs send and get."""
 
-from pydantic import BaseModel, ConfigDict
+from typing import Annotated
+
+from pydantic import BaseModel, ConfigDict, Field
+
+Ids = Annotated[str, Field(max_length=63)]
+Micro = Annotated[
+    int, Field(ge=0, lt=32_503_680_000_000_000, description="Microseconds since 1970 UTC.")
+]
+"""Before the year 3000: later times cannot be shown or stored."""
 
 
 class ApiModel(BaseModel):

@@ -17,6 +17,7 @@ from kilocam.database import SYSTEM, Row, TenantDatabase, Transaction, UnknownSh
 from kilocam.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.requests import BackfillState, read_scope, scope_parameters
+from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_storage_errors
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.query_parser import similar_labels
@@ -105,7 +106,7 @@ class BackfillQueue:
         at = (key.tenant, key.camera, backfill_range.start_us)
         with map_storage_errors():
             async with self._database.for_tenant(key.tenant) as transaction:
-                hold = load_queries("kilocam.events")["hold"]
+                hold = load_event_queries()["hold"]
                 await transaction.execute(hold, key.tenant, [key.partition])
                 if not await transaction.fetchval(_SQL["mark_analysed"], *at, labels):
                     return None

@@ -19,8 +19,8 @@ from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.units import HOUR_US
 from kilocam.database import Row, TenantDatabase, Transaction
-from kilocam.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
+from kilocam.events.columns import load_event_queries
 from kilocam.events.digest.anomalies import (
     Anomaly,
     AnomalyKind,
@@ -33,7 +33,7 @@ from kilocam.events.search.ranking import use_custom_plans
 from kilocam.events.search.time_parser import local_time_us
 from kilocam.events.types import ANALYSED, Event, event_from_row
 
-_SQL = load_queries("kilocam.events.digest")
+_SQL = load_event_queries("kilocam.events.digest")
 
 MAX_ANOMALIES = 10
 DAYS_BEFORE = 7

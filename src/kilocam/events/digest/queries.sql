@@ -46,8 +46,7 @@ select asked.number, event.*
 from unnest($2::text[], $3::text[], $4::timestamptz[], $5::timestamptz[]) with ordinality
     as asked (camera, label, since, until, number)
   cross join lateral (
-    select id::text as id, start as start_us, ends as end_us, event.camera, class as label, still,
-      score, box, best as best_us, colours, text, description, described_by, zones, changed
+    select {{event_columns}}
     from event
     where tenant = $1 and event.camera = asked.camera and class = asked.label
       and start >= since and start < until

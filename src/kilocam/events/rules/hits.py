@@ -18,6 +18,7 @@ from kilocam.core.types.camera_rules import Rule, Zone
 from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.group_rules import (
@@ -193,7 +194,7 @@ class RuleHitStore:
     async def _locked_transaction(self, key: CameraKey) -> AsyncIterator[Transaction]:
         """A transaction that locks out writers of the camera's windows."""
         async with self._for(key.tenant) as transaction:
-            hold = load_queries("kilocam.events")["hold"]
+            hold = load_event_queries()["hold"]
             await transaction.execute(hold, key.tenant, [key.partition])
             yield transaction
 

@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 
 from kilocam.database import Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.types import Event
 
-_SQL = load_queries("kilocam.events.search")
+_SQL = load_event_queries("kilocam.events.search")
 
 
 async def exclude_parked_bicycles(

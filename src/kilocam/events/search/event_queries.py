@@ -12,7 +12,7 @@ from kilocam.core.names import NamedCamera
 from kilocam.core.types.analysis_results import StageCount, TimedBox
 from kilocam.core.units import DAY_US
 from kilocam.database import Row, TenantDatabase, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.cyclists import exclude_parked_bicycles
@@ -47,8 +47,8 @@ from kilocam.events.types import (
     event_from_row,
 )
 
-_SQL = load_queries("kilocam.events")
-_SEARCH_SQL = load_queries("kilocam.events.search")
+_SQL = load_event_queries()
+_SEARCH_SQL = load_event_queries("kilocam.events.search")
 
 MAX_PAGE_SIZE = 500
 """Items of one page, at most."""

@@ -5,13 +5,13 @@ from dataclasses import dataclass
 from datetime import tzinfo
 
 from kilocam.database import Row, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.search.phrase_search import longest_phrase
 from kilocam.events.search.query_parser import asks_for_cyclists
 from kilocam.events.search.ranking import earliest_event_start, filter_parameters, use_custom_plans
 from kilocam.events.types import SearchResult
 
-_SQL = load_queries("kilocam.events.search")
+_SQL = load_event_queries("kilocam.events.search")
 
 _MAX_EVENTS = 10_000
 """Only the newest matches are counted."""

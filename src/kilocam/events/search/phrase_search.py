@@ -4,7 +4,7 @@ Full-text search finds candidates; a regular expression then decides.
 """
 
 from kilocam.database import Row, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.phrases import Phrase
 from kilocam.events.search.query_parser import SearchQuery
 from kilocam.events.search.ranking import (
@@ -15,7 +15,7 @@ from kilocam.events.search.ranking import (
 )
 from kilocam.events.types import EventFilter, SearchMatch
 
-_SQL = load_queries("kilocam.events.search")
+_SQL = load_event_queries("kilocam.events.search")
 
 _CANDIDATES = 10_000
 """Newest events that may contain a phrase; only these are compared with it."""

@@ -54,8 +54,7 @@ order by events desc, value;
 -- Events that pass the filters and contain words ($7) and phrases ($8, $9 as above), in order of time after
 -- a position ($10, $11). Events that began in the searched time come first. Then follow those that began
 -- before it: up to a day before ($6), and earlier if they last over a day.
-select id::text as id, start as start_us, ends as end_us, camera, class as label, still, score,
-  box, best as best_us, colours, text, description, described_by, zones, changed from (
+select {{event_columns}} from (
   (select * from event
   where tenant = $1 and ($2::text[] is null or camera = any($2))
     and ($3::text[] is null or class = any($3)) and ($13::text[] is null or zones && $13)

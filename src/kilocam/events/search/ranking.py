@@ -14,11 +14,11 @@ from math import ceil
 from kilocam.core import now_us
 from kilocam.core.units import DAY_US
 from kilocam.database import Row, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.search.query_parser import SearchQuery, stored_labels
 from kilocam.events.types import Event, EventFilter, SearchMatch, event_from_row
 
-_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries()
 
 CANDIDATES = 2_000
 """Newest events that pass the filters and contain a word."""

@@ -13,7 +13,7 @@ from kilocam.core import Clock, SystemClock, format_duration
 from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultDeferred
 from kilocam.core.units import DAY_US
 from kilocam.database import TenantDatabase, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import (
     InvalidEventRequest,
     NoEmbedding,
@@ -32,7 +32,7 @@ from kilocam.events.search.ranking import (
 )
 from kilocam.events.types import EventFilter, SimilarEvent
 
-_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries()
 
 DEFAULT_RANGE_US = 7 * DAY_US
 """Similar events are searched in this time before and after an event, unless the request names a

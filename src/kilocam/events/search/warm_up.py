@@ -10,13 +10,13 @@ import logging
 from uuid import UUID
 
 from kilocam.database import SYSTEM, DatabaseError, TenantDatabase
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.search.query_parser import SearchQuery
 from kilocam.events.search.ranking import fetch_events, rank_events
 from kilocam.events.search.similarity import MAX_RANGE_US, find_nearest
 from kilocam.events.types import EventFilter
 
-_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries()
 
 _log = logging.getLogger(__name__)
 

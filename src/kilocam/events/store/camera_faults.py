@@ -14,12 +14,13 @@ from kilocam.core.types.reported_status import CameraFault
 from kilocam.core.units import HOUR_US
 from kilocam.database import NoPartition, Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_event_errors
 from kilocam.events.partitions import valid_day
 from kilocam.events.store.reported_events import save_reported_events, stored_event_ids
 from kilocam.events.store.unstorable_windows import UnstorableWindows
 
-_EVENTS_SQL = load_queries("kilocam.events")
+_EVENTS_SQL = load_event_queries()
 _SQL = load_queries("kilocam.events.store", "camera_faults.sql")
 
 EXTEND_EVERY_US = 300_000_000

@@ -8,9 +8,9 @@ import logging
 
 from kilocam.core import RetryDelay
 from kilocam.database import ControlDatabase
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 
-_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries()
 
 _log = logging.getLogger(__name__)
 

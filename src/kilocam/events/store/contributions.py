@@ -12,11 +12,11 @@ from enum import StrEnum
 from kilocam.core import Window
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.database import Row, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import encode_attributes, load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.types import ChangeKind, EventChange
 
-_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries()
 
 EVENTS_TOPIC = "insights"
 """Outbox topics are `insights.<camera>`."""
@@ -137,8 +137,8 @@ def _values(contribution: Contribution) -> tuple[object, ...]:
     return (
         contribution.event_id, contribution.label, contribution.still, boxes[0].at_us,
         boxes[-1].at_us, best.at_us, best.score, best.box,
-        [[each.at_us, each.score, each.box] for each in boxes], " ".join(contribution.colours),
-        contribution.text,
+        [[each.at_us, each.score, each.box] for each in boxes], contribution.text,
+        *encode_attributes(contribution),
     )  # fmt: skip
 
 

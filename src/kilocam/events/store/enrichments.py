@@ -19,7 +19,7 @@ from kilocam.core.types.analysis_results import (
     ResultRejected,
 )
 from kilocam.database import DatabaseError, TenantDatabase
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_storage_errors
 from kilocam.events.store.contributions import (
     ContributionKind,
@@ -28,7 +28,7 @@ from kilocam.events.store.contributions import (
     replace_contributions,
 )
 
-_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries()
 
 
 class EnrichmentStore:

@@ -14,11 +14,11 @@ from kilocam.core.types.analysis_results import SPEECH, TEXT
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import ControlDatabase, SchemaLocation
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import day_of, day_start_us
 
-_SQL = load_queries("kilocam.events.store", "expired_enrichments.sql")
-_EVENT_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries("kilocam.events.store", "expired_enrichments.sql")
+_EVENT_SQL = load_event_queries()
 
 _RECENT_US = HOUR_US
 """A usual pass reads only what began at most this long before the end of the retention."""

@@ -14,7 +14,7 @@ where contribution.tenant = gone.tenant and event = gone.id
 -- Takes the captions from the events of some cameras that began in [$3, $4). This is no news, so
 -- their place in the order of changes stays.
 update event set description = '', described_by = '',
-  words = concat_ws(' ', nullif(colours, ''), class, event.camera, nullif(text, ''))
+  words = concat_ws(' ', {{attribute_words}}, class, event.camera, nullif(text, ''))
 from unnest($1::text[], $2::text[]) each (tenant, camera)
 where event.tenant = each.tenant and event.camera = each.camera and start >= $3 and start < $4
   and description <> '';

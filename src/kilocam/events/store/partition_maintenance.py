@@ -24,10 +24,10 @@ from blake3 import blake3
 
 from kilocam.core.units import HOUR_US
 from kilocam.database import ControlDatabase, DatabaseError, SchemaLocation, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import day_of, day_start_us
 
-_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries()
 
 _log = logging.getLogger(__name__)
 

@@ -25,11 +25,12 @@ from kilocam.database import (
     UnknownTenant,
 )
 from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us, valid_day
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.unstorable_windows import UnstorableWindows
 
-_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries()
 _OWN_SQL = load_queries("kilocam.events.store", "reported_events.sql")
 
 MAX_TEXT_LENGTH = 200

@@ -13,7 +13,7 @@ from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT, Contribution, TimedBox
 from kilocam.core.types.reported_status import CameraFault
 from kilocam.database import NoPartition, TenantDatabase, Transaction
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us, valid_day
 from kilocam.events.rules.hits import LoadRules, apply_rules
@@ -21,7 +21,7 @@ from kilocam.events.store.camera_faults import save_lasting_faults
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.unstorable_windows import UnstorableWindows
 
-_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries()
 
 MAX_POSITIONS = 12
 """Positions sent per event: enough to show its path."""

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 
 from kilocam.core.types.analysis_results import OfferedWindow, SkippedWindow, WindowResult
 from kilocam.database import Transaction, integer_array, text_array
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 
-_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries()
 
 SavedWindow = tuple[WindowResult, Sequence[str]]
 """A result, and the ids of the events that have lost an earlier contribution of its window."""

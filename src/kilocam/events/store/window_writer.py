@@ -38,7 +38,7 @@ from kilocam.database import (
     UnknownShard,
     UnknownTenant,
 )
-from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import day_of, valid_day
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.ranking import use_custom_plans
@@ -52,7 +52,7 @@ from kilocam.events.store.window_rows import (
 )
 from kilocam.events.store.write_groups import WriteGroups
 
-_SQL = load_queries("kilocam.events")
+_SQL = load_event_queries()
 
 _log = logging.getLogger(__name__)
 

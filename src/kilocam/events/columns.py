@@ -1,0 +1,56 @@
+"""The columns of an event, as fragments for all queries that read or write whole events.
+
+`columns.sql` has the fragments. One with `@name` or `@parameter` is repeated for each of the
+`EventAttributes`, with commas between. An attribute is stored as text, its words joined by spaces.
+"""
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from kilocam.core.types.event_attributes import ATTRIBUTES, EventAttributes
+from kilocam.database import Row
+from kilocam.database.named_queries import load_queries
+
+_PLACEHOLDER = re.compile("@name|@parameter")
+_FIRST_PARAMETER = 15
+"""Attributes follow the other parameters of `insert_contributions`."""
+
+
+def load_event_queries(
+    package: str = "kilocam.events", file: str = "queries.sql"
+) -> Mapping[str, str]:
+    """Like `load_queries`, with the fragments of `columns.sql`."""
+    return load_queries(package, file, _fragments)
+
+
+def _fragments() -> dict[str, str]:
+    fragments = load_queries("kilocam.events", "columns.sql")
+    repeated = {
+        name: _for_each_attribute(sql) if _PLACEHOLDER.search(sql) else sql
+        for name, sql in fragments.items()
+    }
+    return {**repeated, "parameter_after_attributes": f"${_FIRST_PARAMETER + len(ATTRIBUTES)}"}
+
+
+def _for_each_attribute(sql: str) -> str:
+    return ", ".join(
+        sql.replace("@name", name).replace("@parameter", str(number))
+        for number, name in enumerate(ATTRIBUTES, _FIRST_PARAMETER)
+    )
+
+
+def encode_attributes(source: EventAttributes) -> list[str]:
+    """The values of the attributes' columns."""
+    return [
+        getattr(source, name) if kind is str else " ".join(getattr(source, name))
+        for name, kind in ATTRIBUTES.items()
+    ]
+
+
+def decode_attributes(row: Row) -> dict[str, Any]:
+    """The attributes in a row, as arguments of `Event`. `Any`: types differ."""
+    return {
+        name: row[name] if kind is str else tuple(row[name].split())
+        for name, kind in ATTRIBUTES.items()
+    }

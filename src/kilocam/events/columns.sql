@@ -1,0 +1,42 @@
+-- Fragments for the queries of this package: see `columns.py`.
+
+-- name: event_columns
+-- What `event_from_row` reads.
+{{event_content}}, still, zones, changed
+
+-- name: event_content
+-- What is compared to find out whether an event has changed.
+id::text as id, start as start_us, ends as end_us, camera, class as label, score, box,
+  best as best_us, {{attributes}}, text, description, described_by
+
+-- name: insert_contributions
+-- Adds contributions of one kind ($2) from many windows of a tenant.
+insert into contribution (tenant, camera, start, sense, event, label, still, first, last, best, score,
+  box, sights, text, {{attributes}})
+select $1, camera, start, $2, event, label, still, first, last, best, score, box, sights, text,
+  {{attributes}}
+from rows from (unnest($3::text[], $4::timestamptz[], $5::text[]::uuid[], $6::text[], $7::bool[],
+  $8::timestamptz[], $9::timestamptz[], $10::timestamptz[], $11::float8[]),
+  jsonb_array_elements($12::jsonb), jsonb_array_elements($13::jsonb),
+  unnest($14::text[], {{attribute_arrays}}))
+  each (camera, start, event, label, still, first, last, best, score, box, sights, text, {{attributes}})
+
+-- name: attributes
+-- The column of an attribute, in `event` and in `contribution`.
+@name
+
+-- name: attribute_arrays
+-- Its values in `insert_contributions`.
+$@parameter::text[]
+
+-- name: attribute_words
+-- Its part of the search words.
+nullif(@name, '')
+
+-- name: newest_attributes
+-- Its value from a group of contributions.
+coalesce((array_agg(@name order by start desc) filter (where @name <> ''))[1], '')
+
+-- name: newest_attribute_words
+-- Its part of the search words, from a group of contributions.
+(array_agg(@name order by start desc) filter (where @name <> ''))[1]

@@ -1,0 +1,67 @@
+"""The tables, the list of an event's columns and the public forms of an event agree."""
+
+from dataclasses import fields, replace
+
+import pytest
+from bench.harness.sample_windows import make_contribution, make_result
+from tests.integration.events.conftest import EventsFixture
+
+from kilocam.api.operations.sites import _site_event
+from kilocam.core.types.event_attributes import ATTRIBUTES, attributes_of
+from kilocam.events import Event, EventFilter, SiteEventStore
+from kilocam.events.columns import load_event_queries
+from kilocam.events.public_event import SiteEventIn, event_out, site_event_body
+
+pytestmark = pytest.mark.asyncio
+
+RENAMED = {"class": "label", "start": "start_us", "ends": "end_us", "best": "best_us"}
+ONLY_IN_TABLE = {"tenant", "words", "document"}
+COLUMNS = """select attname from pg_attribute
+where attrelid = $1::text::regclass and attnum > 0 and not attisdropped"""
+
+
+async def test_tables_and_list_have_the_same_columns(env: EventsFixture) -> None:
+    await env.windows.write(make_result(0, make_contribution(0, 0)))
+    [event] = (await env.queries.events("default", EventFilter())).items
+    queries = load_event_queries()
+    async with env.database.for_tenant("default") as transaction:
+        [row] = await transaction.fetch(queries["event"], "default", event.id, None)
+        of_event, of_contribution = [
+            {each["attname"] for each in await transaction.fetch(COLUMNS, table)}
+            for table in ("event", "contribution")
+        ]
+    stored = {RENAMED.get(name, name) for name in of_event - ONLY_IN_TABLE}
+    assert stored == set(row.keys()) == {field.name for field in fields(Event)}
+    written = queries["put_contributions"].partition("(")[2].partition(")")[0]
+    assert of_contribution == {name.strip() for name in written.split(",")}
+
+
+@pytest.mark.parametrize("window_count", [1, 2], ids=["opened", "rebuilt"])
+async def test_each_attribute_reaches_search_api_and_central_server(
+    env: EventsFixture, window_count: int
+) -> None:
+    values = {
+        name: f"{name}one" if kind is str else (f"{name}one", f"{name}two")
+        for name, kind in ATTRIBUTES.items()
+    }
+    await env.windows.write(make_result(0, replace(make_contribution(0, 0), **values)))
+    for n in range(1, window_count):  # a window that knows no value changes none
+        await env.windows.write(make_result(n, make_contribution(0, n)))
+    words = EventFilter(text=" ".join(f"{name}one" for name in ATTRIBUTES))
+    [event] = (await env.queries.events("default", words)).items
+    assert attributes_of(event) == values
+
+    shown = event_out(event).model_dump(by_alias=True)
+    positions = await env.queries.object_positions("default", event.id)
+    sent = SiteEventIn.model_validate(site_event_body(shown, positions))
+    await SiteEventStore(env.database).save("other", [_site_event("north-gate", sent)])
+    [copy] = (await env.queries.events("other", words)).items
+    assert attributes_of(copy) == values
+
+
+async def test_site_sends_no_empty_attribute(env: EventsFixture) -> None:
+    """An older central server refuses the names that it does not know."""
+    await env.windows.write(make_result(0, make_contribution(0, 0)))
+    [event] = (await env.queries.events("default", EventFilter())).items
+    body = site_event_body(event_out(event).model_dump(by_alias=True), ())
+    assert body.keys() == {"id", "camera", "class", "text", "sights"}
