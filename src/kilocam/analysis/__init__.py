@@ -13,7 +13,6 @@ from kilocam.analysis.canary.service import CanaryOptions, CanaryService
 from kilocam.analysis.canary.store import TRIAL_BUCKET, BusTrialStore, CanaryTrial
 from kilocam.analysis.canary.verdict import CanaryCounts, CanaryLimits, CanaryVerdict
 from kilocam.analysis.captions.service import CaptionOptions, CaptionService
-from kilocam.analysis.detection.detector import KINDS
 from kilocam.analysis.detection.plugins import check_detector
 from kilocam.analysis.detection.redaction import RedactionDetector
 from kilocam.analysis.embeddings.image_model import check_embedding_model
@@ -77,6 +76,7 @@ from kilocam.core.types.analysis_results import (
     TimedBox,
     WindowResult,
 )
+from kilocam.core.types.object_classes import KINDS
 
 __all__ = [
     "DETECTOR_MODEL",

@@ -19,6 +19,8 @@ _WORDS = {
         "offline": "Nicht erreichbar", "disk": "Aufnahmen werden nicht gespeichert",
         "no_analysis": "Keine Analyse", "car": "Auto", "truck": "Lastwagen", "bicycle": "Fahrrad",
         "motorcycle": "Motorrad", "dog": "Hund", "cat": "Katze", "bird": "Vogel",
+        "train": "Zug", "boat": "Boot", "horse": "Pferd", "sheep": "Schaf", "cow": "Kuh",
+        "bear": "Bär", "backpack": "Rucksack", "suitcase": "Koffer", "handbag": "Handtasche",
         "speech": "Sprache", "sound": "Geräusch", "retention": "Zu wenig Platz für Aufnahmen",
         "frozen": "Bild eingefroren", "black": "Bild schwarz", "covered": "Verdeckt",
         "moved": "Kamera verstellt", "out_of_focus": "Unscharf", "wrong_clock": "Uhr falsch",

@@ -8,7 +8,7 @@ import re
 from dataclasses import dataclass
 from xml.etree.ElementTree import Element
 
-from kilocam.core.types.reported_events import ANIMAL, VEHICLE
+from kilocam.core.types.object_classes import ANIMAL, VEHICLE
 from kilocam.onvif.xml_values import clean_text, find_all, find_one, local_name, read_text
 
 DOORBELL, INPUT, LINE, MOTION = "doorbell", "input", "line", "motion"

@@ -8,6 +8,7 @@ import json
 from collections import defaultdict
 from dataclasses import dataclass
 
+from kilocam.core.types.object_classes import OBJECT_GROUPS, VEHICLE
 from kilocam.outputs.interfaces import OutgoingEvent
 
 PREFIX = "homeassistant/binary_sensor"
@@ -39,7 +40,7 @@ SENSORS = (
     ),
     PresenceSensor(
         kind="vehicle",
-        labels=frozenset(("car", "truck", "bus", "motorcycle", "vehicle")),
+        labels=frozenset((VEHICLE, *OBJECT_GROUPS[VEHICLE])),
         device_class="motion",
         counts_still=False,
     ),

@@ -14,10 +14,11 @@ from itertools import product
 
 from blake3 import blake3
 
-from kilocam.analysis.detection.detector import KIND_OF, THRESHOLD
+from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.object_tracker import CONFIDENT_SCORE
 from kilocam.core import CameraKey, Detection, wilson_interval
 from kilocam.core.types.geometry import iou
+from kilocam.core.types.object_classes import KIND_OF
 from kilocam.core.units import DAY_US
 
 MIN_OVERLAP = 0.5

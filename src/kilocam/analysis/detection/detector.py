@@ -6,7 +6,7 @@ two known errors of the model.
 """
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -20,6 +20,7 @@ from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core import Detection
 from kilocam.core.types.accelerators import Accelerator
 from kilocam.core.types.geometry import Box, iou
+from kilocam.core.types.object_classes import KIND_OF
 
 if TYPE_CHECKING:
     from kilocam.analysis.detection.ssdlite.compiled_network import CompiledNetwork
@@ -32,16 +33,6 @@ MAX_OVERLAP = 0.4
 sometimes gets two boxes side by side (docs/design/analysis.md)."""
 MAX_BOXES = 100
 """Largest number of boxes in one picture; more mean a faulty picture."""
-KINDS: Mapping[str, tuple[str, ...]] = {
-    "person": ("person",),
-    "vehicle": ("car", "truck", "bus", "train", "boat"),
-    "cycle": ("bicycle", "motorcycle"),
-    "animal": ("bird", "cat", "dog", "horse", "sheep", "cow", "bear"),
-    "bag": ("backpack", "suitcase", "handbag"),
-}
-"""The reported labels by kind; others are ignored. The detector confuses labels of one kind, so the
-label of an object may change within its kind from picture to picture."""
-KIND_OF: Mapping[str, str] = {label: kind for kind, labels in KINDS.items() for label in labels}
 
 Pixels = NDArray[np.uint8]
 Floats = NDArray[np.float32]

@@ -14,8 +14,6 @@ from kilocam.analysis.detection.places import Place, Scene
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box, iou
 
-THING_KINDS = frozenset({"vehicle", "cycle", "bag"})
-"""People and animals count without moving."""
 LEFT_OVERLAP = 0.6
 """A box that overlaps its place less has left it ..."""
 IN_PLACE_OVERLAP = 0.85

@@ -13,13 +13,14 @@ import numpy as np
 
 from kilocam.analysis.detection.assignment import assign_pairs
 from kilocam.analysis.detection.colours import NEUTRAL_COLOURS, main_colours
-from kilocam.analysis.detection.detector import KIND_OF, MIN_SCORE, THRESHOLD
-from kilocam.analysis.detection.movement import THING_KINDS, Movement
+from kilocam.analysis.detection.detector import MIN_SCORE, THRESHOLD
+from kilocam.analysis.detection.movement import Movement
 from kilocam.analysis.detection.places import Scene
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.geometry import Box, iou
+from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, VEHICLE
 
 CONFIDENT_SCORE = 0.5
 """One detection with this score opens an event (measured precision 1.00); below, it takes two."""
@@ -166,7 +167,7 @@ class TrackedObject:
         found, self.last_found = self.last_found, None
         if self.kind not in THING_KINDS or self.has_left:
             return
-        covers = covers if self.kind == "vehicle" else ()  # people ride and carry the others
+        covers = covers if self.kind == VEHICLE else ()  # people ride and carry the others
         if self.movement is None:
             self.movement = Movement.begin(found, scene, covers) if found else None
         elif found:
@@ -213,7 +214,7 @@ class Tracker:
         tracks, strong = self._assign(tracks, strong, _overlap_cost(at_us, MIN_OVERLAP))
         tracks, _ = self._assign(tracks, weak, _overlap_cost(at_us, MIN_OVERLAP_WEAK))
         tracks, strong = self._assign(tracks, strong, _distance_cost(at_us, aspect))
-        covers = [e.box for e in found if e.score >= THRESHOLD and KIND_OF[e.label] != "vehicle"]
+        covers = [e.box for e in found if e.score >= THRESHOLD and KIND_OF[e.label] != VEHICLE]
         for track in self.tracks:
             track.judge_movement(at_us, scene, covers)
         unseen = {id(track) for track in tracks}

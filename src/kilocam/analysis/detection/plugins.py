@@ -12,12 +12,13 @@ from typing import Protocol
 
 import numpy as np
 
-from kilocam.analysis.detection.detector import KIND_OF, MIN_SCORE, Pixels, SsdliteDetector
+from kilocam.analysis.detection.detector import MIN_SCORE, Pixels, SsdliteDetector
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import BUILT_IN_RUNTIME, Model, ModelManifest
 from kilocam.core import Detection
 from kilocam.core.types.accelerators import Accelerator
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.object_classes import KIND_OF
 
 ENTRY_POINT_GROUP = "kilocam.detectors"
 

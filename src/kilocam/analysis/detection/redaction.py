@@ -13,7 +13,6 @@ from pathlib import Path
 import numpy as np
 
 from kilocam.analysis.detection.detector import (
-    KIND_OF,
     THRESHOLD,
     Pixels,
     SsdliteDetector,
@@ -22,12 +21,11 @@ from kilocam.analysis.detection.detector import (
 from kilocam.analysis.errors import format_error
 from kilocam.analysis.models.manifest import DETECTOR_MODEL, load_model
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.object_classes import BLURRED_KINDS, KIND_OF
 
 _log = logging.getLogger(__name__)
 _RETRY_S = 15.0
 """Seconds after a failure before the detector is tried again."""
-_PEOPLE, _VEHICLES = ("person",), ("vehicle", "cycle")
-_KINDS = {"people": _PEOPLE, "heads": _PEOPLE, "vehicles": _VEHICLES, "plates": _VEHICLES}
 _MARGIN = 0.15
 """Margin at each side, as a share of the box."""
 _QUARTERS = tuple(product((0.0, 0.5), repeat=2))
@@ -88,7 +86,7 @@ def _find_boxes(
                 continue  # a false alarm: a person that close would have a high score
             left, top, w, h = (share * side for side in each.box)
             for name in names:
-                if KIND_OF[each.label] in _KINDS[name]:
+                if KIND_OF[each.label] in BLURRED_KINDS[name]:
                     yield _redacted_box(name, (x + left, y + top, w, h), aspect)
 
 

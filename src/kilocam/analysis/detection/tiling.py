@@ -11,11 +11,12 @@ from dataclasses import replace
 import numpy as np
 
 from kilocam.analysis.detection.colours import Pixels
-from kilocam.analysis.detection.detector import KIND_OF, MAX_OVERLAP
+from kilocam.analysis.detection.detector import MAX_OVERLAP
 from kilocam.analysis.detection.motion_detection import MIN_CELLS, Mask
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box, intersection, iou
+from kilocam.core.types.object_classes import KIND_OF
 
 MIN_PICTURE_HEIGHT = 720
 """Smaller pictures gain too little from tiles for their cost (docs/design/analysis.md)."""

@@ -4,12 +4,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from kilocam.analysis.detection.detector import (
-    KIND_OF,
-    KINDS,
-    MIN_SCORE,
-    THRESHOLD,
-)
+from kilocam.analysis.detection.detector import MIN_SCORE, THRESHOLD
 from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Background, detect_motion
 from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.plugins import ObjectDetector
@@ -29,6 +24,7 @@ from kilocam.bench.quality.labels import LabelledObject, LabelledPicture, Labell
 from kilocam.bench.quality.result_table import Measure, MeasureSection
 from kilocam.core import CameraKey, Detection
 from kilocam.core.types.geometry import iou
+from kilocam.core.types.object_classes import KIND_OF, KINDS
 from kilocam.media import DecodedPicture
 
 _KEY_S = 2

@@ -8,9 +8,13 @@ from blake3 import blake3
 from kilocam.core.ids import CameraKey, EventSource, make_timed_id
 
 __all__ = [
-    "ANIMAL", "FAULT_LABELS", "SIGNAL_LABELS", "VEHICLE", "EventSource", "FaultLabel",
-    "FaultVerdict", "ReportedEvent",
-]  # fmt: skip
+    "FAULT_LABELS",
+    "SIGNAL_LABELS",
+    "EventSource",
+    "FaultLabel",
+    "FaultVerdict",
+    "ReportedEvent",
+]
 
 FaultLabel = Literal[
     "offline", "frozen", "black", "covered", "moved", "out_of_focus", "wrong_clock",
@@ -20,10 +24,6 @@ FAULT_LABELS: tuple[FaultLabel, ...] = get_args(FaultLabel)
 """Labels of the source `HEALTH`."""
 SIGNAL_LABELS = ("motion", "line", "input", "doorbell", "package")
 """Labels of the source `CAMERA` that Kilocam's own detectors do not have."""
-VEHICLE = "vehicle"
-"""The label of a camera that does not tell cars from trucks."""
-ANIMAL = "animal"
-"""The label of a camera that does not tell dogs from cats."""
 _CONTEXT = "kilocam 2026 reported event id"
 
 

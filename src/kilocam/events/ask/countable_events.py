@@ -6,12 +6,12 @@ from collections import defaultdict
 from collections.abc import Sequence
 from itertools import accumulate
 
-from kilocam.core.types.reported_events import ANIMAL, VEHICLE, EventSource
-from kilocam.events.search.query_parser import labels_of_class
+from kilocam.core.types.object_classes import CAMERA_GROUPS
+from kilocam.core.types.reported_events import EventSource
 from kilocam.events.types import Event
 
 _MARGIN_US = 5_000_000
-_CAMERA_LABELS = {label: group for group in (VEHICLE, ANIMAL) for label in labels_of_class(group)}
+_CAMERA_LABELS = {label: name for name, group in CAMERA_GROUPS.items() for label in group}
 _FAULT_WORDS = {
     "frozen": "frozen", "covered": "covered", "focus": "out_of_focus", "blurred": "out_of_focus",
 }  # fmt: skip

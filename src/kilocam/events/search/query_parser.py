@@ -13,7 +13,8 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, tzinfo
 
 from kilocam.core.names import NamedCamera
-from kilocam.core.types.reported_events import ANIMAL, VEHICLE
+from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT
+from kilocam.core.types.object_classes import CAMERA_GROUPS, OBJECT_GROUPS
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
 from kilocam.events.search.named_cameras import as_named, find_cameras, unquote_names
@@ -35,33 +36,7 @@ _MAX_TEXT_LENGTH = 500
 _SECONDARY_COLOUR_FACTOR = 0.75
 """Weight of a colour that is not the main one."""
 
-CLASS_GROUPS: dict[str, tuple[str, ...]] = {
-    "person": ("person",),
-    "vehicle": ("car", "truck", "bus", "train", "boat", "motorcycle"),
-    "car": ("car",),
-    "truck": ("truck",),
-    "bus": ("bus",),
-    "train": ("train",),
-    "boat": ("boat",),
-    "cycle": ("bicycle", "motorcycle"),
-    "bicycle": ("bicycle",),
-    "motorcycle": ("motorcycle",),
-    "animal": ("bird", "cat", "dog", "horse", "sheep", "cow", "bear"),
-    "bird": ("bird",),
-    "cat": ("cat",),
-    "dog": ("dog",),
-    "horse": ("horse",),
-    "sheep": ("sheep",),
-    "cow": ("cow",),
-    "bear": ("bear",),
-    "bag": ("backpack", "suitcase", "handbag"),
-    "backpack": ("backpack",),
-    "suitcase": ("suitcase",),
-    "handbag": ("handbag",),
-    "text": ("text",),
-    "speech": ("speech",),
-    "sound": ("sound",),
-}
+CLASS_GROUPS = {**OBJECT_GROUPS, TEXT: (TEXT,), SPEECH: (SPEECH,), SOUND: (SOUND,)}
 """Classes and groups that a question can name, with their labels."""
 CYCLIST = "cyclist"
 """Named like a class: bicycles that moved with a person on or beside them."""
@@ -84,9 +59,9 @@ _SYNONYMS = {
     "shouting": "speech", "sign": "text", "lettering": "text",
     "plate": "text", "written": "text", "reads": "text", "sounds": "sound", "noise": "sound",
 }  # fmt: skip
-TEXT_AND_AUDIO_CLASSES = frozenset({"speech", "text", "sound"})
+TEXT_AND_AUDIO_CLASSES = frozenset({SPEECH, TEXT, SOUND})
 """Classes of OCR text, transcripts and sounds."""
-OBJECT_CLASSES = tuple(name for name in CLASS_GROUPS if name not in TEXT_AND_AUDIO_CLASSES)
+OBJECT_CLASSES = tuple(OBJECT_GROUPS)
 """Classes and groups of objects; rules may name only these."""
 _SPELL_CHECKED = [
     word
@@ -257,7 +232,7 @@ def stored_labels(words: Iterable[str]) -> list[str]:
     A camera's own detection of a vehicle or an animal is among them if all of its kinds are.
     """
     labels = [label for word in words for label in labels_of_class(word)]
-    return labels + [each for each in (VEHICLE, ANIMAL) if set(CLASS_GROUPS[each]) <= set(labels)]
+    return labels + [name for name, group in CAMERA_GROUPS.items() if set(group) <= set(labels)]
 
 
 def explain_unknown_class(name: str) -> str:

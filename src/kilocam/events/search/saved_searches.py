@@ -12,6 +12,7 @@ from uuid import UUID
 
 from kilocam.core import Clock, SystemClock
 from kilocam.core.names import NamedCamera
+from kilocam.core.types.object_classes import CAMERA_GROUPS
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.database import Row, TenantDatabase, Transaction, delete_in_batches
 from kilocam.database.named_queries import load_queries
@@ -253,7 +254,7 @@ class SavedSearchStore:
             transaction, tenant, [(b["id"], b["start_us"]) for b in bicycles]
         )
         searched_count = await transaction.fetchval(
-            _SQL["look"], *batch, sorted(ridden), list(FAULT_LABELS)
+            _SQL["look"], *batch, sorted(ridden), list(FAULT_LABELS), dict(CAMERA_GROUPS)
         )
         return bool(searched_count == _BATCH)
 

@@ -57,7 +57,8 @@ where class = 'bicycle'
 -- number of events. Events that began over a day before the last search are not new. The time of the last
 -- search only changes when no events are left. $7 are the bicycles with a rider. Faults of cameras ($8)
 -- are found only by words. A parked thing must have moved since the search was saved; a site's copy
--- of a long event shows that only by its first and last box.
+-- of a long event shows that only by its first and last box. $9 has the groups that a camera's own
+-- labels stand for.
 with fresh as materialized (
   select id, start, changed, camera, class, still, text, document, zones from event
   where tenant = $1 and (changed, id) > ($2::bigint, $3::text::uuid)
@@ -69,7 +70,7 @@ with fresh as materialized (
   from fresh f join saved_search s on s.tenant = $1 and f.changed >= s.since
     and (s.cameras = '{}' or f.camera = any(s.cameras)) and (s.zones = '{}' or f.zones && s.zones)
     and (s.labels = '{}' or f.class = any(s.labels)
-      or f.class = 'vehicle' and s.labels @> '{car,truck,bus}'
+      or $9::jsonb ? f.class and ($9 -> f.class) <@ to_jsonb(s.labels)
       or f.class = 'bicycle' and 'cyclist' = any(s.labels) and f.id = any($7::text[]::uuid[]))
     and (s.words = '' and f.class <> all($8::text[])
       or s.words <> '' and f.document @@ websearch_to_tsquery('english', s.words))

@@ -4,12 +4,19 @@ import asyncio
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import NOW_US, make_contribution, make_result
+from bench.harness.sample_windows import GATE, NOW_US, T0, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.core import CameraKey
+from kilocam.core.types.reported_events import EventSource, ReportedEvent
 from kilocam.database.named_queries import load_queries
-from kilocam.events import EventsNotFound, InvalidEventRequest, SavedSearchStore, create_partitions
+from kilocam.events import (
+    EventsNotFound,
+    InvalidEventRequest,
+    ReportedEventStore,
+    SavedSearchStore,
+    create_partitions,
+)
 from kilocam.events.search import saved_searches as searches_room
 from kilocam.outputs.sources import AlertSource
 
@@ -140,3 +147,14 @@ async def test_unmatched_word_does_not_match_every_event(
     sign = replace(make_contribution(2, 2, label="text"), text="Übung")
     await env.windows.write(make_result(2, sign))
     assert await told(searches) == [("Übung at gate", "text")]
+
+
+async def test_label_of_a_camera_alerts_its_group_and_no_single_class(env: EventsFixture) -> None:
+    searches = searches_of(env)
+    for word in ("animal", "dog", "vehicle", "car"):
+        await searches.save("default", word, word)
+    await ReportedEventStore(env.database).save([
+        ReportedEvent(key=GATE, source=EventSource.CAMERA, label=label, start_us=T0, end_us=T0)
+        for label in ("animal", "vehicle")
+    ])  # fmt: skip
+    assert sorted(await told(searches)) == [("animal", "animal"), ("vehicle", "vehicle")]

@@ -13,8 +13,8 @@ from kilocam.analysis.canary.verdict import (
     compare_detections,
     decide_trial,
 )
-from kilocam.analysis.detection.detector import KIND_OF
 from kilocam.core import Detection
+from kilocam.core.types.object_classes import KIND_OF
 
 LEAST_US = 1000
 LIMITS = CanaryLimits(promoting_us=LEAST_US)

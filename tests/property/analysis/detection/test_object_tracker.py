@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.analysis.detection.detector import KIND_OF
 from kilocam.analysis.detection.object_tracker import MAX_TRACKS, Tracker
 from kilocam.core import CameraKey, Detection
+from kilocam.core.types.object_classes import KIND_OF
 
 KEY = CameraKey("default", "gate")
 _unit = st.floats(0, 0.9)

@@ -1,0 +1,70 @@
+"""The one table of the classes of objects, and of their groups.
+
+A *kind* holds the labels that a detector confuses, so an object's label may change within its kind.
+Duplicate boxes and tracks go by kind. A *group* is what users name. Each kind is a group, and a
+label may be in further groups: a motorcycle is a vehicle, but is never the same object as a car.
+"""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+VEHICLE = "vehicle"
+"""Also the label of a camera that does not tell cars from trucks."""
+ANIMAL = "animal"
+"""Also the label of a camera that does not tell dogs from cats."""
+
+
+class _ObjectClass(NamedTuple):
+    label: str
+    kind: str
+    further_groups: tuple[str, ...] = ()
+
+
+_CLASSES = (
+    _ObjectClass("person", "person"),
+    _ObjectClass("car", VEHICLE),
+    _ObjectClass("truck", VEHICLE),
+    _ObjectClass("bus", VEHICLE),
+    _ObjectClass("train", VEHICLE),
+    _ObjectClass("boat", VEHICLE),
+    _ObjectClass("bicycle", "cycle"),
+    _ObjectClass("motorcycle", "cycle", further_groups=(VEHICLE,)),
+    _ObjectClass("bird", ANIMAL),
+    _ObjectClass("cat", ANIMAL),
+    _ObjectClass("dog", ANIMAL),
+    _ObjectClass("horse", ANIMAL),
+    _ObjectClass("sheep", ANIMAL),
+    _ObjectClass("cow", ANIMAL),
+    _ObjectClass("bear", ANIMAL),
+    _ObjectClass("backpack", "bag"),
+    _ObjectClass("suitcase", "bag"),
+    _ObjectClass("handbag", "bag"),
+)
+THING_KINDS = frozenset({VEHICLE, "cycle", "bag"})
+"""These count only once they move. People and animals count without moving."""
+BLURRED_KINDS: Mapping[str, tuple[str, ...]] = {
+    "heads": ("person",),
+    "people": ("person",),
+    "plates": (VEHICLE, "cycle"),
+    "vehicles": (VEHICLE, "cycle"),
+}
+"""By what a blur hides. It takes bicycles too, because a motorcycle may be detected as one."""
+
+KIND_OF: Mapping[str, str] = {each.label: each.kind for each in _CLASSES}
+"""The labels that Kilocam reports; a detector's other labels are ignored."""
+KINDS: Mapping[str, tuple[str, ...]] = {
+    kind: tuple(label for label in KIND_OF if KIND_OF[label] == kind) for kind in KIND_OF.values()
+}
+"""The labels of each kind."""
+OBJECT_GROUPS: Mapping[str, tuple[str, ...]] = {
+    name: tuple(
+        each.label for each in _CLASSES if name in (each.label, each.kind, *each.further_groups)
+    )
+    for kind, labels in KINDS.items()
+    for name in (kind, *labels)
+}
+"""The groups and single classes that users can name, with their labels."""
+CAMERA_GROUPS: Mapping[str, tuple[str, ...]] = {
+    name: OBJECT_GROUPS[name] for name in (VEHICLE, ANIMAL)
+}
+"""Labels of a camera's own detections. Each is wanted where all labels of its group are."""
