@@ -25,7 +25,12 @@ export function SettingsPage({ part }: { part: string }) {
   const shown = parts.find(({ id }) => id === part) ?? parts[0]!;
   return (
     <section class="column">
-      <h1>{t("Settings")}</h1>
+      <div class="bar">
+        <h1 class="spread">{t("Settings")}</h1>
+        <span class="dim" data-testid="version">
+          Kilocam {session.version}
+        </span>
+      </div>
       <nav class="tabs" aria-label={t("Settings")}>
         {parts.map(({ id, title }) => (
           <a key={id} href={`#/settings/${id}`} aria-current={id === shown.id && "page"}>
