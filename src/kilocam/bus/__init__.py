@@ -5,7 +5,12 @@ Never does: carry media (messages refer to it), interpret the content of message
 Start reading at: `bus.py`, then `connection.py`.
 """
 
-from kilocam.bus.bus import Bus
+from kilocam.core.imports import deferred_import
+
+# The client library needs aiohttp only for ws:// addresses; it would cost every process 0.1 s.
+with deferred_import("aiohttp"):
+    from kilocam.bus.bus import Bus
+
 from kilocam.bus.connection import BusTarget
 from kilocam.bus.dead_letters import DeadLetter, DeadLetterQueue
 from kilocam.bus.errors import (

@@ -1,15 +1,13 @@
 """Checks settings before `kilocam up` starts any process.
 
 A child that cannot start with its settings would be restarted for ever, and the user would not see
-why.
+why. Packages are imported only for settings that need them, because recording waits for this check.
 """
 
 from kilocam.cli.startup import check_cameras
 from kilocam.core import ConfigError
 from kilocam.core.settings import Settings
 from kilocam.database import check_url
-from kilocam.events import TEXT_AND_AUDIO_CLASSES, enabled_labels, explain_unknown_class
-from kilocam.outputs import check_outputs
 
 
 def check_settings(settings: Settings) -> None:
@@ -19,9 +17,19 @@ def check_settings(settings: Settings) -> None:
         ConfigError: names the first setting that is not valid.
     """
     check_cameras(settings)
-    check_outputs(settings.stream)
+    if settings.stream:
+        from kilocam.outputs import check_outputs
+
+        check_outputs(settings.stream)
     if settings.database.url:
         check_url(settings.database.url)
+    if settings.analysis.classes or settings.edge.footage:
+        _check_classes(settings)
+
+
+def _check_classes(settings: Settings) -> None:
+    from kilocam.events import TEXT_AND_AUDIO_CLASSES, enabled_labels, explain_unknown_class
+
     enabled_labels(settings.analysis.classes)
     for each in settings.edge.footage:
         if each not in TEXT_AND_AUDIO_CLASSES and (why := explain_unknown_class(each)):

@@ -340,9 +340,13 @@ def _role(name: str, role: str, config: dict[str, object]) -> RoleChild:
 
 
 def _analyst(name: str, config: dict[str, object]) -> RoleChild:
-    """The analyst has a lower priority than recording, and its workers an even lower one."""
+    """The analyst has a lower priority than recording, and its workers an even lower one.
+
+    No stage waits while it loads its models.
+    """
     workers = min(_MAX_ANALYSIS_WORKERS, len(os.sched_getaffinity(0)))
-    return replace(_role(name, "analyst", {**config, "workers": workers}), nice=_ANALYST_NICE)
+    child = _role(name, "analyst", {**config, "workers": workers})
+    return replace(child, limits=ChildTimeouts(), nice=_ANALYST_NICE)
 
 
 def _onvif(installation: Installation, config: dict[str, object]) -> RoleChild:

@@ -2,6 +2,9 @@
 
 import gc
 import importlib
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from types import ModuleType
 
 
@@ -17,3 +20,27 @@ def import_program(name: str) -> ModuleType:
     finally:
         gc.freeze()
         gc.enable()
+
+
+class _DeferredModule(ModuleType):
+    """Imports the real module when one of its attributes is needed."""
+
+    def __getattr__(self, attribute: str) -> object:
+        if sys.modules.get(self.__name__) is self:
+            del sys.modules[self.__name__]
+        return getattr(importlib.import_module(self.__name__), attribute)
+
+
+@contextmanager
+def deferred_import(name: str) -> Iterator[None]:
+    """Code that imports this package inside the block loads it only when it uses it.
+
+    With `importlib.util.LazyLoader` the import statement itself would load it in Python 3.11.
+    """
+    deferred = _DeferredModule(name)
+    sys.modules.setdefault(name, deferred)
+    try:
+        yield
+    finally:
+        if sys.modules.get(name) is deferred:
+            del sys.modules[name]

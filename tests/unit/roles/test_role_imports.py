@@ -16,7 +16,21 @@ def test_recorder_imports_neither_api_nor_decoder() -> None:
     loaded = loaded_by("recorder")
     assert "kilocam.ingest" in loaded
     unneeded = {"fastapi", "av", "numpy", "onnxruntime", "kilocam.api", "kilocam.playback"}
-    assert not loaded & unneeded
+    assert not loaded & {*unneeded, "aiohttp"}
+
+
+def test_bus_loads_aiohttp_when_it_needs_websockets() -> None:
+    script = """
+import asyncio, sys, kilocam.bus
+from nats.aio.transport import WebSocketTransport
+async def main():
+    assert "aiohttp" not in sys.modules
+    session = WebSocketTransport()._client
+    assert isinstance(session, sys.modules["aiohttp"].ClientSession)
+    await session.close()
+asyncio.run(main())
+"""
+    assert subprocess.run([sys.executable, "-c", script], timeout=60, check=False).returncode == 0
 
 
 def test_api_imports_the_llm_client_only_when_needed() -> None:
