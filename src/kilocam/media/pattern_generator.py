@@ -149,8 +149,9 @@ def read_frame_number(picture: PictureArray) -> int | None:
 
     The picture may have been encoded and scaled, but not cropped or rotated.
     """
-    grey = picture.mean(axis=2) if picture.ndim == 3 else picture.astype(np.float64)
-    band = grey.shape[0] / _BAND
+    band = picture.shape[0] / _BAND
+    top = picture[: round(band) + 1]
+    grey = top.mean(axis=2) if top.ndim == 3 else top.astype(np.float64)
     # Use only the inner half of each cell, because encoding and scaling blur its edges.
     upper = grey[round(band * 0.125) : max(round(band * 0.375), 1)]
     lower = grey[round(band * 0.625) : max(round(band * 0.875), 1)]
