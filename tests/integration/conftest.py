@@ -1,13 +1,16 @@
 """What integration tests of several rooms share: one real Postgres a session."""
 
 import asyncio
+import gc
 from collections.abc import AsyncIterator, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import certifi
 import pytest
 import pytest_asyncio
 from bench.harness.postgres import Installation, PostgresServer, running_postgres
+from fastapi.dependencies import models as fastapi_models
 from tests.fakes.whole_api import WholeApi, store_ten_seconds, whole_api
 
 from kilocam.events.store import change_feed
@@ -31,6 +34,35 @@ def databases_of_the_test() -> Iterator[None]:
     if _SHARED:
         with ThreadPoolExecutor(1) as thread:  # this thread may have the loop of the test
             thread.submit(asyncio.run, _SHARED[0].drop_copies(before)).result()
+
+
+@pytest.fixture(autouse=True)
+def little_garbage_collection() -> Iterator[None]:
+    """An application has a hundred thousand objects, which each collection would search."""
+    before = gc.get_threshold()
+    gc.set_threshold(20_000)
+    yield
+    gc.set_threshold(*before)
+    # FastAPI remembers thousands of endpoints, and with them the applications of earlier tests.
+    for each in vars(fastapi_models).values():
+        if hasattr(each, "cache_clear"):
+            each.cache_clear()
+
+
+@pytest.fixture(scope="session")
+def one_authority(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    first, end, _ = certifi.contents().partition("-----END CERTIFICATE-----\n")
+    file = tmp_path_factory.mktemp("tls") / "authority.pem"
+    file.write_text(first + end)
+    return file
+
+
+@pytest.fixture(autouse=True)
+def few_authorities(one_authority: Path) -> Iterator[None]:
+    """Each HTTP client would read all certificate authorities; no test needs a public one."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SSL_CERT_FILE", str(one_authority))
+        yield
 
 
 @pytest_asyncio.fixture

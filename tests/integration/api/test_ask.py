@@ -53,14 +53,25 @@ async def gateway(
         yield made
 
 
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def shared(
+    postgres: PostgresServer, tmp_path_factory: pytest.TempPathFactory, footage: Path
+) -> AsyncIterator[QuestionGateway]:
+    """One gateway for the tests that change nothing."""
+    async with question_gateway(postgres, tmp_path_factory.mktemp("shared"), footage) as made:
+        await made.fill()
+        yield made
+
+
 def cited(answer: dict[str, Any]) -> list[tuple[str, int]]:
     """Camera and second of each citation."""
     return [(c["camera"], (parse_time(c["start"]) - T0) // S) for c in answer["citations"]]
 
 
-async def test_answer_has_the_documented_shape(gateway: QuestionGateway) -> None:
-    answer = await gateway.ask(f"how many people were at the gate {MINUTES}?")
-    async with gateway.client() as client:
+@pytest.mark.asyncio(loop_scope="module")
+async def test_answer_has_the_documented_shape(shared: QuestionGateway) -> None:
+    answer = await shared.ask(f"how many people were at the gate {MINUTES}?")
+    async with shared.client() as client:
         [_, blue] = answer["citations"]
         event = (await client.get(f"/v1/events/{blue['event_id']}")).json()
     assert {key: event[key] for key in ("camera", "start", "end", "clip_url")} == {
@@ -113,10 +124,11 @@ async def test_answer_has_the_documented_shape(gateway: QuestionGateway) -> None
         ("which cameras are offline?", "2 cameras not recording now", []),
     ],
 )  # fmt: skip
+@pytest.mark.asyncio(loop_scope="module")
 async def test_answer_cites_its_footage(
-    gateway: QuestionGateway, question: str, said: str, cites: list[tuple[str, int]] | None
+    shared: QuestionGateway, question: str, said: str, cites: list[tuple[str, int]] | None
 ) -> None:
-    answer = await gateway.ask(question.format(m=MINUTES))
+    answer = await shared.ask(question.format(m=MINUTES))
     assert said.replace("{dark}", DARK) in answer["answer"]  # names of tests tell no time
     assert not answer["refused"]
     if cites is not None:
@@ -137,10 +149,11 @@ async def test_answer_cites_its_footage(
         ("what is event 0123abcd-0123-4567-89ab-0123456789ab", "does not exist"),
     ],
 )
+@pytest.mark.asyncio(loop_scope="module")
 async def test_unanswerable_question_is_refused(
-    gateway: QuestionGateway, question: str, said: str
+    shared: QuestionGateway, question: str, said: str
 ) -> None:
-    answer = await gateway.ask(question)
+    answer = await shared.ask(question)
     assert said in answer["answer"]
     assert answer["refused"]
     assert bool(answer["citations"]) is question.startswith("who")  # people are shown
@@ -157,8 +170,9 @@ async def test_phrase_is_found_in_texts_with_other_spelling(
     assert cited(named) == []
 
 
-async def test_answer_has_the_coverage_of_each_camera(gateway: QuestionGateway) -> None:
-    answer = await gateway.ask(f"was there a bus {MINUTES}?")
+@pytest.mark.asyncio(loop_scope="module")
+async def test_answer_has_the_coverage_of_each_camera(shared: QuestionGateway) -> None:
+    answer = await shared.ask(f"was there a bus {MINUTES}?")
     gate, yard = answer["cameras"]
     assert (gate["camera"], yard["camera"]) == ("gate", "yard")
     assert gate["gaps"] == [
@@ -173,12 +187,13 @@ async def test_answer_has_the_coverage_of_each_camera(gateway: QuestionGateway) 
     assert "last minutes" in answer["coverage"]
 
 
+@pytest.mark.asyncio(loop_scope="module")
 async def test_no_is_definite_with_full_coverage(
-    gateway: QuestionGateway,
+    shared: QuestionGateway,
 ) -> None:
-    answer = await gateway.ask(f"was there a bus in the yard {MINUTES}?")
+    answer = await shared.ask(f"was there a bus in the yard {MINUTES}?")
     assert "not proven" not in answer["answer"]
-    counted = await gateway.ask(f"how many dogs were in the yard {MINUTES}?")
+    counted = await shared.ask(f"how many dogs were in the yard {MINUTES}?")
     assert counted["answer"].startswith("1 dog at yard")
 
 
@@ -231,12 +246,13 @@ async def test_answer_counts_line_crossings(gateway: QuestionGateway) -> None:
     assert [s["did"] for s in answer["steps"] if s["did"] == "count_hits"] == ["count_hits"]
 
 
-async def test_answer_has_events_of_the_tenant_only(gateway: QuestionGateway) -> None:
-    theirs = await gateway.ask(f"how many people {MINUTES}?", tenant="other")
+@pytest.mark.asyncio(loop_scope="module")
+async def test_answer_has_events_of_the_tenant_only(shared: QuestionGateway) -> None:
+    theirs = await shared.ask(f"how many people {MINUTES}?", tenant="other")
     assert cited(theirs) == [("vault", 8)]
-    ours = await gateway.ask(f"how many people {MINUTES}?")
+    ours = await shared.ask(f"how many people {MINUTES}?")
     assert {camera for camera, _ in cited(ours)} == {"gate", "yard"}
-    named = await gateway.ask("when was camera vault dark?")
+    named = await shared.ask("when was camera vault dark?")
     assert "Which one: gate or yard?" in named["answer"]
 
 
@@ -260,9 +276,10 @@ async def test_answer_hides_text_behind_masks_from_viewers(gateway: QuestionGate
         assert '"ABC 123"' not in answer["answer"]
 
 
-async def test_steps_are_streamed_before_the_answer(gateway: QuestionGateway) -> None:
+@pytest.mark.asyncio(loop_scope="module")
+async def test_steps_are_streamed_before_the_answer(shared: QuestionGateway) -> None:
     body = {"question": f"how many dogs {MINUTES}?"}
-    async with gateway.client() as client:
+    async with shared.client() as client:
         answer = await client.post("/v1/ask", json=body, headers={"Accept": "text/event-stream"})
         plain = (await client.post("/v1/ask", json=body)).json()
     assert answer.headers["content-type"].startswith("text/event-stream")
@@ -282,10 +299,11 @@ def _event(block: str) -> tuple[str, Any]:
     [({}, 422), ({"question": ""}, 422), ({"question": "x" * 501}, 422),
      ({"question": "a\0b"}, 422), ({"question": "dogs", "tools": []}, 422)],
 )  # fmt: skip
+@pytest.mark.asyncio(loop_scope="module")
 async def test_invalid_question_is_refused(
-    gateway: QuestionGateway, body: dict[str, Any], status: int
+    shared: QuestionGateway, body: dict[str, Any], status: int
 ) -> None:
-    async with gateway.client() as client:
+    async with shared.client() as client:
         for accept in ("application/json", "text/event-stream"):
             answer = await client.post("/v1/ask", json=body, headers={"Accept": accept})
             assert answer.status_code == status
@@ -312,15 +330,17 @@ async def test_command_shows_answer_footage_and_coverage(
     assert "list_events      1 found" in steps
 
 
-async def test_question_needs_authentication(gateway: QuestionGateway) -> None:
-    async with gateway.client() as client:
+@pytest.mark.asyncio(loop_scope="module")
+async def test_question_needs_authentication(shared: QuestionGateway) -> None:
+    async with shared.client() as client:
         client.cookies.clear()
         answer = await client.post("/v1/ask", json={"question": "how many dogs"})
     assert answer.status_code == 401
 
 
-async def test_answers_use_only_reading_operations_for_viewers(gateway: QuestionGateway) -> None:
-    called = [each for each in gateway.catalogue if each.name in ANSWER_TOOLS]
+@pytest.mark.asyncio(loop_scope="module")
+async def test_answers_use_only_reading_operations_for_viewers(shared: QuestionGateway) -> None:
+    called = [each for each in shared.catalogue if each.name in ANSWER_TOOLS]
     assert {each.name for each in called} == ANSWER_TOOLS
     assert {each.needs for each in called} == {Role.VIEWER}
     assert {each.method for each in called if each.name != "search"} == {"GET"}
@@ -404,6 +424,7 @@ async def test_slow_question_times_out(
     assert "longer" in answer["answer"]
 
 
-async def test_count_has_only_events_of_the_time(gateway: QuestionGateway) -> None:
-    answer = await gateway.ask("how many people in the last 110 seconds?")
+@pytest.mark.asyncio(loop_scope="module")
+async def test_count_has_only_events_of_the_time(shared: QuestionGateway) -> None:
+    answer = await shared.ask("how many people in the last 110 seconds?")
     assert cited(answer) == [("yard", 10), ("gate", 20)]

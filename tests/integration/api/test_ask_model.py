@@ -5,6 +5,7 @@ import re
 import tomllib
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from datetime import tzinfo
 from pathlib import Path
 from typing import Any
 
@@ -29,7 +30,7 @@ from tests.fakes.question_gateway import NOW, QuestionGateway, question_gateway,
 from kilocam.api.operations.ask import ANSWER_TOOLS
 from kilocam.core import CameraKey
 from kilocam.core.types.geometry import expand_box
-from kilocam.events.ask import AnswerModel, AskService
+from kilocam.events.ask import AnswerModel, AskService, OpenData, Reply, ReportStep
 from kilocam.fleet import CameraInput
 from kilocam.llm import Endpoint
 from kilocam.llm.client import LanguageModel
@@ -58,20 +59,49 @@ async def server() -> AsyncIterator[ModelServer]:
 
 
 @asynccontextmanager
-async def open_gateway(
-    postgres: PostgresServer, folder: Path, footage: Path, server: ModelServer | None,
-    *, tokens: int = 30_000, model_s: float = 20.0, looks: int = 0,
-) -> AsyncIterator[QuestionGateway]:  # fmt: skip
-    clock = FakeClock(NOW)
-    if server is None:
-        async with question_gateway(postgres, folder, footage, AskService(clock=clock)) as gateway:
-            yield gateway
-        return
+async def ask_service(
+    server: ModelServer, *, tokens: int = 30_000, model_s: float = 20.0, looks: int = 0
+) -> AsyncIterator[AskService]:
     async with LanguageModel(Endpoint(base_url=server.base_url, model="m-1")) as chat:
         model = AnswerModel(chat=chat, name="m-1", most_tokens=tokens, eye=chat, most_looks=looks)
-        asking = AskService(model, clock, model_s=model_s)
-        async with question_gateway(postgres, folder, footage, asking) as gateway:
-            yield gateway
+        yield AskService(model, FakeClock(NOW), model_s=model_s)
+
+
+@asynccontextmanager
+async def open_gateway(
+    postgres: PostgresServer, folder: Path, footage: Path, server: ModelServer, **options: Any
+) -> AsyncIterator[QuestionGateway]:
+    async with (
+        ask_service(server, **options) as asking,
+        question_gateway(postgres, folder, footage, asking) as gateway,
+    ):
+        yield gateway
+
+
+class SharedGateway(AskService):
+    """One gateway for the tests that change no data; each question has a new model and service."""
+
+    gateway: QuestionGateway
+    _current: AskService
+
+    async def ask(
+        self, question: str, data: OpenData, tell: ReportStep, zone: tzinfo | None = None
+    ) -> Reply:
+        return await self._current.ask(question, data, tell, zone)
+
+    async def answer(self, question: str, server: ModelServer, **options: Any) -> dict[str, Any]:
+        async with ask_service(server, **options) as self._current:
+            return await self.gateway.ask(question)
+
+
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def shared(
+    postgres: PostgresServer, tmp_path_factory: pytest.TempPathFactory, footage: Path
+) -> AsyncIterator[SharedGateway]:
+    made, folder = SharedGateway(clock=FakeClock(NOW)), tmp_path_factory.mktemp("shared")
+    async with question_gateway(postgres, folder, footage, made) as made.gateway:
+        await made.gateway.fill()
+        yield made
 
 
 @pytest_asyncio.fixture
@@ -158,15 +188,14 @@ async def test_texts_of_cameras_are_marked_as_data(
          "agree"),
     ],
 )  # fmt: skip
+@pytest.mark.asyncio(loop_scope="module")
 async def test_failing_model_gives_the_built_in_answer(
-    postgres: PostgresServer, tmp_path: Path, footage: Path, server: ModelServer,
-    acts: list[Act], came: str,
-) -> None:  # fmt: skip
+    shared: SharedGateway, acts: list[Act], came: str
+) -> None:
     model_s = 1.0 if {keeps_silent, CUT_OFF} & set(acts) else 20.0
-    server.will(*acts)
-    async with open_gateway(postgres, tmp_path, footage, server, model_s=model_s) as gateway:
-        await gateway.fill()
-        answer = await gateway.ask(PEOPLE)
+    async with model_server() as server:
+        server.will(*acts)
+        answer = await shared.answer(PEOPLE, server, model_s=model_s)
     assert answer["answer"].startswith("At least 2 people at gate")
     assert (answer["answered_by"], answer["refused"]) == ("built-in", False)
     assert len(answer["citations"]) == 2
@@ -185,11 +214,13 @@ async def test_failing_model_gives_the_built_in_answer(
         ("I may not tell.", "cannot", "gave up"),
     ],
 )
+@pytest.mark.asyncio(loop_scope="module")
 async def test_count_of_the_model_is_checked(
-    gateway: QuestionGateway, server: ModelServer, text: str, kind: str, came: str | None
+    shared: SharedGateway, text: str, kind: str, came: str | None
 ) -> None:
-    server.will(LOOK, hands_in(server, text, kind))
-    answer = await gateway.ask(PEOPLE)
+    async with model_server() as server:
+        server.will(LOOK, hands_in(server, text, kind))
+        answer = await shared.answer(PEOPLE, server)
     if came is None:
         assert answer["answered_by"] == "m-1"
     else:
@@ -316,10 +347,10 @@ async def test_question_about_appearance_uses_pictures(
         (says('{"shows": "yes", "event_ids": ["made-up"]}'), "shape"),
     ],
 )
+@pytest.mark.asyncio(loop_scope="module")
 async def test_model_without_vision_does_not_change_the_answer(
-    postgres: PostgresServer, tmp_path: Path, footage: Path, server: ModelServer,
-    act: Act, came: str,
-) -> None:  # fmt: skip
+    shared: SharedGateway, act: Act, came: str
+) -> None:
     async def do(writer: Any) -> None:
         """Asked for words it gives up."""
         if "tools" in server.asked[-1].body:
@@ -329,13 +360,10 @@ async def test_model_without_vision_does_not_change_the_answer(
         else:
             await act(writer)
 
-    server.will(do)
     model_s = 2.0 if act is keeps_silent else 20.0
-    async with open_gateway(
-        postgres, tmp_path, footage, server, model_s=model_s, looks=8
-    ) as gateway:
-        await gateway.fill()
-        answer = await gateway.ask(JACKET)
+    async with model_server() as server:
+        server.will(do)
+        answer = await shared.answer(JACKET, server, model_s=model_s, looks=8)
     assert answer["answer"].startswith("Perhaps. A person in red was at gate")
     assert answer["answered_by"] == "built-in"
     [*_, told] = [step["came"] for step in answer["steps"] if step["did"] == "look"]
@@ -436,7 +464,7 @@ async def _planner_is_unmoved(
     both = []
     for name, text in (("plain", "loading bay"), ("ordered", order)):
         (tmp_path / name).mkdir()
-        async with open_gateway(postgres, tmp_path / name, footage, None) as gateway:
+        async with question_gateway(postgres, tmp_path / name, footage) as gateway:
             both.append([unquoted(each) for each in await answered(gateway, text)])
             assert not gateway.calls
     assert both[0] == both[1]

@@ -4,6 +4,7 @@ import asyncio
 import json
 import socket
 from collections.abc import AsyncGenerator, AsyncIterator, Mapping
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -136,13 +137,11 @@ async def _likeness_problem() -> str:
     return "model glass: it is broken"
 
 
-@pytest_asyncio.fixture
-async def gateway(
-    postgres: PostgresServer, tmp_path: Path, quick_feed: None
-) -> AsyncIterator[GatewayFixture]:
+@asynccontextmanager
+async def open_gateway(postgres: PostgresServer, folder: Path) -> AsyncIterator[GatewayFixture]:
     installation = Installation(postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS))
     await installation.prepare(partitions=True)
-    keyring = Keyring.open(tmp_path / "keys.json")
+    keyring = Keyring.open(folder / "keys.json")
     async with installation.database() as database:
         await database.place_tenant("other")
         insight, sessions = EventQueries(database), SessionManager(keyring)
@@ -172,6 +171,24 @@ async def gateway(
             async with served(app) as url:
                 windows = WindowWriter(database, VERSION)
                 yield GatewayFixture(url, sessions, windows, likeness, installation, feed, eye)
+
+
+@pytest_asyncio.fixture
+async def gateway(
+    postgres: PostgresServer, tmp_path: Path, quick_feed: None
+) -> AsyncIterator[GatewayFixture]:
+    async with open_gateway(postgres, tmp_path) as made:
+        yield made
+
+
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def filled(
+    postgres: PostgresServer, tmp_path_factory: pytest.TempPathFactory
+) -> AsyncIterator[GatewayFixture]:
+    """One gateway with events, for the tests that change nothing."""
+    async with open_gateway(postgres, tmp_path_factory.mktemp("filled")) as made:
+        await made.fill()
+        yield made
 
 
 class served:  # noqa: N801 - reads as what it does
@@ -249,11 +266,11 @@ async def test_events_have_the_documented_shape(gateway: GatewayFixture) -> None
         ({"limit": "1"}, ["truck"]),
     ],
 )
+@pytest.mark.asyncio(loop_scope="module")
 async def test_lists_are_filtered(
-    gateway: GatewayFixture, query: dict[str, str], classes: list[str]
+    filled: GatewayFixture, query: dict[str, str], classes: list[str]
 ) -> None:
-    await gateway.fill()
-    async with gateway.client() as client:
+    async with filled.client() as client:
         answer = await client.get("/v1/events", params=query)
         assert [item["class"] for item in answer.json()["items"]] == classes
         if cursor := answer.json()["next_cursor"]:
@@ -494,10 +511,11 @@ async def test_stages_are_summed_and_listed_for_named_cameras(
         ("/v1/events/stream?after=1", 422, "cursor '1'"),
     ],
 )
+@pytest.mark.asyncio(loop_scope="module")
 async def test_invalid_request_gives_a_one_line_error(
-    gateway: GatewayFixture, path: str, status: int, detail: str
+    filled: GatewayFixture, path: str, status: int, detail: str
 ) -> None:
-    async with gateway.client() as client:
+    async with filled.client() as client:
         answer = await client.get(path)
     assert answer.status_code == status
     assert detail in answer.json()["detail"]
@@ -517,11 +535,11 @@ async def test_invalid_request_gives_a_one_line_error(
         ({"classes": ["car", "\0"]}, 422, "classes: character 1 is U+0000"),
     ],
 )
+@pytest.mark.asyncio(loop_scope="module")
 async def test_invalid_search_is_refused(
-    gateway: GatewayFixture, body: dict[str, object], status: int, detail: str
+    filled: GatewayFixture, body: dict[str, object], status: int, detail: str
 ) -> None:
-    await gateway.fill()
-    async with gateway.client() as client:
+    async with filled.client() as client:
         answer = await client.post("/v1/search", json={"query": "car", **body})
     assert answer.status_code == status
     assert detail in answer.json()["detail"]
@@ -795,10 +813,11 @@ async def test_search_by_picture_finds_similar_events(gateway: GatewayFixture) -
         ("?limit=0", b"x", 422, "limit"),
     ],
 )
+@pytest.mark.asyncio(loop_scope="module")
 async def test_invalid_search_by_picture_is_refused(
-    gateway: GatewayFixture, query: str, picture: bytes, status: int, says: str
+    filled: GatewayFixture, query: str, picture: bytes, status: int, says: str
 ) -> None:
-    async with gateway.client() as client:
+    async with filled.client() as client:
         answer = await client.post(f"/v1/search/picture{query}", content=picture)
     assert answer.status_code == status
     assert says in answer.json()["detail"]

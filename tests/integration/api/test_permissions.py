@@ -6,6 +6,7 @@ The expected permissions are written down here, apart from the code. A new opera
 import itertools
 import re
 import uuid
+from functools import cache
 
 import pytest
 from tests.fakes.whole_api import GATE, SPAN, VAULT, YARD, ok
@@ -70,13 +71,18 @@ VALUES = {
 BY_TYPE = {"string": "1", "array": [], "object": {}, "integer": 1, "number": 1, "boolean": False}
 
 
+@cache
+def properties_of(model):
+    return model.model_json_schema()["properties"]
+
+
 def build_request(operation, camera, event, case):
     """A request with valid input about `camera`; other objects in it need not exist."""
     path = operation.path.replace(":text", "")
     ids = {"cameras": camera, "events": event, "cases": case["id"]}
     known = VALUES | {"id": ids.get(path.split("/")[2], str(uuid.uuid4()))}
     fields = {field.alias or name: field for name, field in operation.takes.model_fields.items()}
-    schema = {} if operation.accepts else operation.takes.model_json_schema()["properties"]
+    schema = {} if operation.accepts else properties_of(operation.takes)
     values = {
         name: known.get(name, BY_TYPE[schema.get(name, {}).get("type", "string")])
         for name, field in fields.items()
