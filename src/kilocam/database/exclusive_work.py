@@ -41,6 +41,25 @@ async def run_exclusively(
             await retry.wait(error)
 
 
+class ExclusiveLock:
+    """For work that runs on each machine, and has steps that only one of them may do."""
+
+    def __init__(self, url: str, secrets: DatabaseSecrets, name: str) -> None:
+        self._url, self._secrets, self._name = url, secrets, name
+        self.is_held = False
+
+    async def run(self) -> None:
+        """Take the lock when it is free, and keep it until cancelled."""
+        await run_exclusively(self._url, self._secrets, self._name, self._keep)
+
+    async def _keep(self) -> None:
+        self.is_held = True
+        try:
+            await asyncio.Event().wait()
+        finally:
+            self.is_held = False
+
+
 async def _hold(
     url: str,
     key: int,

@@ -9,13 +9,14 @@ from typing import Protocol
 
 from kilocam.core import CameraKey
 from kilocam.core.types.footage import NOT_STORED
+from kilocam.core.types.reported_status import OFFLINE_AFTER_US, offline_reason
 from kilocam.events import EventQueries
 from kilocam.fleet import DEFAULT_TENANT, Fleet
 from kilocam.notifications.rules import FaultKind, Occurrence
 
 _ANALYSED_US = 120_000_000
 _PATIENCE_US = {
-    "offline": 30_000_000,
+    "offline": OFFLINE_AFTER_US,
     "disk": 30_000_000,
     "no_analysis": 180_000_000,
     "retention": 30_000_000,
@@ -74,7 +75,7 @@ class HealthMonitor:
 
 
 def _fault(status: _Status | None, *, analysed: bool) -> FaultKind | None:
-    if status is None or status.state not in ("recording", "at_site"):
+    if status is None or offline_reason(status.state):
         return "offline"
     if status.reason.startswith(NOT_STORED):
         return "disk"

@@ -71,9 +71,9 @@ class Inbox:
                         each.camera, label, event, each.at_us,
                     )  # fmt: skip
 
-    async def lease_health_check(self, tenant: str, holder: str) -> bool:
-        """Whether this API server is the one that checks the tenant's cameras now."""
-        return bool(await self._run("lease_health_check", tenant, holder))
+    async def is_health_check_leased(self, tenant: str) -> bool:
+        """Whether an API server of 0.1.0, which takes no lock, checks the tenant's cameras now."""
+        return bool(await self._run("is_health_check_leased", tenant))
 
     async def forget_faults(self, tenant: str, lasting: Collection[str]) -> None:
         """Let all faults but those with these keys notify again."""

@@ -2,12 +2,9 @@
 -- API servers add to the notifications of a rule one after the other, or each would begin a group.
 select pg_advisory_xact_lock(hashtext('notification rule'), hashtext($1 || '/' || $2));
 
--- name: lease_health_check
--- Become or stay the one that checks the cameras of a tenant; no row if another one does.
-insert into health_checker (tenant, holder, until) values ($1, $2, now() + interval '25 seconds')
-on conflict (tenant) do update set holder = $2, until = excluded.until
-where health_checker.holder = $2 or health_checker.until < now()
-returning holder;
+-- name: is_health_check_leased
+-- Whether an API server of 0.1.0 checks the cameras of a tenant. Only those write this table.
+select true from health_checker where tenant = $1 and until >= now();
 
 -- name: count_once
 -- Those keys that the rule has not counted before.

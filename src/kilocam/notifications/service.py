@@ -12,6 +12,7 @@ from kilocam.core import Clock, SystemClock
 from kilocam.core.retry import RetryDelay
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.units import HOUR_US
+from kilocam.database.exclusive_work import ExclusiveLock
 from kilocam.events import ChangeCursor, Event, EventQueries, SavedSearchStore
 from kilocam.fleet import Document, DocumentStore, InvalidFleetRequest, Principal
 from kilocam.notifications.health import HealthMonitor
@@ -39,7 +40,8 @@ class _Cursor(Document):
 class NotificationService:
     """Fills the inboxes; `visible` removes the events that a user may not see.
 
-    Any number of API servers may run it. Each then has a `holder` name of its own.
+    Any number of API servers may run it. They then share a `health_lock`, and its holder looks for
+    faults: servers that see a camera differently would report and forget its fault in turns.
     """
 
     documents: DocumentStore
@@ -50,7 +52,7 @@ class NotificationService:
     inbox: Inbox
     sender: NotificationSender
     visible: Callable[[Principal, Sequence[Event]], Awaitable[Sequence[Event]]]
-    holder: str = ""
+    health_lock: ExclusiveLock | None = None
     clock: Clock = field(default_factory=SystemClock)
 
     async def run(self) -> None:
@@ -63,6 +65,8 @@ class NotificationService:
         }
         started: dict[str, list[asyncio.Task[None]]] = {}
         async with asyncio.TaskGroup() as tasks:
+            if self.health_lock is not None:
+                tasks.create_task(self.health_lock.run())
             while True:
                 tenants = set(self.users.tenants())
                 for tenant in started.keys() - tenants:  # it has no users any more, or was erased
@@ -130,7 +134,9 @@ class NotificationService:
 
     async def checks_health(self, tenant: str) -> bool:
         """Whether this API server is the one that looks for the faults of a tenant now."""
-        return not self.holder or await self.inbox.lease_health_check(tenant, self.holder)
+        if self.health_lock is None:
+            return True
+        return self.health_lock.is_held and not await self.inbox.is_health_check_leased(tenant)
 
     async def check_health(self, tenant: str) -> None:
         """Apply the rules to the present faults."""

@@ -11,6 +11,7 @@ import httpx
 import pytest
 import pytest_asyncio
 from bench.harness.nats import Server
+from bench.harness.postgres import SECRETS
 from bench.harness.postgres import Installation as Database
 from prometheus_client import CollectorRegistry
 from tests.fakes.whole_api import PASSWORD, SPAN, WholeApi, ok, store_ten_seconds
@@ -26,7 +27,6 @@ from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.installation.first_token import create_first_token
 from kilocam.installation.installation import ROOMS, Installation
 from kilocam.installation.shared_models import share_models
-from kilocam.notifications import Inbox
 from kilocam.playback import NoSuchSession
 from kilocam.roles.api.application import build_application
 from kilocam.roles.api.shared_state import SharedApiState
@@ -34,6 +34,11 @@ from kilocam.roles.api.stores import open_stores
 
 pytestmark = pytest.mark.asyncio
 VIEWER = Principal(tenant="default", role=Role.VIEWER, subject="link/viewer")
+LEASE = """insert into health_checker values ('default', 'old', $1::text::timestamptz)
+on conflict (tenant) do update set until = excluded.until"""
+LOCK_CONNECTIONS = """select count(*) from pg_stat_activity
+where datname = current_database() and application_name = 'kilocam-lock'
+  and state = 'idle' and query like 'select%'"""
 
 
 async def until(condition) -> None:
@@ -93,6 +98,7 @@ async def pair(postgres, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr("kilocam.bus.peers._GONE_US", 60_000_000)
     monkeypatch.setattr("kilocam.roles.api.shared_revocations._CLAIM_S", 30)
     monkeypatch.setattr("kilocam.roles.api.shared_state._START_S", 60)
+    monkeypatch.setattr(Installation, "database_secrets", SECRETS)
     database, nats = Database(postgres, ROOMS), Server(tmp_path)
     await database.prepare(partitions=True)
     await asyncio.to_thread(nats.start)
@@ -255,5 +261,31 @@ async def test_sites_first_token_and_health_checks_are_shared(pair) -> None:
     renewed = a.installation.data.admin_token.read_text().strip()
     assert (await b.stores.fleet.tokens.find_token(renewed)).id != made.id
 
-    lease = Inbox(a.stores.database).lease_health_check
-    assert [await lease("default", holder) for holder in "aba"] == [True, False, True]
+
+async def test_one_server_checks_health_and_gives_way_to_one_of_an_earlier_release(pair) -> None:
+    a, b, _ = pair
+    first, second = a.application.notifications, b.application.notifications
+    running = [asyncio.create_task(first.run())]
+    try:
+        await until(lambda: first.checks_health("default"))
+        running.append(asyncio.create_task(second.run()))
+        await until(lambda: has_lock_connections(a, 2))
+        assert not await second.checks_health("default")
+        running[0].cancel()
+        await until(lambda: second.checks_health("default"))
+        assert not await first.checks_health("default")
+
+        for until_, checks in (("infinity", False), ("-infinity", True)):
+            async with a.stores.database.for_tenant("default") as transaction:
+                await transaction.execute(LEASE, until_)
+            assert await second.checks_health("default") is checks
+    finally:
+        for task in running:
+            task.cancel()
+        await asyncio.wait(running)
+
+
+async def has_lock_connections(api: WholeApi, count: int) -> bool:
+    """Whether so many servers hold the lock or have asked for it."""
+    async with api.stores.database.for_tenant("default") as transaction:
+        return await transaction.fetchval(LOCK_CONNECTIONS) == count

@@ -6,10 +6,9 @@ from typing import Any, Protocol
 from kilocam.analysis.health.usual_rate import RateLimits, UsualRate
 from kilocam.core import CameraKey
 from kilocam.core.types.reported_events import FaultLabel, FaultVerdict
+from kilocam.core.types.reported_status import OFFLINE_AFTER_US, offline_reason
 
 S = 1_000_000
-_OFFLINE_US = 30 * S
-"""So long a camera must be away, and back again. A camera that comes and goes has one event."""
 _CLOCK_US = 60 * S
 _CLOCK_WRONG_S, _CLOCK_RIGHT_S = 10.0, 5.0
 """A sender report may have waited for seconds on its way."""
@@ -76,12 +75,12 @@ class ConnectionCheck:
                 some cameras fill from another clock.
             lasting: labels of the camera's faults that have not ended.
         """
-        if report is None or report.state != "recording":
-            is_known = report is not None and report.state != "unknown"
-            text = "the camera sends no video" if is_known else "no recorder reports the camera"
+        # It must also be back for as long, so a camera that comes and goes has one event.
+        reason = offline_reason(report.state if report else None)
+        verdicts = self._confirm("offline", now_us, OFFLINE_AFTER_US, reason, lasting)
+        if report is None or reason:
             self._seen.pop("wrong_clock", None)
-            return self._confirm("offline", now_us, _OFFLINE_US, text, lasting)
-        verdicts = self._confirm("offline", now_us, _OFFLINE_US, "", lasting)
+            return verdicts
         offset_s = report.clock_offset_s if onvif_offset_us is None else onvif_offset_us / S
         if offset_s is not None or now_us - report.since_us > _CLOCK_US:
             limit_s = _CLOCK_RIGHT_S if "wrong_clock" in lasting else _CLOCK_WRONG_S

@@ -2,6 +2,11 @@
 
 from dataclasses import dataclass
 
+from kilocam.core.units import SECOND_US
+
+OFFLINE_AFTER_US = 30 * SECOND_US
+"""A camera without video for so long is offline. A reconnect or a restart takes less."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CameraFault:
@@ -37,3 +42,14 @@ class ReportedCameraStatus:
     sub_state: str = ""
     """The state of the sub stream; empty if the camera has one stream."""
     sub_problem: str = ""
+
+
+def offline_reason(state: str | None) -> str:
+    """Why a camera in a state is offline, if that lasts; empty if it is not.
+
+    The state is None if no recorder or site reports the camera.
+    """
+    if state in ("recording", "at_site"):
+        return ""
+    is_reported = state not in (None, "unknown")
+    return "the camera sends no video" if is_reported else "no recorder reports the camera"

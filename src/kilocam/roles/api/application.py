@@ -59,6 +59,7 @@ from kilocam.api.routes.talk_websocket import TalkWebSocket
 from kilocam.api.routes.user_sign_in import UserSignInRoutes
 from kilocam.camera_setup.discovery import discover_cameras, own_networks
 from kilocam.core.metrics import Metrics
+from kilocam.database.exclusive_work import ExclusiveLock
 from kilocam.events import (
     BackfillRequestStore,
     DigestService,
@@ -74,7 +75,6 @@ from kilocam.fleet import (
     Principal,
     SiteCameras,
     load_camera_rules,
-    random_id,
 )
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.installation import Installation
@@ -145,7 +145,7 @@ async def build_application(
     stores.users.on_administrator = notifications.add_fault_rule
     health = CameraHealthMonitor(
         stores.database, stores.statuses, tenants=stores.fleet.tenant_ids,
-        footage=stores.playback.footage, lease=notifications.checks_health,
+        footage=stores.playback.footage, is_checker=notifications.checks_health,
     )  # fmt: skip
     clips = open_clip_files(installation, stores.database)
     controls = open_camera_controls(installation, stores, peers, networks, stack)
@@ -243,6 +243,7 @@ def _notification_service(
         services=ServiceSender(networks.service_rule),
         public_url=settings.http.public_url,
     )  # fmt: skip
+    lock = ExclusiveLock(installation.database_url, installation.database_secrets, "health checks")
     return NotificationService(
         documents=documents, users=stores.users, events=stores.events, searches=stores.searches,
         health=HealthMonitor(
@@ -250,7 +251,7 @@ def _notification_service(
             _storage_reports(installation, stores).is_short, partial(_away_machines, installation),
         ),
         inbox=inbox, sender=sender, visible=visible,
-        holder=random_id() if installation.is_shared else "",
+        health_lock=lock if installation.is_shared else None,
     )  # fmt: skip
 
 

@@ -1,6 +1,6 @@
 """Watches the connections of cameras in the API process, and adds their faults to their status.
 
-Only an API server has the reports of all recorders. Of several, the holder of a lease checks.
+Only an API server has the reports of all recorders. Of several, the holder of a lock checks.
 """
 
 import asyncio
@@ -49,7 +49,7 @@ class CameraHealthMonitor:
         statuses: the reports of the recorders.
         tenants: lists the tenants.
         footage: reads a camera's timeline.
-        lease: whether this server checks a tenant now; None on a single machine.
+        is_checker: whether this server checks a tenant now; None on a single machine.
         clock: the time.
     """
 
@@ -60,14 +60,14 @@ class CameraHealthMonitor:
         *,
         tenants: Callable[[], Awaitable[Sequence[str]]],
         footage: ReadFootage,
-        lease: Callable[[str], Awaitable[bool]] | None = None,
+        is_checker: Callable[[str], Awaitable[bool]] | None = None,
         clock: Clock | None = None,
     ) -> None:
         self._database = database
         self._statuses = statuses
         self._list_tenants = tenants
         self._footage = footage
-        self._lease = lease
+        self._is_checker = is_checker
         self._clock = clock or SystemClock()
         self._store = CameraFaultStore(database, self._clock)
         self._tenants: dict[str, _Tenant] = {}
@@ -106,7 +106,7 @@ class CameraHealthMonitor:
         for tenant in tenants:
             try:
                 await self._read_lasting(tenant)
-                if self._lease is None or await self._lease(tenant):
+                if self._is_checker is None or await self._is_checker(tenant):
                     await self._check_tenant(tenant, statuses)
                 else:
                     self._tenants.pop(tenant, None)
