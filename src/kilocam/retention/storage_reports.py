@@ -1,32 +1,20 @@
-"""What recorders report about their disks: in files on their machine, and in the database.
+"""What recorders report about their disks."""
 
-The database has them only in an installation with several machines, in the system tenant.
-"""
-
-import asyncio
-from contextlib import suppress
-from pathlib import Path
-
-from kilocam.core import now_us
 from kilocam.database import SYSTEM, ControlDatabase
 from kilocam.database.named_queries import load_queries
-from kilocam.fleet.documents import Document, DocumentStore
-from kilocam.fleet.errors import FleetUnavailable
+from kilocam.fleet.documents import Document
+from kilocam.fleet.reports import Report, ReportReader
 
 _SQL = load_queries("kilocam.fleet")
-REPORT_SUFFIX = ".storage.json"
-_STALE_US = 900_000_000
-"""A report this old is of a machine that is away, even if clocks differ by minutes."""
-_DATABASE_S = 2.0
 
 
-class StorageReport(Document):
+class StorageReport(Report):
     """The disks for which one recorder deletes; the id is `MACHINE/RECORDER`."""
 
     KIND = "storage report"
+    FILE = "*.storage.json"
 
     machine: str
-    at_us: int
     used_bytes: int
     capacity_bytes: int
     bytes_per_s: float
@@ -53,37 +41,9 @@ class FootageAge(Document):
     """When all footage there has expired, if the place never reports again."""
 
 
-def read_local_reports(run_dir: Path) -> list[StorageReport]:
-    """The reports of this machine's recorders; blocks."""
-    reports = []
-    for file in sorted(run_dir.glob(f"*{REPORT_SUFFIX}")):
-        with suppress(OSError, ValueError):
-            reports.append(StorageReport.model_validate_json(file.read_bytes()))
-    return [each for each in reports if now_us() - each.at_us < _STALE_US]
-
-
-class StorageReports:
-    """The reports of all machines; `documents` is None on a single one."""
-
-    def __init__(self, run_dir: Path, documents: DocumentStore | None) -> None:
-        self._run_dir = run_dir
-        self._documents = documents
-        self._stored: list[StorageReport] = []
-
-    async def current(self) -> list[StorageReport]:
-        """Without the database, other machines have their last known report."""
-        if self._documents is not None:
-            with suppress(FleetUnavailable, TimeoutError):
-                async with asyncio.timeout(_DATABASE_S):
-                    self._stored = await self._documents.list(SYSTEM, StorageReport)
-        others = [each for each in self._stored if now_us() - each.at_us < _STALE_US]
-        local = await asyncio.to_thread(read_local_reports, self._run_dir)
-        by_id = {each.id: each for each in (*others, *local)}
-        return [by_id[id_] for id_ in sorted(by_id)]
-
-    async def is_short(self) -> bool:
-        """Whether footage goes, or will go, earlier than promised on any machine."""
-        return any(each.warning for each in await self.current())
+async def is_short_of_space(reports: ReportReader[StorageReport]) -> bool:
+    """Whether footage goes, or will go, earlier than promised on any machine."""
+    return any(each.warning for each in await reports.current())
 
 
 async def oldest_reported_footage(control: ControlDatabase, age_clock_us: int) -> int | None:

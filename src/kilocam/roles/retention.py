@@ -30,7 +30,7 @@ from kilocam.retention.report_builder import (
     thinning_status_file,
 )
 from kilocam.retention.rule_file import RetentionRuleCopy, RetentionRuleFile
-from kilocam.retention.storage_reports import FootageAge, read_local_reports
+from kilocam.retention.storage_reports import FootageAge, StorageReport
 from kilocam.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.supervisor.exec_wrapper import die_with_parent
 from kilocam.supervisor.logging_setup import set_up_logging
@@ -109,7 +109,7 @@ class ThinningPasses:
 
 async def report_storage(installation: Installation, documents: DocumentStore) -> None:
     """Copy the reports of this machine's recorders to the database."""
-    for report in await asyncio.to_thread(read_local_reports, installation.data.run):
+    for report in await asyncio.to_thread(StorageReport.read_local, installation.data.run):
         await documents.put(SYSTEM, report)
         oldest_us = report.at_us if report.oldest_us is None else report.oldest_us
         until_us = report.at_us + max(report.longest_keep_us, report.promised_us)

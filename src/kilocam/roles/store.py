@@ -26,7 +26,7 @@ from kilocam.record.maintain.rewrite import rewrite_file
 from kilocam.retention.event_times import DatabaseEventTimes
 from kilocam.retention.rule_file import RetentionRuleFile
 from kilocam.retention.storage_reports import FootageAge
-from kilocam.retention.store_reports import StoreReport, store_report_file
+from kilocam.retention.store_reports import StoreReport
 from kilocam.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.supervisor.role_process import RoleProcess
 
@@ -127,7 +127,7 @@ def _report_of(installation: Installation, service: StoreService) -> StoreReport
 
 
 async def _show(child: RoleProcess, installation: Installation, service: StoreService) -> None:
-    file = StatusFile(store_report_file(installation.data.run))
+    file = StatusFile(StoreReport.file(installation.data.run))
 
     def update() -> StoreReport:
         service.scan()

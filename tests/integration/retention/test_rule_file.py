@@ -27,15 +27,14 @@ from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.database import SYSTEM, ControlDatabase, Shard
 from kilocam.events import WindowWriter
 from kilocam.fleet import FleetControl
+from kilocam.fleet.reports import ReportReader
 from kilocam.installation.installation import ROOMS, Installation
 from kilocam.notifications.rules import RuleConditions
 from kilocam.retention.event_expiry import EventRetention
 from kilocam.retention.event_times import DatabaseEventTimes
 from kilocam.retention.rule_file import RetentionRuleCopy, load_policy
 from kilocam.retention.storage_reports import (
-    REPORT_SUFFIX,
     StorageReport,
-    StorageReports,
     oldest_reported_footage,
 )
 from kilocam.roles.retention import report_storage
@@ -167,9 +166,9 @@ async def test_reports_of_other_machines_warn_and_keep_events(parts: Parts, tmp_
         bytes_per_s=1, fits_us=2 * DAY, promised_us=5 * DAY, warning="too little",
         oldest_us=T0 - 2 * DAY, longest_keep_us=30 * DAY,
     )  # fmt: skip
-    (other.data.run / f"recorder-0{REPORT_SUFFIX}").write_text(report.model_dump_json())
+    (other.data.run / "recorder-0.storage.json").write_text(report.model_dump_json())
     await report_storage(other, documents)
-    reports = StorageReports(api.installation.data.run, documents)
+    reports = ReportReader(StorageReport, api.installation.data.run, documents)
     async with asyncio.timeout(60):  # it does not wait long for the database
         while not (current := await reports.current()):
             await asyncio.sleep(0.01)
@@ -186,7 +185,7 @@ async def test_reports_of_other_machines_warn_and_keep_events(parts: Parts, tmp_
     assert await events.run_once()
     assert not await documents.list(SYSTEM, StorageReport)
 
-    (api.installation.data.run / f"recorder-0{REPORT_SUFFIX}").write_text(report.model_dump_json())
+    (api.installation.data.run / "recorder-0.storage.json").write_text(report.model_dump_json())
     shown = ok(await api.admin().get("/v1/retention"))
     assert (shown["days_that_fit"], shown["warnings"]) == (2, ["machine b: too little"])
     health = api.application.notifications.health

@@ -22,6 +22,7 @@ from kilocam.fleet import (
     OptionalName,
     Role,
 )
+from kilocam.fleet.reports import ReportReader
 from kilocam.retention.rule_store import (
     DEFAULT_RULE_ID,
     CameraRetention,
@@ -29,8 +30,8 @@ from kilocam.retention.rule_store import (
     StoredRetentionRule,
     default_rule,
 )
-from kilocam.retention.storage_reports import StorageReport, StorageReports
-from kilocam.retention.store_reports import StoreReports, store_problems, store_summary
+from kilocam.retention.storage_reports import StorageReport
+from kilocam.retention.store_reports import StoreReport, store_problems, store_summary
 
 _FIELDS = {
     "keep": "keep_us",
@@ -131,8 +132,8 @@ class RetentionOperations:
         self,
         fleet: Fleet,
         storage: StorageSettings,
-        reports: StorageReports,
-        store: StoreReports | None = None,
+        reports: ReportReader[StorageReport],
+        store: ReportReader[StoreReport] | None = None,
     ) -> None:
         self._fleet = fleet
         self._storage = storage

@@ -6,7 +6,7 @@ from contextlib import AsyncExitStack
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import Protocol
+from typing import Protocol, TypeVar
 
 from kilocam.accounts import Credentials, OidcClient, Passkeys
 from kilocam.analysis import BackfillOptions
@@ -76,6 +76,7 @@ from kilocam.fleet import (
     SiteCameras,
     load_camera_rules,
 )
+from kilocam.fleet.reports import Report, ReportReader
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.installation import Installation
 from kilocam.machines import MachinesUnavailable
@@ -88,8 +89,8 @@ from kilocam.notifications import (
 )
 from kilocam.notifications.apprise_services import ServiceSender
 from kilocam.outputs import OutputStatusReader
-from kilocam.retention.storage_reports import StorageReports
-from kilocam.retention.store_reports import StoreReports
+from kilocam.retention.storage_reports import StorageReport, is_short_of_space
+from kilocam.retention.store_reports import StoreReport
 from kilocam.roles.api.camera_controls import open_camera_controls
 from kilocam.roles.api.camera_health import CameraHealthMonitor
 from kilocam.roles.api.camera_probe import PlayingProber
@@ -101,6 +102,8 @@ from kilocam.roles.api.stores import ApiStores
 from kilocam.roles.api.text_embedding import text_encoder
 from kilocam.supervisor.status import read_readiness
 from kilocam.web import page_directory
+
+_R = TypeVar("_R", bound=Report)
 
 
 class _Operations(Protocol):
@@ -248,7 +251,8 @@ def _notification_service(
         documents=documents, users=stores.users, events=stores.events, searches=stores.searches,
         health=HealthMonitor(
             stores.fleet, stores.events, stores.statuses.figures,
-            _storage_reports(installation, stores).is_short, partial(_away_machines, installation),
+            partial(is_short_of_space, _reports(StorageReport, installation, stores)),
+            partial(_away_machines, installation),
         ),
         inbox=inbox, sender=sender, visible=visible,
         health_lock=lock if installation.is_shared else None,
@@ -272,8 +276,10 @@ def _camera_operations(
 ) -> Sequence[_Operations]:
     fleet, storage = stores.fleet, installation.settings.storage
     cameras = CameraOperations(fleet, health, stores.users, networks)
+    has_copies = installation.is_shared or storage.cold
+    copies = _reports(StoreReport, installation, stores) if has_copies else None
     retention = RetentionOperations(
-        fleet, storage, _storage_reports(installation, stores), _copies(installation, stores)
+        fleet, storage, _reports(StorageReport, installation, stores), copies
     )
     preview = RetentionPreview(fleet, retention, stores.playback, health)
     return (
@@ -286,15 +292,9 @@ def _camera_operations(
     )
 
 
-def _copies(installation: Installation, stores: ApiStores) -> StoreReports | None:
-    if installation.is_shared:
-        return StoreReports(installation.data.run, stores.fleet.documents)
-    return StoreReports(installation.data.run, None) if installation.settings.storage.cold else None
-
-
-def _storage_reports(installation: Installation, stores: ApiStores) -> StorageReports:
+def _reports(kind: type[_R], installation: Installation, stores: ApiStores) -> ReportReader[_R]:
     documents = stores.fleet.documents if installation.is_shared else None
-    return StorageReports(installation.data.run, documents)
+    return ReportReader(kind, installation.data.run, documents)
 
 
 async def _operations(

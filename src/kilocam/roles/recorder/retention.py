@@ -24,7 +24,7 @@ from kilocam.installation.installation import Installation
 from kilocam.record import LogWriter, RetentionPolicy, StorageUsage
 from kilocam.retention.report_builder import StorageReporter, ThinningStatus, read_thinning_status
 from kilocam.retention.rule_file import RetentionRuleFile
-from kilocam.retention.storage_reports import REPORT_SUFFIX, StorageReport
+from kilocam.retention.storage_reports import StorageReport
 from kilocam.supervisor.role_process import RoleProcess
 
 _FOLLOW_EVERY_S = 1.0
@@ -57,7 +57,7 @@ class RecorderRetention:
         self._policy: RetentionPolicy | None = None
         machine = installation.machine_name if installation.is_shared else ""
         self._reporter = StorageReporter(installation.settings.storage, machine, name)
-        self._file = installation.data.run / f"{name}{REPORT_SUFFIX}"
+        self._file = StorageReport.file(installation.data.run, name)
         self._reported_for: tuple[StorageUsage | None, RetentionPolicy | None] = None, None
         self._report: StorageReport | None = None
         self._thinning = ThinningStatus()
