@@ -14,7 +14,9 @@ from types import ModuleType
 from typing import NamedTuple, TypeVar
 
 COMPILED_VARIABLE = "KILOCAM_COMPILED"
-"""With the value `off`, this environment variable switches all compiled modules off."""
+"""With the value `off`, this environment variable switches all compiled modules off.
+
+`off:luma,packet_loop` switches off only `_luma.c` and `_packet_loop.c`."""
 _State = TypeVar("_State", bound=type)
 
 
@@ -35,8 +37,10 @@ def load_compiled(name: str) -> CompiledModule:
     Args:
         name: the full name, such as `kilocam.ingest._packet_loop`.
     """
-    if os.environ.get(COMPILED_VARIABLE) == "off":
-        return CompiledModule(None, f"Python ({COMPILED_VARIABLE} is off)")
+    choice = os.environ.get(COMPILED_VARIABLE, "")
+    switched_off = choice.removeprefix("off:").split(",") if choice.startswith("off:") else []
+    if choice == "off" or name.rpartition("._")[2] in switched_off:
+        return CompiledModule(None, f"Python ({COMPILED_VARIABLE} is {choice})")
     try:
         module = importlib.import_module(name)
         main = Path(module.__file__ or "").with_name(f"{name.rpartition('.')[2]}.c")

@@ -49,6 +49,17 @@ def test_variable_switches_modules_off(source: Path, monkeypatch: pytest.MonkeyP
     Settings()  # accepts the name, although it is no setting
 
 
+@pytest.mark.parametrize(
+    ("choice", "is_used"),
+    [("off:example", False), ("off:luma,example", False), ("off:luma", True), ("example", True)],
+)
+def test_variable_switches_single_modules_off(
+    source: Path, monkeypatch: pytest.MonkeyPatch, choice: str, is_used: bool
+) -> None:
+    monkeypatch.setenv(COMPILED_VARIABLE, choice)
+    assert (load_compiled(NAME).module is not None) == is_used
+
+
 def test_checksum_covers_the_shared_header(source: Path) -> None:
     source.write_bytes(text := b'#include "../core/compiled.h"')
     vars(sys.modules[NAME])["SOURCE_CRC"] = zlib.crc32(text)
