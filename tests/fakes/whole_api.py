@@ -24,7 +24,7 @@ from kilocam.core.settings import Settings
 from kilocam.database import TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import SYSTEM, Principal, Role, load_camera_rules
-from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.roles.api.application import ApiApplication, build_application
 from kilocam.roles.api.stores import ApiStores, open_stores
 
@@ -117,7 +117,7 @@ def store_ten_seconds(folder):
 
 @asynccontextmanager
 async def whole_api(postgres, folder, footage, **settings) -> AsyncIterator[WholeApi]:
-    database = Database(postgres, ROOMS)
+    database = Database(postgres, MIGRATION_PACKAGES)
     await database.prepare(partitions=True)
     data = DataDir(folder)
     data.open()

@@ -14,7 +14,7 @@ from kilocam.database.dump_import import (
     plan_migrations,
     set_data_aside,
 )
-from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,7 +34,7 @@ class DatabaseRestore:
         url, secrets = installation.settings.database.url, installation.database_secrets
         aside = asyncio.run(set_data_aside(url)) if self.replaces_data else []
         try:
-            asyncio.run(import_dump(url, secrets, self.folder, self.contents, ROOMS))
+            asyncio.run(import_dump(url, secrets, self.folder, self.contents, MIGRATION_PACKAGES))
         except DatabaseError as error:
             old = f"; its old data is in schema {', '.join(aside)}" if aside else ""
             raise DatabaseError(
@@ -84,7 +84,7 @@ def plan_database_restore(url: str, dump: Path | None, *, replace: bool) -> Data
             f"database {where} is in use: stop Kilocam on all machines, or restore only the files "
             "of this machine with --no-database"
         )
-    plan_migrations(contents, ROOMS)
+    plan_migrations(contents, MIGRATION_PACKAGES)
     return DatabaseRestore(folder=dump, contents=contents, replaces_data=target.has_data)
 
 

@@ -20,7 +20,7 @@ from kilocam.record import RecordCipher
 FLEET_MIGRATIONS = MigrationPackage("fleet")
 EVENTS_MIGRATIONS = MigrationPackage("events", recorded_as="insight")
 OUTPUTS_MIGRATIONS = MigrationPackage("outputs", recorded_as="streams")
-ROOMS = (
+MIGRATION_PACKAGES = (
     FLEET_MIGRATIONS,
     EVENTS_MIGRATIONS,
     OUTPUTS_MIGRATIONS,
@@ -127,4 +127,4 @@ class Installation:
     @property
     def shards(self) -> tuple[Shard, ...]:
         """The databases of the installation."""
-        return (Shard(url=self.database_url, migrations=last_migrations(ROOMS)),)
+        return (Shard(url=self.database_url, migrations=last_migrations(MIGRATION_PACKAGES)),)

@@ -10,7 +10,7 @@ import time
 from kilocam.database import ControlDatabase, DatabaseError
 from kilocam.fleet import KeyFolder
 from kilocam.fleet.keys.key_exchange import KeyExchange
-from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.supervisor.role_process import RoleProcess
 
 _EVERY_S = 1.0
@@ -24,7 +24,7 @@ async def main(child: RoleProcess) -> None:
     installation = Installation.from_json(child.config)
     folder = KeyFolder(installation.data.footage_keys)
     secrets = installation.database_secrets
-    async with ControlDatabase(installation.shards, secrets, ROOMS) as control:
+    async with ControlDatabase(installation.shards, secrets, MIGRATION_PACKAGES) as control:
         await child.until_stopped(_exchange(child, KeyExchange(control, folder)))
 
 

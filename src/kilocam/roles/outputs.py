@@ -38,10 +38,9 @@ async def main(child: RoleProcess) -> None:
     installation = Installation.from_json(child.config)
     clock = SystemClock()
     async with TenantDatabase(installation.shards, installation.database_secrets) as database:
-        insight, fleet = EventQueries(database), Fleet(database, installation.keyring)
+        events, fleet = EventQueries(database), Fleet(database, installation.keyring)
         outputs = [
-            _delivery(each, database, insight, fleet, clock)
-            for each in installation.settings.stream
+            _delivery(each, database, events, fleet, clock) for each in installation.settings.stream
         ]
         _register_metrics(child, outputs, clock)
         running = map(partial(run_output, installation), installation.settings.stream, outputs)
@@ -64,13 +63,13 @@ async def run_output(installation: Installation, stream: StreamSettings, output:
 def _delivery(
     stream: StreamSettings,
     database: TenantDatabase,
-    insight: EventQueries,
+    events: EventQueries,
     fleet: Fleet,
     clock: Clock,
 ) -> Delivery:
-    source: ChangeSource = EventChangeSource(insight, stream.tenant, stream.classes)
+    source: ChangeSource = EventChangeSource(events, stream.tenant, stream.classes)
     if stream.alerts:
-        source = AlertSource(SavedSearchStore(database, insight), stream.tenant, stream.classes)
+        source = AlertSource(SavedSearchStore(database, events), stream.tenant, stream.classes)
     return Delivery(
         stream.name,
         source,

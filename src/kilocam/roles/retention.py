@@ -20,7 +20,7 @@ from kilocam.core import KilocamError, RetryDelay, now_us
 from kilocam.core.files import write_atomic
 from kilocam.database import SYSTEM, ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.fleet import DocumentStore
-from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.record import Thinner
 from kilocam.record.maintain.retention import retention_time
 from kilocam.retention.event_times import DatabaseEventTimes
@@ -121,7 +121,7 @@ async def run(installation: Installation) -> None:
     """Work until cancelled."""
     shards, secrets = installation.shards, installation.database_secrets
     async with AsyncExitStack() as stack:
-        control = ControlDatabase(shards, secrets, ROOMS, limits=_LIMITS)
+        control = ControlDatabase(shards, secrets, MIGRATION_PACKAGES, limits=_LIMITS)
         await stack.enter_async_context(control)
         passes = ThinningPasses(
             installation, DatabaseEventTimes(control, asyncio.get_running_loop())

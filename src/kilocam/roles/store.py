@@ -18,7 +18,7 @@ from kilocam.core.units import format_size
 from kilocam.database import SYSTEM, ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.fleet import AddressCipher, DocumentStore, FleetUnavailable
 from kilocam.installation.assignment_file import read_assignment
-from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.object_store import StoreMachine, StoreService, Thinning
 from kilocam.record import BootTimeClock, RetentionPolicy
 from kilocam.record.disk_timeout import start_in_thread
@@ -45,7 +45,7 @@ async def main(child: RoleProcess) -> None:
     child.report("starting", ready=True)
     shards, secrets = installation.shards, installation.database_secrets
     async with AsyncExitStack() as stack:
-        control = ControlDatabase(shards, secrets, ROOMS, limits=_LIMITS)
+        control = ControlDatabase(shards, secrets, MIGRATION_PACKAGES, limits=_LIMITS)
         events = DatabaseEventTimes(
             await stack.enter_async_context(control), asyncio.get_running_loop()
         )

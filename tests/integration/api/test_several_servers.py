@@ -25,7 +25,7 @@ from kilocam.core.metrics import Metrics
 from kilocam.core.settings import Settings
 from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.installation.first_token import create_first_token
-from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.installation.shared_models import share_models
 from kilocam.playback import NoSuchSession
 from kilocam.roles.api.application import build_application
@@ -99,7 +99,7 @@ async def pair(postgres, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr("kilocam.roles.api.shared_revocations._CLAIM_S", 30)
     monkeypatch.setattr("kilocam.roles.api.shared_state._START_S", 60)
     monkeypatch.setattr(Installation, "database_secrets", SECRETS)
-    database, nats = Database(postgres, ROOMS), Server(tmp_path)
+    database, nats = Database(postgres, MIGRATION_PACKAGES), Server(tmp_path)
     await database.prepare(partitions=True)
     await asyncio.to_thread(nats.start)
     servers = Servers(tmp_path, database, nats, store_ten_seconds(tmp_path / "footage"))

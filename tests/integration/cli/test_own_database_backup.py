@@ -31,7 +31,7 @@ from kilocam.database import (
     socket_url,
 )
 from kilocam.fleet import CameraInput, Fleet
-from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 ROWS = r"""
@@ -68,7 +68,9 @@ class Site:
 
     def control(self) -> ControlDatabase:
         installation = self.installation
-        return ControlDatabase(installation.shards, installation.database_secrets, ROOMS)
+        return ControlDatabase(
+            installation.shards, installation.database_secrets, MIGRATION_PACKAGES
+        )
 
     async def bootstrap(self) -> None:
         await bootstrap(self.installation.database_url, self.installation.database_secrets)

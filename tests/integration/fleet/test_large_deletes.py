@@ -10,7 +10,7 @@ from kilocam.database import BATCH_BLOBS, BATCH_ROWS, SchemaLocation
 from kilocam.events import EventQueries, SavedSearchStore
 from kilocam.evidence.clip_stores import DatabaseClips
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.installation.installation import ROOMS
+from kilocam.installation.installation import MIGRATION_PACKAGES
 
 pytestmark = pytest.mark.asyncio
 WATCH = """
@@ -37,7 +37,7 @@ CLIP = "insert into clip_part select $1, 'clip', n - 1, '' from generate_series(
 
 
 async def prepared(postgres) -> Installation:
-    installation = Installation(postgres, ROOMS)
+    installation = Installation(postgres, MIGRATION_PACKAGES)
     await installation.prepare(partitions=True)
     async with installation.control() as control:
         await control.make_partition(SchemaLocation(), "window_state", "2020-01-02")

@@ -13,7 +13,7 @@ from bench.harness.sample_windows import VERSION, make_contribution, make_result
 from kilocam.core import CameraKey, SystemClock
 from kilocam.database import ADMIN, TenantDatabase
 from kilocam.events import EventQueries, WindowWriter
-from kilocam.installation.installation import ROOMS
+from kilocam.installation.installation import MIGRATION_PACKAGES
 from kilocam.outputs import Delivery, Output, OutputCursorStore
 from kilocam.outputs.sources import EventChangeSource
 
@@ -98,7 +98,7 @@ async def caught_up(env: OutputsFixture, delivery: Delivery, name: str = "out") 
 
 @pytest_asyncio.fixture
 async def env(postgres: PostgresServer) -> AsyncIterator[OutputsFixture]:
-    installation = Installation(postgres, ROOMS)
+    installation = Installation(postgres, MIGRATION_PACKAGES)
     await installation.prepare(partitions=True)
     async with installation.database() as database:
         yield OutputsFixture(

@@ -28,7 +28,7 @@ from kilocam.database import SYSTEM, ControlDatabase, Shard
 from kilocam.events import WindowWriter
 from kilocam.fleet import FleetControl
 from kilocam.fleet.reports import ReportReader
-from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.notifications.rules import RuleConditions
 from kilocam.retention.event_expiry import EventRetention
 from kilocam.retention.event_times import DatabaseEventTimes
@@ -55,7 +55,7 @@ def machine(folder: Path, **settings: object) -> Installation:
 
 @pytest_asyncio.fixture
 async def parts(postgres, tmp_path) -> AsyncIterator[Parts]:
-    database = Database(postgres, ROOMS)
+    database = Database(postgres, MIGRATION_PACKAGES)
     await database.prepare(partitions=True)
     till = {"id": "till", "url": URL, "keep_key_frames": "90d"}
     installation = machine(tmp_path / "main", storage={"keep": "5d"}, camera=[till])
@@ -151,7 +151,7 @@ async def test_events_are_known_only_where_analysis_has_been(parts: Parts) -> No
 async def test_events_are_unknown_while_the_database_is_away(tmp_path) -> None:
     secrets = machine(tmp_path).database_secrets
     shards = (Shard(url=f"postgresql://nobody@/none?host={tmp_path}"),)
-    async with ControlDatabase(shards, secrets, ROOMS) as control:
+    async with ControlDatabase(shards, secrets, MIGRATION_PACKAGES) as control:
         times = DatabaseEventTimes(control, asyncio.get_running_loop())
         assert await times.read([GATE], T0, T0 + S) == {}
     assert times.problem

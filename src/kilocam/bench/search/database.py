@@ -13,7 +13,7 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import DatabaseSettings, SecuritySettings, Settings
 from kilocam.database import ControlDatabase, DatabaseUnavailable, TenantDatabase, bootstrap
 from kilocam.engines.postgres import EmbeddedPostgres
-from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 
 _START_S = 120.0
 
@@ -46,7 +46,7 @@ async def open_bench_database(folder: Path) -> AsyncIterator[BenchDatabase]:
         secrets = installation.database_secrets
         await bootstrap(installation.database_url, secrets)
         control = await stack.enter_async_context(
-            ControlDatabase(installation.shards, secrets, ROOMS)
+            ControlDatabase(installation.shards, secrets, MIGRATION_PACKAGES)
         )
         await control.migrate()
         database = await stack.enter_async_context(TenantDatabase(installation.shards, secrets))

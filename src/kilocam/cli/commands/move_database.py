@@ -15,7 +15,7 @@ from kilocam.database.dump_export import export_dump
 from kilocam.database.dump_import import import_dump
 from kilocam.engines.postgres import EmbeddedPostgres
 from kilocam.engines.postgres_backup import running_database
-from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.supervisor.status import DataLock
 
 
@@ -45,7 +45,7 @@ def move_database(*, config: Path | None, data: Path) -> None:
         dump = Path(temporary) / "dump"
         with running_database(embedded, folders.run / "postgres.log"):
             contents = asyncio.run(export_dump(embedded.url, secrets, dump))
-        asyncio.run(import_dump(url, secrets, dump, contents, ROOMS))
+        asyncio.run(import_dump(url, secrets, dump, contents, MIGRATION_PACKAGES))
         embedded.moved_marker.touch()
         folders.restore_marker.touch()  # numbers of changes must go on from the old ones
     click.echo(f"the database is copied to {redact_url(url)}; start Kilocam with these settings")

@@ -13,7 +13,7 @@ from kilocam.core.settings import load_settings
 from kilocam.database import ControlDatabase, TenantDatabase
 from kilocam.fleet import Fleet, KeyFolder
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.supervisor.status import running_supervisor
 
 
@@ -68,7 +68,7 @@ def _open(data: Path, config: Path | None) -> Installation:
 
 
 def _control(installation: Installation) -> ControlDatabase:
-    return ControlDatabase(installation.shards, installation.database_secrets, ROOMS)
+    return ControlDatabase(installation.shards, installation.database_secrets, MIGRATION_PACKAGES)
 
 
 async def _erase(installation: Installation, name: str) -> None:

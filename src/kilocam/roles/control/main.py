@@ -49,7 +49,7 @@ from kilocam.fleet import (
 from kilocam.fleet.time_zone import load_time_zone
 from kilocam.installation.assignment_file import AssignedCamera
 from kilocam.installation.first_token import create_first_token
-from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.installation.local_assignments import LocalAssignments
 from kilocam.installation.message_schemas import create_bus, event_subject
 from kilocam.notifications.digest_mailer import DigestMailer
@@ -78,7 +78,7 @@ async def main(child: RoleProcess) -> None:
     installation = Installation.from_json(child.config)
     async with AsyncExitStack() as stack:
         control = await stack.enter_async_context(
-            ControlDatabase(installation.shards, installation.database_secrets, ROOMS)
+            ControlDatabase(installation.shards, installation.database_secrets, MIGRATION_PACKAGES)
         )
         database = await stack.enter_async_context(
             TenantDatabase(installation.shards, installation.database_secrets)

@@ -40,7 +40,7 @@ from kilocam.events import (
     WindowWriter,
     create_partitions,
 )
-from kilocam.installation.installation import ROOMS
+from kilocam.installation.installation import MIGRATION_PACKAGES
 from kilocam.roles.analyst.captions import caption_service
 
 pytestmark = pytest.mark.asyncio
@@ -130,7 +130,7 @@ async def server() -> AsyncIterator[ModelServer]:
 
 @pytest_asyncio.fixture
 async def database(postgres: PostgresServer) -> AsyncIterator[TenantDatabase]:
-    installation = Installation(postgres, ROOMS)
+    installation = Installation(postgres, MIGRATION_PACKAGES)
     await installation.prepare(partitions=True)
     async with installation.database() as database, installation.control() as control:
         await create_partitions(control, T0)

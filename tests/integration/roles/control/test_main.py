@@ -12,7 +12,7 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
 from kilocam.events import WindowWriter, continue_change_numbers, create_partitions
 from kilocam.fleet import Fleet
-from kilocam.installation.installation import ROOMS, Installation
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.roles.control.main import _ControlLoop
 
 
@@ -20,7 +20,7 @@ from kilocam.roles.control.main import _ControlLoop
 async def test_analysts_can_start_after_a_failover(
     postgres: fakes.PostgresServer, tmp_path: Path
 ) -> None:
-    prepared = fakes.Installation(postgres, ROOMS)
+    prepared = fakes.Installation(postgres, MIGRATION_PACKAGES)
     await prepared.prepare(partitions=True)
     home = Installation(DataDir(tmp_path), Settings())
     async with prepared.control() as control, prepared.database() as database:
