@@ -1,6 +1,8 @@
 """Writes the typed operations of `kilocam.client` and of the page from the API's catalogue.
 
-python -m tools.clients       # after a change of an operation
+It also writes the options of `kilocam camera add` from `CameraOptions`.
+
+python -m tools.clients       # after a change of an operation or of a camera's options
 """
 
 import json
@@ -10,11 +12,13 @@ import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args
 
+from pydantic.fields import FieldInfo
 from tools.api_description import describe_api
 
 from kilocam.api.openapi import openapi_document
+from kilocam.core.types.camera_options import CameraOptions, CommandHelp
 from kilocam.fleet import Role
 
 COMMAND = "python -m tools.clients"
@@ -162,6 +166,33 @@ def _typescript(schemas: Json, signatures: list[Signature]) -> str:
     return "\n".join([*lines, "} as const;", ""])
 
 
+def _command_option(name: str, field: FieldInfo) -> str:
+    """The source of a click option whose value is None unless it is given."""
+    [text] = [each.text for each in field.metadata if isinstance(each, CommandHelp)]
+    flag = name.replace("_", "-")
+    if field.annotation is bool:
+        flag = f"no-{flag}" if field.default else flag
+        kind = f"flag_value={not field.default}, default=None"
+    else:
+        choices = list(get_args(field.annotation))
+        kind = f"type=click.Choice({choices})" if choices else f"type={field.annotation.__name__}"
+        if field.default != "":
+            text = f"{text.removesuffix('.')}; default: {field.default}."
+    return f"click.option('--{flag}', {name!r}, {kind}, help={text!r})"
+
+
+def _command_options() -> str:
+    fields = CameraOptions.model_fields.items()
+    items = "".join(f"{name!r}: {_command_option(name, field)}," for name, field in fields)
+    return _format(
+        f'"""The fields of `CameraOptions` as options. `{COMMAND}` writes this file.\n\n'
+        'To import the model itself would slow down the start of commands.\n"""\n'
+        "from collections.abc import Callable\nimport click\n"
+        "_Command = Callable[..., None]\n"
+        f"CAMERA_OPTIONS: dict[str, Callable[[_Command], _Command]] = {{{items}}}\n"
+    )
+
+
 def generate() -> dict[Path, str]:
     app, catalogue = describe_api()
     document = openapi_document(app)
@@ -176,6 +207,7 @@ def generate() -> dict[Path, str]:
     return {
         SOURCE / "client/schemas.py": objects,
         SOURCE / "client/operations.py": operations,
+        SOURCE / "cli/camera_options.py": _command_options(),
         SOURCE / "web/page/src/operations.ts": _typescript(schemas, for_page),
     }
 

@@ -4,6 +4,7 @@ import csv
 import io
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
 
 from kilocam.core.settings.file import decode_text
 from kilocam.core.types.camera_options import CameraOptions
@@ -43,6 +44,17 @@ _FORMULA = re.compile(r"'*[=+\-@]")
 """A spreadsheet would calculate such a cell, unless an apostrophe precedes it."""
 
 
+class CsvCameras(NamedTuple):
+    """The rows of a file by their line number.
+
+    Attributes:
+        is_unicode: the file is UTF-8, or has a byte order mark. Others are read as Windows-1252.
+    """
+
+    rows: dict[int, dict[str, str]]
+    is_unicode: bool
+
+
 def write_camera_csv(rows: Iterable[Mapping[str, str]]) -> bytes:
     """A file with all `COLUMNS`; Excel needs the byte order mark to read UTF-8."""
     text = io.StringIO()
@@ -55,13 +67,14 @@ def write_camera_csv(rows: Iterable[Mapping[str, str]]) -> bytes:
     return text.getvalue().encode("utf-8-sig")
 
 
-def read_camera_csv(data: bytes) -> dict[int, dict[str, str]]:
-    """The rows by their line number; lines above the header and empty rows are skipped.
+def read_camera_csv(data: bytes) -> CsvCameras:
+    """Read a file; lines above the header and empty rows are skipped.
 
     Raises:
         InvalidField: the file is no such list.
     """
-    lines = io.StringIO(_decode(data)).readlines()
+    text, is_unicode = _decode(data)
+    lines = io.StringIO(text).readlines()
     try:
         start, delimiter, columns = _find_header(lines)
         reader = csv.reader(lines[start:], delimiter=delimiter, skipinitialspace=True)
@@ -82,20 +95,11 @@ def read_camera_csv(data: bytes) -> dict[int, dict[str, str]]:
         line: {name: _unescape(cell) for name, cell in zip(columns, cells, strict=False) if name}
         for line, cells in rows.items()
     }
-    if not is_unicode(data):
+    if not is_unicode:
         _check_code_page(named)
     if named and _is_total(named[max(named)]):
         del named[max(named)]
-    return named
-
-
-def is_unicode(data: bytes) -> bool:
-    """Whether a file is UTF-8, or has a byte order mark. Others are read as Windows-1252."""
-    try:
-        decode_text(data)
-    except ValueError:
-        return False
-    return True
+    return CsvCameras(named, is_unicode)
 
 
 def _check_code_page(rows: Mapping[int, Mapping[str, str]]) -> None:
@@ -114,14 +118,15 @@ def _is_total(row: Mapping[str, str]) -> bool:
     return row.get("url") == "" and bool(_TOTALS.fullmatch(next(iter(row.values()))))
 
 
-def _decode(data: bytes) -> str:
+def _decode(data: bytes) -> tuple[str, bool]:
+    """The text, and whether the file is Unicode."""
     if data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0")):
         raise InvalidField("file", "this is a workbook: save it as CSV in your spreadsheet")
     try:
         try:
-            return decode_text(data)
+            return decode_text(data), True
         except ValueError:  # Excel's plain "CSV" in western Europe and America
-            return decode_text(data.decode("cp1252").encode())
+            return decode_text(data.decode("cp1252").encode()), False
     except ValueError:
         raise InvalidField("file", f"its encoding is unknown: {_SAVE_AS_UTF8}") from None
 

@@ -16,4 +16,4 @@ def test_damaged_lists_are_read_or_refused():
             at = chance.randrange(len(data))
             data[at : at + chance.randrange(4)] = chance.randbytes(chance.randrange(4))
         with suppress(InvalidField):
-            assert all(line > 1 for line in read_camera_csv(bytes(data)))
+            assert all(line > 1 for line in read_camera_csv(bytes(data)).rows)

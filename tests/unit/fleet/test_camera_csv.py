@@ -33,7 +33,7 @@ FOREIGN = {
 
 
 def names_of(text: str, encoding: str) -> list[str]:
-    return [row["name"] for row in read_camera_csv(text.encode(encoding)).values()]
+    return [row["name"] for row in read_camera_csv(text.encode(encoding)).rows.values()]
 
 
 @pytest.mark.parametrize("name", WESTERN.split("|"))
@@ -60,13 +60,15 @@ def test_other_code_pages_are_refused_with_the_remedy(encoding, name):
 )
 def test_headers_of_other_programs_are_understood(header):
     row = "Gate,rtsp://a/1,me,3".replace(",", "|" if "|" in header else ",")
-    assert read_camera_csv(f"{header}\n{row}".encode()) == {
+    assert read_camera_csv(f"{header}\n{row}".encode()).rows == {
         2: {"name": "Gate", "url": "rtsp://a/1", "user": "me", "keep": "3"}
     }
 
 
 def test_own_headers_win_and_other_units_are_not_taken_for_days():
-    [row] = read_camera_csv(b"RTSP URL,url,name,Camera ID,Retention (hours)\na,b,c,7,8").values()
+    [row] = read_camera_csv(
+        b"RTSP URL,url,name,Camera ID,Retention (hours)\na,b,c,7,8"
+    ).rows.values()
     assert row == {
         "rtsp url": "a", "url": "b", "name": "c", "camera id": "7", "retention (hours)": "8"
     }  # fmt: skip

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Container, Mapping, Sequence
-from typing import Annotated, Literal
+from typing import Annotated, Literal, get_origin
 
 from pydantic import Field
 
@@ -32,7 +32,7 @@ from kilocam.fleet import (
     read_camera_csv,
     write_camera_csv,
 )
-from kilocam.fleet.camera_csv import COLUMNS, NAME_COLUMNS, is_unicode
+from kilocam.fleet.camera_csv import COLUMNS, NAME_COLUMNS
 from kilocam.fleet.csv_values import is_placeholder, read_keep, read_number, read_switch
 
 _Result = Literal["added", "changed", "unchanged", "refused"]
@@ -107,8 +107,7 @@ class CameraCsvOperations:
 
     async def import_file(self, caller: Caller, given: ImportCameras) -> ImportOut:
         """Check all rows, measure the footage that they delete, and apply them."""
-        data = await given.body()
-        rows = read_camera_csv(data)
+        rows, is_unicode = read_camera_csv(await given.body())
         results, requests = await self._check_rows(caller.tenant, rows)
         changes = [_planned(each) for each in requests.values() if isinstance(each, ChangeCamera)]
         losses = await self._preview.losses(caller.tenant, changes)
@@ -129,7 +128,7 @@ class CameraCsvOperations:
             rows=list(results.values()),
             ignored_columns=sorted({name for each in rows.values() for name in each} - {*COLUMNS}),
             loss=sum_losses(losses.values()),
-            notes=[] if is_unicode(data) else _code_page_notes(rows),
+            notes=[] if is_unicode else _code_page_notes(rows),
         )
 
     async def _check_rows(
@@ -222,7 +221,7 @@ def _cells(camera: Camera, details: CameraDetails) -> _Cells:
         "detect_url": camera.detect_url,
         "transport": camera.transport,
         **{
-            name: _yes_or_no(value) if isinstance(value, bool) else value
+            name: _yes_or_no(value) if isinstance(value, bool) else str(value)
             for name, value in camera.options
         },
     }
@@ -270,16 +269,16 @@ def _check_options(request: AddCamera | ChangeCamera, before: _Cells) -> None:
 
 
 def _value(column: str, cell: str) -> object:
-    default = AddCamera.model_fields[column].default
+    field = AddCamera.model_fields[column]
     match column:
         case "groups" | "labels":
             return [each for each in cell.split(",") if each.strip()]
         case _ if not cell and column not in _TEXTS:
-            return default
+            return field.default
         case "keep":
             return read_keep(cell)
         case "weight":
             return float(read_number(column, cell))
-        case "record" | "transport" | "camera_events":
+        case _ if get_origin(field.annotation) is Literal:
             return cell.lower()
-    return read_switch(column, cell) if isinstance(default, bool) else cell
+    return read_switch(column, cell) if isinstance(field.default, bool) else cell

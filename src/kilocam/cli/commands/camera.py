@@ -1,6 +1,7 @@
 """`kilocam camera …`: manages cameras."""
 
 import json
+from collections.abc import Callable
 from http import HTTPStatus
 from typing import Any
 from urllib.parse import unquote
@@ -8,6 +9,7 @@ from urllib.parse import unquote
 import click
 
 from kilocam.cli.api_client import ApiClient, ServerError, one_line
+from kilocam.cli.camera_options import CAMERA_OPTIONS
 from kilocam.cli.discover_command import discover
 from kilocam.cli.login_prompt import brand_option, prompt_password, user_option
 from kilocam.cli.options import client_options
@@ -27,6 +29,14 @@ def camera() -> None:
 camera.add_command(discover)
 
 
+def _other_camera_options(command: Callable[..., None]) -> Callable[..., None]:
+    """All but `--record`, which stands beside the address of the sub stream."""
+    for name, option in reversed(CAMERA_OPTIONS.items()):
+        if name != "record":
+            command = option(command)
+    return command
+
+
 @camera.command(epilog="\b\nExample:\n  kilocam camera add yard 192.168.1.11 --user admin")
 @click.argument("id")
 @click.argument("url")
@@ -36,11 +46,7 @@ camera.add_command(discover)
 @click.option(
     "--detect-url", default="", help="Address of the sub stream, which is analysed in place of URL."
 )
-@click.option(
-    "--record",
-    type=click.Choice(["main", "sub", "both"]),
-    help="Streams that are recorded; default: main.",
-)
+@CAMERA_OPTIONS["record"]
 @click.option(
     "--transport",
     type=click.Choice(["auto", "tcp", "udp", "http", "websocket"]),
@@ -48,16 +54,7 @@ camera.add_command(discover)
     show_default=True,
     help="Transport of RTSP.",
 )
-@click.option("--onvif-url", help="Address of the camera's ONVIF service, without a login.")
-@click.option(
-    "--camera-events",
-    type=click.Choice(["off", "add", "trigger", "replace"]),
-    help="Use of the camera's own detections beside Kilocam's analysis; default: add.",
-)
-@click.option("--no-fill-gaps", is_flag=True, help="Fetch no missing footage from the SD card.")
-@click.option("--no-health", is_flag=True, help="Report no trouble such as a frozen picture.")
-@click.option("--no-ocr", is_flag=True, help="Read no text in the picture.")
-@click.option("--no-speech", is_flag=True, help="Make no transcripts of speech.")
+@_other_camera_options
 @click.option("--keep", help="How long footage is stored, such as 30d; default: storage.keep.")
 @click.option(
     "--weight",
@@ -74,10 +71,6 @@ def add(
     user: str,
     brand: str,
     detect_url: str,
-    no_fill_gaps: bool,
-    no_health: bool,
-    no_ocr: bool,
-    no_speech: bool,
     tenant: str | None,
     client: ApiClient,
     **fields: object,
@@ -96,10 +89,6 @@ def add(
     if brand or is_onvif_address(url) or ("://" not in url and parse_camera_host(url)):
         body |= _find_streams(client, {**body, "brand": brand}, tenant)
     body |= {name: value for name, value in fields.items() if value not in (None, "")}
-    switched_off = {
-        "fill_gaps": no_fill_gaps, "health": no_health, "ocr": no_ocr, "speech": no_speech,
-    }  # fmt: skip
-    body |= {name: False for name, is_off in switched_off.items() if is_off}
     if body["transport"] == "auto":  # the default, which a server of an earlier release refuses
         del body["transport"]
     added = client.call("POST", "/v1/cameras", query={"tenant": tenant}, body=body)

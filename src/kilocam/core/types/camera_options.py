@@ -1,5 +1,10 @@
-"""Options of a camera, with the same keys in the settings file, the API and the database."""
+"""Options of a camera: the one list for settings file, API, database, CSV files and commands.
 
+A new option needs a field here and in the page's form (`CameraFields.tsx`). Then run
+`python -m tools.clients`.
+"""
+
+from dataclasses import dataclass
 from typing import Annotated, Any, Literal
 from urllib.parse import urlsplit
 
@@ -7,6 +12,13 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
 Transport = Literal["auto", "tcp", "udp", "http", "websocket"]
 """How the packets of an RTSP session travel."""
+
+
+@dataclass(frozen=True, slots=True)
+class CommandHelp:
+    """The help of an option in `kilocam camera add`. For a switch it describes the other state."""
+
+    text: str
 
 
 def _check_onvif_url(url: str) -> str:
@@ -30,6 +42,7 @@ class CameraOptions(BaseModel):
     record: Annotated[
         Literal["main", "sub", "both"],
         Field(description="Streams that are recorded: `main` is `url`, `sub` is `detect_url`."),
+        CommandHelp("Streams that are recorded."),
     ] = "main"
     onvif_url: Annotated[
         str,
@@ -39,6 +52,7 @@ class CameraOptions(BaseModel):
             "`http://192.168.1.10/onvif/device_service`. It has the host and the login of `url`.",
         ),
         AfterValidator(_check_onvif_url),
+        CommandHelp("Address of the camera's ONVIF service, without a login."),
     ] = ""
     camera_events: Annotated[
         Literal["off", "add", "trigger", "replace"],
@@ -47,15 +61,28 @@ class CameraOptions(BaseModel):
             "beside Kilocam's. `trigger`: analysis runs only around them. `replace`: Kilocam "
             "detects no objects."
         ),
+        CommandHelp("Use of the camera's own detections beside Kilocam's analysis."),
     ] = "add"
     fill_gaps: Annotated[
-        bool, Field(description="With `onvif_url`, missing footage is fetched from the SD card.")
+        bool,
+        Field(description="With `onvif_url`, missing footage is fetched from the SD card."),
+        CommandHelp("Fetch no missing footage from the SD card."),
     ] = True
     health: Annotated[
-        bool, Field(description="Trouble, such as a frozen or covered picture, becomes an event.")
+        bool,
+        Field(description="Trouble, such as a frozen or covered picture, becomes an event."),
+        CommandHelp("Report no trouble such as a frozen picture."),
     ] = True
-    ocr: Annotated[bool, Field(description="Text in the picture is read.")] = True
-    speech: Annotated[bool, Field(description="Speech is turned into a transcript.")] = True
+    ocr: Annotated[
+        bool,
+        Field(description="Text in the picture is read."),
+        CommandHelp("Read no text in the picture."),
+    ] = True
+    speech: Annotated[
+        bool,
+        Field(description="Speech is turned into a transcript."),
+        CommandHelp("Make no transcripts of speech."),
+    ] = True
 
     @property
     def options(self) -> "CameraOptions":

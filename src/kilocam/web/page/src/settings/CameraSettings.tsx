@@ -148,9 +148,9 @@ function ImportCameras() {
       <Trouble text={loss} />
       {rows
         ?.filter((row) => row.problem || row.loss)
-        .map(({ line, name, problem, loss }) => (
+        .map(({ line, name, problem, keep }) => (
           <p key={line} class="trouble">
-            {t("Line {0}: {1}", line, problem || `${name}: ${loss}`)}
+            {t("Line {0}: {1}", line, problem || t("{0} loses footage.", keep ? `${name} (${keep})` : name))}
           </p>
         ))}
     </Form>

@@ -1,0 +1,74 @@
+"""Each field of `CameraOptions` is in the command, the CSV file and the page's form."""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+from typing import get_args
+
+import pytest
+from click.testing import CliRunner
+
+import kilocam
+from kilocam.api.operations.camera_csv import _request
+from kilocam.cli.api_client import ApiClient
+from kilocam.cli.commands.camera import camera
+from kilocam.core.types.camera_options import CameraOptions
+from kilocam.fleet import read_camera_csv, write_camera_csv
+
+FORM = Path(kilocam.__file__).parent / "web/page/src/settings/CameraFields.tsx"
+ADDRESSES = {"url": "rtsp://gate/main", "detect_url": "rtsp://gate/sub"}
+FIELDS = CameraOptions.model_fields
+each_option = pytest.mark.parametrize("name", FIELDS)
+
+
+def other_value(name: str) -> object:
+    default, choices = FIELDS[name].default, get_args(FIELDS[name].annotation)
+    if isinstance(default, bool):
+        return not default
+    return next((each for each in choices if each != default), "http://gate/onvif")
+
+
+@each_option
+def test_command_sends_only_the_given_option(name, monkeypatch):
+    sent = {}
+
+    def call(*_, body, **__):
+        sent.update(body)
+        return body
+
+    monkeypatch.setattr(ApiClient, "call", call)
+    value, flag = other_value(name), name.replace("_", "-")
+    given = {False: f"--no-{flag}", True: f"--{flag}"}.get(value, f"--{flag}={value}")
+    server = ["--server", "http://127.0.0.1:1", "--token", "t"]
+    result = CliRunner().invoke(camera, ["add", "gate", ADDRESSES["url"], given, *server])
+    assert result.exit_code == 0, result.output
+    assert {key: sent[key] for key in sent if key in FIELDS} == {name: value}
+
+
+@each_option
+def test_csv_file_carries_the_option(name):
+    value = other_value(name)
+    cell = {False: "no", True: "yes"}.get(value, value)
+    cell = cell.upper() if get_args(FIELDS[name].annotation) else cell
+    [row] = read_camera_csv(
+        write_camera_csv([{"id": "gate", **ADDRESSES, name: cell}])
+    ).rows.values()
+    assert _request("gate", row, None).as_json() == {name: value}
+
+
+@each_option
+def test_form_of_the_page_shows_and_sends_the_option(name):
+    form = FORM.read_text()
+    shown = re.search(rf'name="{name}"|choice\("{name}", (\w+)\)', form)
+    assert shown
+    assert f'"{name}"' in "".join(re.findall(r"const (?:SWITCHES|NAMES) = \[[^]]*", form))
+    if choices := get_args(FIELDS[name].annotation):
+        [offered] = re.findall(rf"const {shown[1]}\b.*?\n\];", form, re.DOTALL)
+        assert set(re.findall(r'\["(\w+)",', offered)) == set(choices)
+
+
+def test_command_starts_without_slow_imports():
+    code = "import sys, kilocam.cli.commands.camera; print(*sys.modules)"
+    modules = subprocess.check_output([sys.executable, "-c", code], text=True).split()
+    assert not {"pydantic", "httpx2"} & {*modules}
