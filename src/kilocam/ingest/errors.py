@@ -1,6 +1,7 @@
 """Errors of camera connections.
 
 IngestError             a KilocamError
+├── HttpAnswerInvalid   a camera's web server sends no complete HTTP answer
 ├── HttpAnswerTooLarge  a camera's web server sends more than the limit
 └── ConnectFailed       a camera sends no footage; has the cause of the gap
     ├── TransportRefused    another transport may work
@@ -13,6 +14,10 @@ from kilocam.core import GapCause, KilocamError
 
 class IngestError(KilocamError):
     """Base class of the errors in this package."""
+
+
+class HttpAnswerInvalid(IngestError):
+    """The answer of a camera's web server is incomplete or not HTTP."""
 
 
 class HttpAnswerTooLarge(IngestError):

@@ -15,6 +15,7 @@ from xml.etree.ElementTree import Element
 from kilocam.core import Clock, SystemClock
 from kilocam.fleet.camera_logins import split_login
 from kilocam.ingest import CertificatePins, ConnectFailed
+from kilocam.ingest.http_client import HttpAnswer
 from kilocam.onvif.addresses import (
     MAX_ADDRESS_LENGTH,
     on_configured_host,
@@ -30,7 +31,7 @@ from kilocam.onvif.errors import (
     OnvifUnreachableError,
     OnvifUnsupportedError,
 )
-from kilocam.onvif.http_post import HttpAnswer, HttpPoster, request_target
+from kilocam.onvif.http_post import HttpPoster, request_target
 from kilocam.onvif.xml_values import clean_text, find_all, local_name, read_text
 from kilocam.rtsp import Credentials
 from kilocam.rtsp.auth import Authenticator

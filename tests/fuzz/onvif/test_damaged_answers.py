@@ -5,8 +5,9 @@ from contextlib import suppress
 
 import pytest
 
+from kilocam.ingest.http_client import HttpAnswer
 from kilocam.onvif import OnvifDevice, OnvifError, choose_streams, read_profiles
-from kilocam.onvif.http_post import HttpAnswer, HttpPoster
+from kilocam.onvif.http_post import HttpPoster
 from kilocam.onvif.profiles import find_other_sources
 from kilocam.onvif.subscription import PullPoint
 from kilocam.simulate.onvif import DeviceProfile, SimulatedDevice
