@@ -7,13 +7,14 @@ request waits for no other server.
 
 import asyncio
 import math
-from collections import Counter, OrderedDict
+from collections import Counter
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
 from kilocam.core import Clock, SystemClock
+from kilocam.core.cache import Cache
 from kilocam.core.token_bucket import TokenBucket
 
 _MAX_CALLERS = 10_000
@@ -34,7 +35,7 @@ class RateLimit:
     def __init__(self, *, per_s: float = 100, burst: int = 400, clock: Clock | None = None) -> None:
         self._per_s, self._burst = per_s, burst
         self._clock = clock or SystemClock()
-        self._buckets: OrderedDict[str, TokenBucket] = OrderedDict()
+        self._buckets = Cache[str, TokenBucket](_MAX_CALLERS)
         self._unshared: Counter[str] | None = None
         self._counted = asyncio.Event()
 
@@ -69,10 +70,7 @@ class RateLimit:
         bucket = self._buckets.get(caller)
         if bucket is None:
             capacity = self._burst * _REQUEST
-            bucket = self._buckets[caller] = TokenBucket(self._per_s, capacity, self._clock)
-            if len(self._buckets) > _MAX_CALLERS:
-                self._buckets.popitem(last=False)
-        self._buckets.move_to_end(caller)
+            bucket = self._buckets.put(caller, TokenBucket(self._per_s, capacity, self._clock))
         _ = bucket.left  # refills it, which must come before spending
         return bucket
 

@@ -2,7 +2,6 @@
 
 import hmac
 import time
-from collections import OrderedDict
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from typing import Self
@@ -10,6 +9,7 @@ from typing import Self
 from blake3 import blake3
 
 from kilocam.core import Clock, SystemClock
+from kilocam.core.cache import Cache
 from kilocam.database.credentials import APP, DatabaseSecrets, with_login
 from kilocam.database.errors import UnknownShard, UnknownTenant
 from kilocam.database.named_queries import load_queries
@@ -152,7 +152,7 @@ class TenantDatabase(DatabaseLogin):
     ) -> None:
         super().__init__(shards, secrets, APP, limits)
         self._clock = clock or SystemClock()
-        self._known: OrderedDict[str, tuple[int, Placement]] = OrderedDict()
+        self._known = Cache[str, Placement](_MAX_CACHED, self._clock)
         self._upgrades = {each.name: UpgradeWait(each.migrations, self._clock) for each in shards}
 
     @asynccontextmanager
@@ -175,15 +175,14 @@ class TenantDatabase(DatabaseLogin):
         """
         if check_tenant(tenant) == SYSTEM:
             return Placement(region=self._shards.region(HOME))
-        known = self._known.get(tenant)
-        if known is not None and self._clock.monotonic_us() - known[0] < _PLACEMENT_CACHE_US:
-            return known[1]
+        if (known := self._known.get(tenant)) is not None:
+            return known
         async with self._acting_for(tenant, SchemaLocation()) as transaction:
             row = await transaction.fetchrow(_SQL["placement"], tenant)
         if row is None:
-            self._known.pop(tenant, None)
+            self._known.drop(tenant)
             raise UnknownTenant(tenant)
-        return self._remember(tenant, read_placement(row))
+        return self._known.put(tenant, read_placement(row), lifetime_us=_PLACEMENT_CACHE_US)
 
     async def place_tenant(
         self, tenant: str, *, shard: str = HOME, mode: IsolationMode = IsolationMode.ROWS
@@ -213,10 +212,3 @@ class TenantDatabase(DatabaseLogin):
             pool.transaction(context) as transaction,
         ):
             yield transaction
-
-    def _remember(self, tenant: str, placement: Placement) -> Placement:
-        self._known[tenant] = (self._clock.monotonic_us(), placement)
-        self._known.move_to_end(tenant)
-        if len(self._known) > _MAX_CACHED:
-            self._known.popitem(last=False)
-        return placement

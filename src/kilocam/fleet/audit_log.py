@@ -7,12 +7,12 @@ import asyncio
 import logging
 import re
 import uuid
-from collections import OrderedDict
 from contextlib import suppress
 from dataclasses import astuple, dataclass, field
 from itertools import chain
 
 from kilocam.core import now_us
+from kilocam.core.cache import Cache
 from kilocam.core.retry import RetryDelay
 from kilocam.database import TenantDatabase
 from kilocam.database.named_queries import load_queries
@@ -54,17 +54,15 @@ class AuditLog:
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database
         self._waiting: dict[str, list[AuditEntry]] = {}
-        self._recent: OrderedDict[AuditEntry, int] = OrderedDict()
+        self._recent = Cache[AuditEntry, int](_MAX_RECENT)
         self._writing = asyncio.Lock()
 
     def add(self, entry: AuditEntry, *, repeats: bool = False) -> None:
         """Add an entry. `repeats`: players do this all the time, so add it once in ten minutes."""
         if repeats:
-            if 0 <= entry.at_us - self._recent.get(entry, 0) < _REPEAT_US:
+            if 0 <= entry.at_us - (self._recent.get(entry) or 0) < _REPEAT_US:
                 return
-            self._recent[entry] = entry.at_us
-            if len(self._recent) > _MAX_RECENT:
-                self._recent.popitem(last=False)
+            self._recent.put(entry, entry.at_us)
         waiting = self._waiting.setdefault(entry.tenant, [])
         if len(waiting) < _MAX_WAITING:
             waiting.append(entry)

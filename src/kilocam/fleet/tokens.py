@@ -5,16 +5,16 @@ secret has 256 random bits. Nobody can guess it, so a plain SHA-256 hash is stor
 
 Valid tokens are cached for 30 s. Other API servers report a revoked token sooner. While the
 database does not answer, cached tokens stay valid for up to an hour. The cache holds 10,000 tokens
-and drops the one that was looked up longest ago.
+and drops the one that was used longest ago.
 """
 
 import hashlib
 import hmac
 import secrets
-from collections import OrderedDict
 from dataclasses import dataclass
 
 from kilocam.core import Clock, ConfigError, check_id
+from kilocam.core.cache import Cache
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import SYSTEM, Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
@@ -57,8 +57,8 @@ class TokenStore:
     def __init__(self, database: TenantDatabase, clock: Clock) -> None:
         self._database = database
         self._clock = clock
-        self._cache: OrderedDict[str, _CachedToken] = OrderedDict()
-        self._revoked: OrderedDict[tuple[str, str], None] = OrderedDict()
+        self._cache = Cache[str, _CachedToken](_MAX_CACHED)
+        self._revoked = Cache[tuple[str, str], None](_MAX_CACHED)
         """Tokens revoked by this process; a lookup under way must not cache them again."""
 
     async def create(
@@ -152,9 +152,10 @@ class TokenStore:
         if cached is None or now - cached.checked_us > _CACHE_US:
             try:
                 cached = _CachedToken(await self._look_up(bearer), now)
-                self._add_to_cache(digest, cached)
+                if (cached.token.tenant, cached.token.id) not in self._revoked:
+                    self._cache.put(digest, cached)
             except Unauthenticated:
-                self._cache.pop(digest, None)
+                self._cache.drop(digest)
                 raise
             except FleetUnavailable:
                 if cached is None or now - cached.checked_us > _OFFLINE_CACHE_US:
@@ -181,22 +182,10 @@ class TokenStore:
             raise Unauthenticated("the token was revoked: make a new one")
         return _without_hash(row)
 
-    def _add_to_cache(self, digest: str, cached: _CachedToken) -> None:
-        if (cached.token.tenant, cached.token.id) in self._revoked:
-            return
-        self._cache[digest] = cached
-        self._cache.move_to_end(digest)
-        if len(self._cache) > _MAX_CACHED:
-            self._cache.popitem(last=False)
-
     def drop_from_cache(self, tenant: str, token: str) -> None:
         """Stop trusting the cache for a revoked token."""
-        self._revoked[tenant, token] = None
-        if len(self._revoked) > _MAX_CACHED:
-            self._revoked.popitem(last=False)
-        for digest, cached in list(self._cache.items()):
-            if (cached.token.tenant, cached.token.id) == (tenant, token):
-                del self._cache[digest]
+        self._revoked.put((tenant, token), None)
+        self._cache.drop_where(lambda each: (each.token.tenant, each.token.id) == (tenant, token))
 
 
 def _token(row: Row) -> Token:

@@ -22,6 +22,7 @@ from cryptography.hazmat.primitives.serialization import (
 from pydantic import Field
 
 from kilocam.core import Clock, SystemClock, parse_retry_after
+from kilocam.core.cache import Cache
 from kilocam.core.settings import PushSettings
 from kilocam.core.types.camera_url import is_loopback
 from kilocam.fleet import Document, InvalidField, Keyring, KeyUse
@@ -61,7 +62,7 @@ class PushSender:
         self._key = ec.derive_private_key((int.from_bytes(seed) >> 1) + 1, ec.SECP256R1())
         self._settings = settings
         self._clock = clock or SystemClock()
-        self._tokens: dict[str, tuple[str, int]] = {}
+        self._tokens = Cache[str, tuple[str, int]](_MAX_TOKENS)
         """By origin, with the time of signing."""
         self._not_before_us: dict[str, int] = {}
         """By endpoint, after an answer with `Retry-After`."""
@@ -104,14 +105,12 @@ class PushSender:
 
         parts, now_s = urlsplit(url), self._clock.wall_us() // 1_000_000
         origin = f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}"
-        token, signed_s = self._tokens.get(origin, ("", 0))
+        token, signed_s = self._tokens.get(origin) or ("", 0)
         if not token or not 0 <= now_s - signed_s < _TOKEN_S // 2:
             contact = f"mailto:{self._settings.contact}"
             claims = {"aud": origin, "exp": now_s + _TOKEN_S, "sub": contact}
             token = jwt.encode(claims, self._key, "ES256")
-            if len(self._tokens) >= _MAX_TOKENS:
-                self._tokens.clear()
-            self._tokens[origin] = token, now_s
+            self._tokens.put(origin, (token, now_s))
         return f"vapid t={token}, k={self.public_key}"
 
     def _check_host(self, url: str) -> str:

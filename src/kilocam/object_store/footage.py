@@ -12,9 +12,9 @@ from functools import partial
 from pathlib import Path
 
 from kilocam.core import CameraKey, Gap, GapCause, Span
+from kilocam.core.cache import Cache
 from kilocam.core.settings import StorageSettings
 from kilocam.object_store.bucket import Bucket
-from kilocam.object_store.cache import WeightedCache
 from kilocam.object_store.catalogue.format import PageHead, PageRef, Root, StoredFile, camera_key
 from kilocam.object_store.catalogue.heads import PageHeads
 from kilocam.object_store.catalogue.reader import CatalogueReader
@@ -54,8 +54,8 @@ class StoredFootage:
         self.catalogue = CatalogueReader(bucket, cache_dir)
         self._bucket = bucket
         self._heads = PageHeads(bucket)
-        self._indexes = WeightedCache[str, bytes](_CACHE_BYTES)
-        self._entries = WeightedCache[tuple[str, CameraKey], list[IndexEntry]](_CACHE_BYTES)
+        self._indexes = Cache[str, bytes](_CACHE_BYTES)
+        self._entries = Cache[tuple[str, CameraKey], list[IndexEntry]](_CACHE_BYTES)
 
     @classmethod
     def from_settings(cls, storage: StorageSettings, cache_dir: Path) -> "StoredFootage":
@@ -162,7 +162,7 @@ class StoredFootage:
             length = file.size - FOOTER_LENGTH - file.index_at
             length = length if length <= _SMALL_INDEX_BYTES else file.index_head_length
             [index] = read_ranges(self._bucket, file.key, [(file.index_at, file.index_at + length)])
-            self._indexes.put(file.key, index, len(index))
+            self._indexes.put(file.key, index, size=len(index))
         head = IndexHead(index)
         row = head.row(key)
         if row is None or row.first_entry + row.entries > head.entries:
@@ -179,7 +179,7 @@ class StoredFootage:
         entries = unpack_entries(data)
         if any(entry.offset + entry.length > file.index_at for entry in entries):
             raise FormatError("the index is damaged")
-        return self._entries.put((file.key, key), entries, 400 * len(entries))
+        return self._entries.put((file.key, key), entries, size=400 * len(entries))
 
     def _file_entries(
         self, key: CameraKey, file: StoredFile, entries: list[IndexEntry]

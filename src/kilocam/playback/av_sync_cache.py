@@ -8,7 +8,7 @@ offset changes evenly from one measurement to the next.
 from dataclasses import replace
 
 from kilocam.core import CameraKey, CameraSession, GapCause
-from kilocam.playback.bounded_cache import BoundedCache
+from kilocam.core.cache import Cache
 from kilocam.playback.footage_source import FootageSource
 from kilocam.playback.playable_tracks import playable_tracks
 from kilocam.rtsp import SYNC_PERIOD_US, SYNC_WINDOW_US, AvSync, measure_av_sync
@@ -23,7 +23,7 @@ class AvSyncCache:
 
     def __init__(self, source: FootageSource) -> None:
         self._source = source
-        self._known = BoundedCache[tuple[CameraSession, int, int], AvSync | None](_MAX_CACHED)
+        self._known = Cache[tuple[CameraSession, int, int], AvSync | None](_MAX_CACHED)
 
     def offset_at(self, session: CameraSession, at_us: int, end_us: int) -> AvSync | None:
         """The offset at `at_us`, measured from footage up to `end_us`.
@@ -56,7 +56,7 @@ class AvSyncCache:
             return all(gap.cause is not GapCause.AWAY for gap in gaps)
 
         name = session, from_us, to_us
-        return self._known.get(name, lambda: self._measure(*name), keep=is_final)
+        return self._known.get_or_make(name, lambda: self._measure(*name), keep=is_final)
 
     def _measure(self, session: CameraSession, from_us: int, to_us: int) -> AvSync | None:
         tracks = playable_tracks(session)

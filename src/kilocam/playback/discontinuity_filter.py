@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from kilocam.core import CameraKey, CameraSession, Gap, Piece, PieceFlag, Span, Track
-from kilocam.playback.bounded_cache import BoundedCache
+from kilocam.core.cache import Cache
 from kilocam.playback.footage_source import FootageSource
 from kilocam.record import PieceRef
 
@@ -39,9 +39,9 @@ class DiscontinuityFilter:
 
     def __init__(self, source: FootageSource) -> None:
         self._source = source
-        self._false = BoundedCache[tuple[CameraKey, int, int], bool](_MAX_CACHED)
+        self._false = Cache[tuple[CameraKey, int, int], bool](_MAX_CACHED)
         """By piece, whether its discontinuity is false."""
-        self._remaining = BoundedCache[tuple[CameraKey, int, int], int](_MAX_CACHED)
+        self._remaining = Cache[tuple[CameraKey, int, int], int](_MAX_CACHED)
         """The SSRC that remains at the end of each period of a session."""
 
     def coverage(self, key: CameraKey, from_us: int, to_us: int) -> tuple[list[Span], list[Gap]]:
@@ -81,7 +81,7 @@ class DiscontinuityFilter:
             around = list(self.read(marks[max(0, n - _SURE) : n + 1]))
             return bool(around) and not around[-1][1].flags & PieceFlag.DISCONTINUITY
 
-        return self._false.get((key, marks[n].entry.session, marks[n].sequence), check)
+        return self._false.get_or_make((key, marks[n].entry.session, marks[n].sequence), check)
 
     def _filtered(
         self, pieces: Iterable[tuple[CameraSession, Piece]]
@@ -155,7 +155,7 @@ class DiscontinuityFilter:
             return found.pop() if len(found) == 1 else -1
 
         name = key, session.session, period
-        return self._remaining.get(name, find, keep=lambda ssrc: ssrc >= 0)
+        return self._remaining.get_or_make(name, find, keep=lambda ssrc: ssrc >= 0)
 
 
 def _packets(track: Track, payload: bytes) -> list[_Packet]:

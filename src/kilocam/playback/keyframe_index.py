@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from itertools import chain, islice, pairwise
 
 from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag
+from kilocam.core.cache import Cache
 from kilocam.media import (
     FootageReader,
     PictureFormat,
@@ -18,7 +19,6 @@ from kilocam.media import (
     transcoded_format,
 )
 from kilocam.playback.audio_formats import AudioUse
-from kilocam.playback.bounded_cache import BoundedCache
 from kilocam.playback.errors import NotPlayable
 from kilocam.playback.footage_source import FootageSource, has_break
 from kilocam.playback.playable_tracks import (
@@ -122,7 +122,7 @@ class KeyframeIndex:
 
     def __init__(self, source: FootageSource) -> None:
         self._source = source
-        self._known = BoundedCache[tuple[CameraKey, int, int], Keyframe | None](_MAX_CACHED)
+        self._known = Cache[tuple[CameraKey, int, int], Keyframe | None](_MAX_CACHED)
 
     def runs(self, key: CameraKey, from_us: int, to_us: int) -> list[ContinuousFootage]:
         """The runs of [from_us, to_us)."""
@@ -166,7 +166,9 @@ class KeyframeIndex:
             return self._read_keyframe(first, run[number : number + _MAX_PIECES])
 
         # A piece that could not be read may be on a machine that comes back.
-        return self._known.get(_name(run[number]), read, keep=lambda _: certain and bool(first))
+        return self._known.get_or_make(
+            _name(run[number]), read, keep=lambda _: certain and bool(first)
+        )
 
     def _read_keyframe(
         self, first: tuple[CameraSession, Piece] | None, marks: Sequence[PieceRef]

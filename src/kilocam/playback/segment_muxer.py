@@ -6,12 +6,11 @@ name of an init segment holds the formats, so making it needs no footage.
 """
 
 import re
-import threading
-from collections import OrderedDict
 from collections.abc import Callable, Iterable, Iterator
 
 from kilocam.bitstream import BitstreamError, parse_avc_config, parse_h265_config
 from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag
+from kilocam.core.cache import Cache
 from kilocam.media import (
     UNALTERED_VIEW,
     FootageReader,
@@ -103,8 +102,8 @@ class SegmentMuxer:
         self._source = source
         self._sync = sync
         self._transcoders = transcoders
-        self._lock = threading.Lock()
-        self._cache: OrderedDict[tuple[CameraKey, SegmentName], bytes] = OrderedDict()
+        self._cache = Cache[tuple[CameraKey, SegmentName], bytes](_MAX_CACHE_BYTES)
+        """Transcoded segments; others are cheap to read again."""
 
     def make(self, key: CameraKey, name: SegmentName, view: ViewOptions = UNALTERED_VIEW) -> bytes:
         """The bytes of a segment, the same each time.
@@ -118,8 +117,7 @@ class SegmentMuxer:
             NoSuchSegment: its footage is not stored.
             Busy: its pictures need transcoding, and all transcoders are in use.
         """
-        with self._lock:
-            cached = self._cache.get((key, name))
+        cached = self._cache.get((key, name))
         if cached and any(
             (mark.entry.session, mark.entry.key_us) == (name.session, name.start_us)
             for mark in self._source.marks(key, name.start_us - _AROUND_US, name.start_us + 1)
@@ -157,8 +155,8 @@ class SegmentMuxer:
                 has_stills=has_stills,
             )  # fmt: skip
         made = fragment(samples, sequence=name.start_us // 1_000_000 & 0xFFFFFFFF)
-        if transcoded:
-            self._keep((key, name), made)
+        if transcoded and len(made) <= _MAX_CACHE_BYTES:
+            self._cache.put((key, name), made, size=len(made))
         return made
 
     def _audio_before(self, key: CameraKey, first: tuple[CameraSession, Piece]) -> list[AccessUnit]:
@@ -195,13 +193,6 @@ class SegmentMuxer:
             return earlier, made, transcoding.transcodes
         finally:
             transcoding.close()
-
-    def _keep(self, name: tuple[CameraKey, SegmentName], made: bytes) -> None:
-        """Cache a transcoded segment; others are cheap to read again."""
-        with self._lock:
-            self._cache[name] = made
-            while sum(map(len, self._cache.values())) > _MAX_CACHE_BYTES:
-                self._cache.popitem(last=False)
 
     def _pieces(self, key: CameraKey, name: SegmentName) -> Iterator[tuple[CameraSession, Piece]]:
         """Pieces from the segment's key frame to the next segment's key frame."""

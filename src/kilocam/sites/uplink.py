@@ -13,6 +13,7 @@ from typing import Protocol, Self
 from uuid import uuid4
 
 from kilocam.core import KilocamError, RetryDelay, now_us
+from kilocam.core.cache import Cache
 from kilocam.outputs.errors import OutputRefused, RemoteDiskFull
 from kilocam.outputs.interfaces import OutgoingEvent
 from kilocam.record import MAX_CLOCK_AHEAD_US, FootageLocked
@@ -136,7 +137,7 @@ class CentralFootageOutput(_CentralOutput):
         self._under_way: tuple[tuple[str, int, int], FootageUpload] | None = None
         self._sent: dict[str, tuple[int, int]] = {}
         """The last range sent of each camera; events at the same time share footage."""
-        self._shown: dict[str, tuple[int, int]] = {}
+        self._shown = Cache[str, tuple[int, int]](_REMEMBERED)
         """The ranges sent for recent events, since events of still objects change all the time."""
 
     async def deliver(self, items: Sequence[OutgoingEvent], after: str) -> None:
@@ -156,10 +157,7 @@ class CentralFootageOutput(_CentralOutput):
                 self._under_way = None  # the file was deleted: write it again
                 raise
             self._under_way = None
-            self._shown.pop(item.id, None)
-            self._shown[item.id] = self._span(item)
-            if len(self._shown) > _REMEMBERED:
-                del self._shown[next(iter(self._shown))]
+            self._shown.put(item.id, self._span(item))
             if item.label in self._whole:
                 start_us, end_us = wanted[1:]
                 sent_us, until_us = self._sent.get(item.camera, (0, 0))

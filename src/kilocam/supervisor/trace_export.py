@@ -5,7 +5,6 @@ The provider is not the global one, so libraries add no spans with addresses or 
 """
 
 import logging
-from collections import OrderedDict
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from contextvars import ContextVar
@@ -26,6 +25,7 @@ from typing_extensions import override
 
 from kilocam import __version__
 from kilocam.core import now_us
+from kilocam.core.cache import Cache
 from kilocam.core.tracing import Attributes, WindowName
 
 _PATH = "/v1/traces"
@@ -114,7 +114,7 @@ class OtlpTraces:
             )
         )
         self._tracer = self._provider.get_tracer("kilocam", __version__)
-        self._begun: OrderedDict[int, None] = OrderedDict()
+        self._begun = Cache[int, None](_REMEMBERED_WINDOWS)
 
     def close(self) -> None:
         """Send the waiting spans; blocks while the collector is slow."""
@@ -149,9 +149,7 @@ class OtlpTraces:
         ids = self._sampled_ids(window)
         if ids is None or ids[0] in self._begun:
             return
-        self._begun[ids[0]] = None
-        if len(self._begun) > _REMEMBERED_WINDOWS:
-            self._begun.popitem(last=False)
+        self._begun.put(ids[0], None)
         token = _ROOT_IDS.set(ids)
         try:
             span = self._tracer.start_span(

@@ -8,7 +8,6 @@ the next task starts there. With the optional sound model, loud audio is also cl
 
 import math
 import time
-from collections import OrderedDict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 
@@ -26,6 +25,7 @@ from kilocam.analysis.audio.types import AudioOutcome, AudioTask, DetectedSound,
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import Model
 from kilocam.core import CameraKey
+from kilocam.core.cache import Cache
 
 PAUSE_US = 800_000
 """A longer pause ends a transcript."""
@@ -104,7 +104,7 @@ class Transcriber:
                 f"({format_error(error)}); delete the model and run kilocam setup"
             ) from error
         self._stopwatch_ns = stopwatch_ns
-        self._readers: OrderedDict[CameraKey, AudioReader] = OrderedDict()
+        self._readers = Cache[CameraKey, AudioReader](_MAX_READERS)
 
     def process(self, task: AudioTask) -> AudioOutcome:
         """Transcribe and classify the audio of a task."""
@@ -152,11 +152,7 @@ class Transcriber:
 
     def _reader(self, key: CameraKey) -> AudioReader:
         """Return the camera's reader, which remembers the offset between audio and video."""
-        reader = self._readers.setdefault(key, AudioReader())
-        self._readers.move_to_end(key)
-        if len(self._readers) > _MAX_READERS:
-            self._readers.popitem(last=False)
-        return reader
+        return self._readers.get_or_make(key, AudioReader)
 
 
 class _Transcription:

@@ -20,6 +20,7 @@ from kilocam.analysis.pictures import PieceSource
 from kilocam.analysis.retry import FAILED, Retry, read_footage
 from kilocam.analysis.throttled_service import ThrottledService
 from kilocam.core import Clock, Window
+from kilocam.core.cache import Cache
 from kilocam.core.types.analysis_results import (
     Contribution,
     EmbeddingOutcome,
@@ -82,7 +83,7 @@ class EmbeddingQueue:
         self._counts = counts
         self._most = most
         self._waiting: OrderedDict[str, EmbeddingRequest] = OrderedDict()
-        self._known: OrderedDict[str, float] = OrderedDict()
+        self._known = Cache[str, float](MAX_KNOWN_EVENTS)
         """Detection score of the picture that was embedded, by event."""
 
     def __len__(self) -> int:
@@ -109,10 +110,7 @@ class EmbeddingQueue:
 
     def mark_saved(self, request: EmbeddingRequest) -> None:
         """Remember that the embedding is stored."""
-        self._known[request.contribution.event_id] = request.score
-        self._known.move_to_end(request.contribution.event_id)
-        if len(self._known) > MAX_KNOWN_EVENTS:
-            self._known.popitem(last=False)
+        self._known.put(request.contribution.event_id, request.score)
 
 
 @dataclass(slots=True)

@@ -2,7 +2,7 @@
 
 import asyncio
 import re
-from collections import Counter, OrderedDict
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date, tzinfo
 from typing import Annotated
@@ -12,7 +12,8 @@ from pydantic import BeforeValidator, Field, WithJsonSchema
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Operation
 from kilocam.api.problems import Problem
-from kilocam.core import Clock, SystemClock, format_time
+from kilocam.core import Clock, format_time
+from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events import CameraDay, Digest, DigestAnomaly, DigestService, Event, describe_anomaly
 from kilocam.events.public_event import EventOut, event_out
@@ -160,10 +161,9 @@ class DigestOperations:
         self._digests = digests
         self._fleet = fleet
         self._cameras = cameras
-        self._clock = clock or SystemClock()
         self._build_lock = asyncio.Lock()
         self._requests: Counter[str] = Counter()
-        self._cache: OrderedDict[tuple[str, tzinfo, date], tuple[int, Digest]] = OrderedDict()
+        self._cache = Cache[tuple[str, tzinfo, date], Digest](_MAX_CACHED, clock)
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -194,15 +194,10 @@ class DigestOperations:
         zone = self._zone_of(tenant)
         digests = self._digests.in_zone(zone)
         day = day or digests.yesterday()
-        now_us = self._clock.monotonic_us()
-        cached_us, digest = self._cache.get((tenant, zone, day), (0, None))
-        if digest is None or now_us - cached_us > _CACHE_US:
+        if (digest := self._cache.get((tenant, zone, day))) is None:
             expected = await self._fleet.enabled_cameras(tenant)
             digest = await digests.build(tenant, day, expected)
-            self._cache.pop((tenant, zone, day), None)
-            self._cache[tenant, zone, day] = now_us, digest
-            if len(self._cache) > _MAX_CACHED:
-                self._cache.popitem(last=False)
+            self._cache.put((tenant, zone, day), digest, lifetime_us=_CACHE_US)
         return digest
 
 

@@ -12,6 +12,8 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
+from kilocam.core.cache import Cache
+
 NEW_NAME_TIMEOUT_S = 5.0
 """Timeout for a new name. Its lookup continues, and the next attempt uses the result."""
 KNOWN_NAME_TIMEOUT_S = 1.0
@@ -63,7 +65,7 @@ class DnsResolver:
         self._max_lookups = max_lookups
         self._new_name_timeout_s = new_name_timeout_s
         self._known_name_timeout_s = known_name_timeout_s
-        self._known: dict[str, Sequence[Address]] = {}
+        self._known = Cache[str, Sequence[Address]](MAX_KNOWN_NAMES)
         self._pending: dict[str, asyncio.Future[Sequence[Address] | socket.gaierror]] = {}
         self._waiting: deque[str] = deque()
         self._threads = 0
@@ -87,7 +89,7 @@ class DnsResolver:
             return answer
         if known and answer.errno not in _NO_SUCH_NAME:
             return known
-        self._known.pop(host, None)
+        self._known.drop(host)
         raise answer
 
     def _start_lookup(self, host: str) -> asyncio.Future[Sequence[Address] | socket.gaierror]:
@@ -126,9 +128,6 @@ class DnsResolver:
     def _finish_lookup(self, host: str, answer: Sequence[Address] | socket.gaierror) -> None:
         self._threads -= 1
         if not isinstance(answer, socket.gaierror):
-            self._known.pop(host, None)
-            self._known[host] = answer
-            if len(self._known) > MAX_KNOWN_NAMES:
-                del self._known[next(iter(self._known))]
+            self._known.put(host, answer)
         self._pending.pop(host).set_result(answer)
         self._start_next()

@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 
+from kilocam.core.cache import Cache
 from kilocam.object_store.bucket import Bucket
-from kilocam.object_store.cache import WeightedCache
 from kilocam.object_store.catalogue.format import (
     Identity,
     PageHead,
@@ -24,7 +24,7 @@ class PageHeads:
 
     def __init__(self, bucket: Bucket) -> None:
         self._bucket = bucket
-        self._cache = WeightedCache[str, PageHead](_CACHE_BYTES)
+        self._cache = Cache[str, PageHead](_CACHE_BYTES)
 
     def cached(self, page: PageRef) -> PageHead | None:
         """A head, if that takes no request."""
@@ -34,7 +34,7 @@ class PageHeads:
         """Cache a head."""
         per_file = 1000 + len(head.cameras)
         size = sum(map(len, head.outlines)) + 250 * len(head.cameras) + per_file * len(head.files)
-        return self._cache.put(page.key, head, size)
+        return self._cache.put(page.key, head, size=size)
 
     def get(self, page: PageRef) -> PageHead:
         """The head of a page."""

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
 from kilocam.core import CameraKey, CameraSession, Piece
+from kilocam.core.cache import Cache
 from kilocam.core.types.late_footage import LATE_EPOCH
 from kilocam.record.errors import FormatError
 from kilocam.record.format import RecordHeader, RecordKind, payload_matches, piece_of, session_of
@@ -85,7 +86,7 @@ class BatchReader:
     def __init__(self, paths: Sequence[Path], lookup: BatchLookup) -> None:
         self._cache = FileCache(paths, None)
         self._lookup = lookup
-        self._sessions: dict[tuple[CameraKey, int, int], CameraSession] = {}
+        self._sessions = Cache[tuple[CameraKey, int, int], CameraSession](_MAX_SESSIONS)
 
     def read(self, ranges: Sequence[CameraRange]) -> list[_Footage | None]:
         """For each range its pieces from the key frame on, or None if `Archive` must read it."""
@@ -136,10 +137,7 @@ class BatchReader:
             return session
         for entry in file.entries:
             if entry.kind == _SESSION and entry.session == number:
-                if len(self._sessions) >= _MAX_SESSIONS:
-                    self._sessions.clear()
-                session = self._sessions[name] = session_of(_intact_record(file, entry)[1])
-                return session
+                return self._sessions.put(name, session_of(_intact_record(file, entry)[1]))
         raise FormatError("the session of a piece is missing", file.path, 0)
 
 

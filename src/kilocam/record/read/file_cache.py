@@ -7,13 +7,13 @@ and so are active files if no recorder answers.
 import contextlib
 import logging
 import threading
-from collections import OrderedDict
 from collections.abc import Iterator, Sequence
 from itertools import chain
 from operator import is_not
 from pathlib import Path
 
 from kilocam.core import CameraKey
+from kilocam.core.cache import Cache
 from kilocam.record.errors import FormatError
 from kilocam.record.format import RecordKind
 from kilocam.record.index import ROW_HAS_NO_GAP, IndexEntry
@@ -32,6 +32,7 @@ _CACHED = 256
 """Cached footers: 40 kB each for 1000 cameras, so 10 MB."""
 _SCANNED = 16
 """Cached scans of damaged files, up to 1 MB each."""
+_FIRST_RECORDS = 16
 _NEIGHBOURS = 32
 """Files searched for a copy of a damaged session record. A long session has one in each file."""
 _log = logging.getLogger(__name__)
@@ -47,13 +48,13 @@ class FileCache:
         self._parts: tuple[tuple[LogFile, ...], ...] = ()
         """The file list of each directory from which `_listing` was made."""
         self._listing = FileListing()
-        self._sealed: OrderedDict[Path, SealedFile] = OrderedDict()
+        self._sealed = Cache[Path, SealedFile](_CACHED)
         self._checked: set[Path] = set()
         """Files whose index matched its hash; this is checked once."""
-        self._damaged: OrderedDict[Path, DamagedFile] = OrderedDict()
+        self._damaged = Cache[Path, DamagedFile](_SCANNED)
         self._reported: set[Path] = set()
         self._scans: dict[Path, ActiveFileScan] = {}
-        self._records: OrderedDict[FileIdentity, FirstRecord] = OrderedDict()
+        self._records = Cache[FileIdentity, FirstRecord](_FIRST_RECORDS)
 
     def files(self) -> Sequence[LogFile]:
         """All files, oldest first."""
@@ -139,10 +140,9 @@ class FileCache:
         Raises:
             FileNotFoundError: the file was deleted.
         """
+        if (damaged := self._damaged.get(path)) is not None:
+            return damaged
         with self._lock:
-            if path in self._damaged:
-                self._damaged.move_to_end(path)
-                return self._damaged[path]
             checked = path in self._checked
         try:
             sealed = self._read_footer(path)
@@ -164,10 +164,7 @@ class FileCache:
                 _log.warning(
                     "%s; its records are scanned instead, `kilocam verify` reports details", error
                 )
-            self._damaged[path] = read
-            if len(self._damaged) > _SCANNED:
-                self._damaged.popitem(last=False)
-        return read
+        return self._damaged.put(path, read)
 
     def _read_footer(self, path: Path) -> SealedFile:
         """Footer and directory of a sealed file, cached; its index may be damaged.
@@ -176,35 +173,20 @@ class FileCache:
             FormatError: no such file can be.
             FileNotFoundError: deleted meanwhile.
         """
-        with self._lock:
-            cached = self._sealed.get(path)
-            if cached is not None:
-                self._sealed.move_to_end(path)
-                return cached
+        if (cached := self._sealed.get(path)) is not None:
+            return cached
         with path.open("rb") as opened:
-            read = SealedFile(opened.fileno(), path, check=False)
-        with self._lock:
-            self._sealed[path] = read
-            if len(self._sealed) > _CACHED:
-                self._sealed.popitem(last=False)
-        return read
+            return self._sealed.put(path, SealedFile(opened.fileno(), path, check=False))
 
     def first_record(self, log_file: LogFile) -> FirstRecord | None:
         """The first record of a file; None if it is damaged or the file was deleted."""
-        identity = log_file.identity
-        with self._lock:
-            if identity in self._records:
-                return self._records[identity]
+        if (cached := self._records.get(log_file.identity)) is not None:
+            return cached
         try:
             with log_file.path.open("rb") as opened:
-                read = read_first_record(opened.fileno())
+                return self._records.put(log_file.identity, read_first_record(opened.fileno()))
         except (OSError, FormatError):
             return None
-        with self._lock:
-            self._records[identity] = read
-            if len(self._records) > 16:
-                self._records.popitem(last=False)
-        return read
 
     def find(self, identity: FileIdentity) -> Path | None:
         """The current path of a file, which changes when the file is sealed."""

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 from kilocam.core import CameraSession, Gap, GapCause, Piece
+from kilocam.core.cache import Cache
 from kilocam.record.encryption import RecordCipher
 from kilocam.record.errors import FormatError
 from kilocam.record.format import (
@@ -27,6 +28,7 @@ from kilocam.record.scan import read_raw_record
 _FIRST_BATCH = 16
 """Pieces; a segment or a snapshot seldom needs more."""
 _MAX_BATCH = 64
+_MAX_SESSIONS = 256
 _THREADS = 8
 _MAX_BATCH_BYTES = 4 << 20
 
@@ -42,7 +44,9 @@ class RecordReader:
         self._fetched: dict[tuple[FileIdentity, int], bytes | None] = {}
         """The current batch of records from sources, by file and offset."""
         self._fds: dict[FileIdentity, int] = {}
-        self._sessions: dict[tuple[FileIdentity, int], tuple[CameraSession, bytes] | None] = {}
+        self._sessions = Cache[tuple[FileIdentity, int], tuple[CameraSession, bytes] | None](
+            _MAX_SESSIONS
+        )
 
     def __enter__(self) -> "RecordReader":
         return self
@@ -127,9 +131,9 @@ class RecordReader:
         self, camera_file: CameraEntries, number: int
     ) -> tuple[CameraSession, bytes] | None:
         """A session and its record, from this file (I5) or, if damaged, from a neighbouring one."""
-        name = camera_file.identity, number
-        if name not in self._sessions:
-            self._sessions[name] = self._read_session(camera_file, number) or next(
+
+        def read_any_copy() -> tuple[CameraSession, bytes] | None:
+            return self._read_session(camera_file, number) or next(
                 (
                     read
                     for neighbour in self._files.nearby_entries(camera_file)
@@ -138,9 +142,8 @@ class RecordReader:
                 ),
                 None,
             )
-            if len(self._sessions) > 256:
-                self._sessions.pop(next(iter(self._sessions)))
-        return self._sessions[name]
+
+        return self._sessions.get_or_make((camera_file.identity, number), read_any_copy)
 
     def _read_session(
         self, camera_file: CameraEntries, number: int

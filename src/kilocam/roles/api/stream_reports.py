@@ -1,8 +1,7 @@
 """Examines the stored footage of a camera's streams for the API."""
 
 import asyncio
-import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import asdict, replace
 
 from kilocam.analysis import StoredPieces
@@ -11,13 +10,15 @@ from kilocam.analysis.streams.alignment import StreamAlignment
 from kilocam.analysis.streams.comparison import StreamComparison, StreamFormat, compare_streams
 from kilocam.api.stream_choice import StreamFigures, StreamReport
 from kilocam.core import CameraKey
+from kilocam.core.cache import Cache
 from kilocam.core.types.sub_streams import sub_stream_key
+from kilocam.core.units import SECOND_US
 from kilocam.record import Archive, PieceRef
 
 _RATE_US = 600_000_000
 _FPS_US = 8_000_000
 """Only pieces tell their number of frames, and reading them costs more than their index."""
-_CACHE_S, _UNKNOWN_CACHE_S = 900.0, 20.0
+_CACHE_US, _UNKNOWN_CACHE_US = 900 * SECOND_US, 20 * SECOND_US
 """How long a comparison holds: one with a result, and one without."""
 _MAX_CACHED = 4096
 
@@ -27,11 +28,10 @@ _Sessions = tuple[CameraKey, int, int]
 class StreamReports:
     """A `StreamReportSource`. Pictures are decoded for one camera at a time, and seldom."""
 
-    def __init__(self, archive: Archive, monotonic_s: Callable[[], float] = time.monotonic) -> None:
+    def __init__(self, archive: Archive) -> None:
         self._archive = archive
-        self._monotonic_s = monotonic_s
         self._decoding = asyncio.Lock()
-        self._cache: dict[_Sessions, tuple[float, StreamComparison]] = {}
+        self._cache = Cache[_Sessions, StreamComparison](_MAX_CACHED)
 
     async def report(self, key: CameraKey, at_us: int) -> StreamReport:
         """The streams of a camera at a moment."""
@@ -40,9 +40,9 @@ class StreamReports:
             for each in (key, sub_stream_key(key))
         ]
         sessions = key, _session(main), _session(sub)
-        if (found := self._cached(sessions)) is None:
+        if (found := self._cache.get(sessions)) is None:
             async with self._decoding:
-                found = self._cached(sessions) or await self._compare(sessions, at_us)
+                found = self._cache.get(sessions) or await self._compare(sessions, at_us)
         fit = None
         if found.main and found.sub and found.area:
             alignment = StreamAlignment(main_aspect=found.main.aspect, area=found.area)
@@ -69,21 +69,14 @@ class StreamReports:
         )
         return replace(figures, **asdict(found)) if found else figures
 
-    def _cached(self, sessions: _Sessions) -> StreamComparison | None:
-        until_s, found = self._cache.get(sessions, (0.0, None))
-        return found if self._monotonic_s() < until_s else None
-
     async def _compare(self, sessions: _Sessions, at_us: int) -> StreamComparison:
         key, main, sub = sessions
         found = await asyncio.to_thread(compare_streams, self._read, PictureReader(), key, at_us)
         if (main and not found.main) or (sub and not found.sub):  # such as before a key frame
-            valid_s = 1.0
+            valid_us = SECOND_US
         else:
-            valid_s = _CACHE_S if found.area or not sub else _UNKNOWN_CACHE_S
-        if len(self._cache) >= _MAX_CACHED:
-            del self._cache[next(iter(self._cache))]
-        self._cache[sessions] = self._monotonic_s() + valid_s, found
-        return found
+            valid_us = _CACHE_US if found.area or not sub else _UNKNOWN_CACHE_US
+        return self._cache.put(sessions, found, lifetime_us=valid_us)
 
     def _read(self, key: CameraKey, from_us: int, to_us: int) -> StoredPieces:
         return tuple(self._archive.pieces(key, from_us, to_us))

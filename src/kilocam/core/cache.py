@@ -1,0 +1,96 @@
+"""The cache for everything that `functools.lru_cache` cannot do.
+
+That one stores every result of one function, for ever. Here the caller decides what is stored, and
+values may have a size and a lifetime.
+"""
+
+import threading
+from collections import OrderedDict
+from collections.abc import Callable, Hashable
+from typing import Generic, TypeVar
+
+from kilocam.core.clock import Clock, SystemClock
+
+_Key = TypeVar("_Key", bound=Hashable)
+_Value = TypeVar("_Value")
+
+
+class Cache(Generic[_Key, _Value]):
+    """Keeps the values that were used last; safe for several threads.
+
+    Args:
+        max_size: limit for the sum of the values' sizes, which are 1 unless given. The newest value
+            stays, even if it is larger.
+        clock: its monotonic time ends lifetimes.
+    """
+
+    def __init__(self, max_size: int, clock: Clock | None = None) -> None:
+        self._max_size = max_size
+        self._clock = clock or SystemClock()
+        self._size = 0
+        self._entries: OrderedDict[_Key, tuple[_Value, int, int | None]] = OrderedDict()
+        """Value, size and end of the lifetime; the entry used last is at the end."""
+        self._lock = threading.Lock()
+
+    def __contains__(self, key: _Key) -> bool:
+        return self._use(key) is not None
+
+    def get(self, key: _Key) -> _Value | None:
+        """The value; None if there is none, or its lifetime has ended."""
+        entry = self._use(key)
+        return None if entry is None else entry[0]
+
+    def get_or_make(
+        self,
+        key: _Key,
+        make: Callable[[], _Value],
+        *,
+        keep: Callable[[_Value], bool] = lambda _: True,
+    ) -> _Value:
+        """The value, which may be None; else a new one from `make`, stored if `keep` accepts it.
+
+        No lock is held meanwhile, so two threads may both make it. Errors are not stored.
+        """
+        if (entry := self._use(key)) is not None:
+            return entry[0]
+        value = make()
+        return self.put(key, value) if keep(value) else value
+
+    def put(
+        self, key: _Key, value: _Value, *, size: int = 1, lifetime_us: int | None = None
+    ) -> _Value:
+        """Store or replace a value, and return it. Use does not extend its lifetime."""
+        until_us = None if lifetime_us is None else self._clock.monotonic_us() + lifetime_us
+        with self._lock:
+            self._remove(key)
+            self._entries[key] = value, size, until_us
+            self._size += size
+            while self._size > self._max_size and len(self._entries) > 1:
+                self._size -= self._entries.popitem(last=False)[1][1]
+        return value
+
+    def drop(self, key: _Key) -> None:
+        """Remove a value, if there is one."""
+        with self._lock:
+            self._remove(key)
+
+    def drop_where(self, matches: Callable[[_Value], bool]) -> None:
+        """Remove all values that match. `matches` must not use this cache."""
+        with self._lock:
+            for key in [key for key, entry in self._entries.items() if matches(entry[0])]:
+                self._remove(key)
+
+    def _use(self, key: _Key) -> tuple[_Value, int, int | None] | None:
+        with self._lock:
+            entry = self._entries.get(key)
+            if entry is None:
+                return None
+            if entry[2] is not None and self._clock.monotonic_us() >= entry[2]:
+                self._remove(key)
+                return None
+            self._entries.move_to_end(key)
+            return entry
+
+    def _remove(self, key: _Key) -> None:
+        if (entry := self._entries.pop(key, None)) is not None:
+            self._size -= entry[1]
