@@ -9,8 +9,8 @@ import asyncio
 import json
 import logging
 import os
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import AsyncExitStack, suppress
+from collections.abc import Callable, Coroutine, Iterable, Sequence
+from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
 from functools import partial
 from pathlib import Path
 
@@ -22,11 +22,11 @@ from kilocam.analysis import (
     AnalysisOptions,
     AnalysisPool,
     AnalysisService,
+    BackfillService,
     BusWindowSource,
     ModelError,
     PoolOptions,
     SchedulerOptions,
-    StageCount,
     StoredPieces,
     WorkerError,
     models_directory,
@@ -34,9 +34,8 @@ from kilocam.analysis import (
 from kilocam.analysis.scheduling.learned_thresholds import load_thresholds, save_thresholds
 from kilocam.analysis.types import has_supported_audio
 from kilocam.analysis.workers.task_batcher import TaskBatcher
-from kilocam.bus import Bus, BusError
-from kilocam.core import CameraKey, SystemClock, Window, wilson_interval
-from kilocam.core.metrics import counts_by_label
+from kilocam.bus import Bus, BusError, LeaseSet
+from kilocam.core import CameraKey, SystemClock, Window
 from kilocam.core.types.accelerators import with_accelerator
 from kilocam.core.types.analysis_results import Contribution, UnwrittenResults, WindowResult
 from kilocam.core.types.device_reports import DeviceReport, DeviceReports
@@ -53,7 +52,8 @@ from kilocam.record import Archive
 from kilocam.roles.analyst.backfill import backfill_service, show_metrics
 from kilocam.roles.analyst.camera_settings import CameraAnalysisSettings
 from kilocam.roles.analyst.detector_selection import DetectorSelection
-from kilocam.roles.analyst.enrichments import enrichment_services
+from kilocam.roles.analyst.enrichments import Enrichments, enrichment_services
+from kilocam.roles.analyst.metrics import show_analysis_metrics
 from kilocam.roles.analyst.picture_health import picture_health_service
 from kilocam.roles.analyst.worker import analysis_worker_command, installation_worker_command
 from kilocam.supervisor.role_process import RoleProcess, freeze_garbage_collector
@@ -63,6 +63,7 @@ _RETRY_S = 1.0
 _MODEL_RETRY_S = 15.0
 _REPORT_S = 1.0
 _SAVE_THRESHOLDS_S = 60.0
+_Loop = Callable[[], Coroutine[object, object, None]]
 
 
 class ArchiveFootage:
@@ -136,98 +137,114 @@ class LiveResultStorage(WindowWriter):
 
 async def main(child: RoleProcess) -> None:
     """Analyse windows until the process must stop."""
-    await child.until_stopped(_work(child))
+    await child.until_stopped(_AnalystProcess(child).run())
 
 
-async def _work(child: RoleProcess) -> None:
-    installation = Installation.from_json(child.config)
-    settings = installation.settings
-    bus = create_bus(child)
-    lease_file = installation.data.lease(child.name)
-    threshold_file = installation.data.learned_thresholds(child.name)
-    leases = bus.leases(
-        LEASE_GROUP,
-        holder=child.name,
-        predecessor=await asyncio.to_thread(_previous_lease_holder, lease_file),
-    )
-    database = TenantDatabase(installation.shards, installation.database_secrets)
-    workers = int(str(child.config["workers"]))
-    clock = SystemClock()
-    command = _worker_command(installation)
-    models = DetectorSelection(
-        settings.analysis,
-        models_directory(),
-        bus,
-        clock,
-        installation.data.model_status(child.name),
-        look_command=command,
-    )
-    async with database, bus, AsyncExitStack() as stack:
-        await _wait_for_database(child, WindowWriter(database, PIPELINE_VERSION))
-        # One worker more than CPU cores for it: workers sometimes wait for footage.
-        pool = await _start_pool(child, models, PoolOptions(workers=workers + 1))
-        stack.push_async_exit(pool)
-        archive = open_archive(installation)
-        footage, sound = ArchiveFootage(archive), ArchiveSound(archive)
-        await stack.enter_async_context(leases)
-        enrichments = await stack.enter_async_context(
-            enrichment_services(footage, sound, database, clock, settings)
-        )
-        await asyncio.to_thread(_save_lease_holder, lease_file, leases.name)
-        labels = enabled_labels(settings.analysis.classes)
-        by_camera = CameraAnalysisSettings(database, settings.analysis.tenant_weight, labels)
+class _AnalystProcess:
+    """Starts the services of the process in their order, and stops them in reverse."""
+
+    def __init__(self, child: RoleProcess) -> None:
+        self._child = child
+        self._installation = installation = Installation.from_json(child.config)
+        self._settings = installation.settings
+        self._workers = int(str(child.config["workers"]))
+        self._clock = SystemClock()
+        self._bus = create_bus(child)
+        self._database = TenantDatabase(installation.shards, installation.database_secrets)
+        self._command = _worker_command(installation)
+        self._model_file = installation.data.model_status(child.name)
+        self._models = DetectorSelection(
+            self._settings.analysis, models_directory(), self._bus, self._clock, self._model_file,
+            look_command=self._command,
+        )  # fmt: skip
+
+    async def run(self) -> None:
+        child, database, models = self._child, self._database, self._models
+        lease_file = self._installation.data.lease(child.name)
+        predecessor = await asyncio.to_thread(_previous_lease_holder, lease_file)
+        leases = self._bus.leases(LEASE_GROUP, holder=child.name, predecessor=predecessor)
+        async with database, self._bus, AsyncExitStack() as stack:
+            await _wait_for_database(child, WindowWriter(database, PIPELINE_VERSION))
+            # One worker more than CPU cores for it: workers sometimes wait for footage.
+            pool = await _start_pool(child, models, PoolOptions(workers=self._workers + 1))
+            stack.push_async_exit(pool)
+            archive = open_archive(self._installation)
+            footage, sound = ArchiveFootage(archive), ArchiveSound(archive)
+            await stack.enter_async_context(leases)
+            enrichments = await stack.enter_async_context(
+                enrichment_services(footage, sound, database, self._clock, self._settings)
+            )
+            await asyncio.to_thread(_save_lease_holder, lease_file, leases.name)
+            analyst, loops = await self._live_analysis(leases, pool, footage, enrichments)
+            backfill = await stack.enter_async_context(self._backfill(analyst, enrichments))
+            enrichments.show_metrics(child)
+            models.show_metrics(child)
+            show_metrics(child, backfill)
+            freeze_garbage_collector()
+
+            def problems() -> Iterable[str]:
+                return enrichments.problem, models.problem, backfill.problem_report
+
+            async with asyncio.TaskGroup() as group:
+                for loop in backfill.run, *loops, enrichments.run:
+                    group.create_task(loop())
+                group.create_task(models.run(lambda: enrichments.likeness_problem))
+                if self._installation.is_shared:
+                    group.create_task(share_models(self._bus, self._model_file))
+                group.create_task(_report(child, self._bus, analyst, problems))
+
+    async def _live_analysis(
+        self,
+        leases: LeaseSet,
+        pool: AnalysisPool,
+        footage: ArchiveFootage,
+        enrichments: Enrichments,
+    ) -> tuple[AnalysisService, list[_Loop]]:
+        """The service that analyses new windows, and the loops that must run for it."""
+        database, settings = self._database, self._settings.analysis
+        threshold_file = self._installation.data.learned_thresholds(self._child.name)
+        labels = enabled_labels(settings.classes)
+        by_camera = CameraAnalysisSettings(database, settings.tenant_weight, labels)
         disabled_classes = DisabledClassLog(
             database, lambda key: by_camera.disabled_of(key) | enrichments.switches.disabled_of(key)
         )
         storage = LiveResultStorage(database, disabled_classes, enrichments.add_objects)
-        devices = DeviceReports(clock)
+        devices = DeviceReports(self._clock)
         health = picture_health_service(database)
         batcher = TaskBatcher(pool)
+        scheduler = SchedulerOptions(
+            workers=self._workers, weight=by_camera.weight_of, duty=devices.duty_at
+        )
         analyst = AnalysisService(
-            source=BusWindowSource(bus, leases),
+            source=BusWindowSource(self._bus, leases),
             sink=storage,
             workers=batcher,
-            options=AnalysisOptions(
-                scheduler=SchedulerOptions(
-                    workers=workers, weight=by_camera.weight_of, duty=devices.duty_at
-                ),
-                labels=by_camera.labels_of,
-            ),
-            clock=clock,
+            options=AnalysisOptions(scheduler=scheduler, labels=by_camera.labels_of),
+            clock=self._clock,
             learnt=await asyncio.to_thread(load_thresholds, threshold_file),
-            companions=[by_camera, health, *enrichments.companions, *models.follow(footage)],
+            companions=[by_camera, health, *enrichments.companions, *self._models.follow(footage)],
         )
-        backfill = await stack.enter_async_context(
-            backfill_service(
-                with_accelerator(command(models.looking, "seek"), settings.analysis.accelerator),
-                database,
-                clock,
-                partitions=lambda: analyst.partitions,
-                on_saved=enrichments.add_objects,
-            )
+        show_analysis_metrics(self._child, analyst, pool, storage)
+        return analyst, [
+            batcher.run,
+            analyst.run,
+            by_camera.run,
+            health.run,
+            partial(receive_device_reports, self._bus, devices, partial(_trigger, analyst)),
+            partial(_save_thresholds_regularly, analyst, threshold_file),
+        ]
+
+    def _backfill(
+        self, analyst: AnalysisService, enrichments: Enrichments
+    ) -> AbstractAsyncContextManager[BackfillService]:
+        command = self._command(self._models.looking, "seek")
+        return backfill_service(
+            with_accelerator(command, self._settings.analysis.accelerator),
+            self._database,
+            self._clock,
+            partitions=lambda: analyst.partitions,
+            on_saved=enrichments.add_objects,
         )
-        _show_metrics(child, analyst, pool, storage)
-        enrichments.show_metrics(child)
-        models.show_metrics(child)
-        show_metrics(child, backfill)
-        freeze_garbage_collector()
-
-        def problems() -> Iterable[str]:
-            return enrichments.problem, models.problem, backfill.problem_report
-
-        async with asyncio.TaskGroup() as group:
-            group.create_task(backfill.run())
-            group.create_task(batcher.run())
-            group.create_task(analyst.run())
-            group.create_task(enrichments.run())
-            group.create_task(models.run(lambda: enrichments.likeness_problem))
-            group.create_task(by_camera.run())
-            group.create_task(health.run())
-            group.create_task(receive_device_reports(bus, devices, partial(_trigger, analyst)))
-            if installation.is_shared:
-                group.create_task(share_models(bus, installation.data.model_status(child.name)))
-            group.create_task(_report(child, bus, analyst, problems))
-            group.create_task(_save_thresholds_regularly(analyst, threshold_file))
 
 
 def _trigger(analyst: AnalysisService, reports: Sequence[DeviceReport]) -> None:
@@ -321,90 +338,3 @@ async def _report(
             pending=total["pending"],
         )
         await asyncio.sleep(_REPORT_S)
-
-
-def _show_metrics(
-    child: RoleProcess, analyst: AnalysisService, pool: AnalysisPool, windows: WindowWriter
-) -> None:
-    metrics = child.metrics("analyse")
-
-    def outcomes() -> Iterable[tuple[tuple[str], float]]:
-        return counts_by_label(analyst.status().windows)
-
-    def stages() -> Iterable[tuple[tuple[str, str], float]]:
-        for stage, count in sorted(analyst.status().stages.items()):
-            yield (stage, "seen"), count.seen
-            yield (stage, "passed"), count.passed
-            yield (stage, "cost_us"), count.cost_us
-
-    def retries() -> Iterable[tuple[tuple[str], float]]:
-        return counts_by_label(analyst.status().retries)
-
-    metrics.watch_gauges(
-        "windows", "Windows of the cameras of this process, by outcome.", ("outcome",), outcomes
-    )
-    metrics.watch_counters(
-        "stages",
-        "Windows seen and passed on by each stage, and its CPU time.",
-        ("stage", "what"),
-        stages,
-    )
-
-    def missed() -> Iterable[tuple[tuple[str], float]]:
-        audit = analyst.status().stages.get("audit", StageCount())
-        low, high = wilson_interval(audit.seen, audit.passed)
-        return [(("low",), low), (("high",), high)]
-
-    metrics.watch_gauges(
-        "missed_share",
-        "Share of the windows skipped as quiet in which the detector finds a moving object; "
-        "bounds of the 95 % confidence interval.",
-        ("bound",),
-        missed,
-    )
-    metrics.watch_gauges(
-        "lost_share",
-        "Share of the windows with a moving object that were skipped as quiet, since the last "
-        "change of the gate level; bounds of the 95 % confidence interval.",
-        ("bound",),
-        lambda: zip([("low",), ("high",)], analyst.status().miss_rate, strict=True),
-    )
-    metrics.watch_gauge(
-        "gate_level",
-        "Share of the quiet windows that are skipped undecoded; it rises with the load.",
-        lambda: analyst.status().gate_level,
-    )
-    metrics.watch_gauge(
-        "backlog_windows",
-        "Windows with activity that wait behind newer ones of their camera.",
-        lambda: analyst.backlog()[0],
-    )
-    metrics.watch_gauge(
-        "lag_seconds", "Age of the oldest of those windows.", lambda: analyst.backlog()[1] / 1e6
-    )
-    metrics.watch_gauge(
-        "pressed",
-        "1 while the load allows only key frames.",
-        lambda: analyst.status().key_frames_only,
-    )
-    metrics.watch_counters("troubles", "Repeated attempts, by kind.", ("what",), retries)
-    metrics.watch_counter(
-        "deepened",
-        "Windows analysed with all of their pictures.",
-        lambda: analyst.status().whole_windows,
-    )
-    metrics.watch_counter(
-        "homeless", "Windows of tenants that no longer exist.", lambda: windows.missing_tenant_count
-    )
-    metrics.watch_counter(
-        "refused", "Windows whose results the database refused.", lambda: windows.refused_count
-    )
-    metrics.watch_counter(
-        "workers_started", "Worker processes started.", lambda: pool.counts.started
-    )
-    metrics.watch_counter(
-        "workers_crashed", "Worker processes that crashed.", lambda: pool.counts.crashed
-    )
-    metrics.watch_counter(
-        "workers_overdue", "Worker processes ended by a timeout.", lambda: pool.counts.overdue
-    )
