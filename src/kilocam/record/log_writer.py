@@ -296,13 +296,6 @@ class LogWriter:
         """Deletes old files; its `usage` and `now_us` can be read."""
         return self._retention
 
-    def last_stored(self, key: CameraKey) -> int | None:
-        """End of the newest footage or gap of a camera, from this run or an earlier one."""
-        state = self._cameras.get((key.tenant, key.camera))
-        if state is not None and state.last_us is not None:
-            return state.last_us
-        return self._recovered.last.get(key)
-
     def durable(self) -> int:
         """Sequence number up to which all accepted records are on stable storage."""
         return self._disk_writers.durable()

@@ -430,10 +430,6 @@ class Handshake:
             return None
         return self._keep_alive.due(now_us)
 
-    def next_deadline_us(self) -> int | None:
-        """Time of the next keep-alive."""
-        return None if self._keep_alive is None else self._keep_alive.deadline_us
-
     def teardown(self) -> bytes:
         """Return a TEARDOWN request (quirk 10): send it once and do not wait for the response.
 

@@ -198,6 +198,12 @@ def test_killed_recorder_loses_at_most_a_second(tmp_path: Path, after_s: float) 
         got = [p.wall_us for _, p in Archive([log]).pieces(key, times[0], times[-1] + S)]
         assert got == times[: len(got)] or got[:-1] == times
         assert times[-1] - got[-1] <= S
-        assert writer.last_stored(key) == got[-1] + 5000
+        end_us = got[-1] + 10 * S
+        waited = Gap(start_us=end_us - S, end_us=end_us, cause=GapCause.NOT_CONNECTED)
+        writer.gap(key.tenant, key.camera, waited)
+        assert writer.flush()
+        assert Archive([log]).gaps(key, got[-1], end_us) == [
+            Gap(start_us=got[-1] + 5000, end_us=end_us, cause=GapCause.RECORDER_DIED)
+        ]
     writer.close()
     assert all(isinstance(found, FileOk) for found in verify_files(log_files([log])))

@@ -148,7 +148,6 @@ def test_clean_stop_and_crash_have_different_gap_causes(tmp_path: Path, open_log
     record(writer, stretch(pieces=4))
     writer.close()
     writer = open_log()
-    assert writer.last_stored(GATE) == START_US + 2 * S
     record(writer, stretch(start_us=START_US + 10 * S, pieces=4, session=2), number=2)
     writer.close()
     (tmp_path / "log" / "r0.stopped").unlink()  # as if the recorder had crashed
@@ -193,8 +192,10 @@ def test_last_moment_of_a_silent_camera_survives_restarts(
         writer.flush()
     writer.close()
     writer = open_log(clock=clock)
-    assert writer.last_stored(YARD) == START_US + S
     assert Archive([tmp_path / "log"]).keys() == [GATE, YARD]
+    writer.gap(YARD.tenant, YARD.camera, gap(45, 50, GapCause.NOT_CONNECTED))
+    writer.flush()
+    assert coverage(tmp_path / "log", YARD)[1] == [gap(1, 50, GapCause.RECORDER_STOPPED)]
 
 
 def test_epoch_and_sequence_grow_although_the_clock_steps_back(

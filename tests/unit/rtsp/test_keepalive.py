@@ -1,6 +1,7 @@
 """Keep-alives and what a camera says while it plays."""
 
 from collections.abc import Callable
+from itertools import count
 
 import pytest
 from tests.unit.rtsp.conftest import ScriptedCamera
@@ -16,12 +17,12 @@ def playing(cam: ScriptedCamera) -> Handshake:
     return cam.handshake
 
 
+_MINUTES = count(60 * SECOND, 60 * SECOND)
+
+
 def due(handshake: Handshake) -> bytes:
-    """The keep-alive at its deadline."""
-    deadline = handshake.next_deadline_us()
-    assert deadline is not None
-    assert handshake.keep_alive(deadline - 1) is None
-    request = handshake.keep_alive(deadline)
+    """The keep-alive after more than the longest interval."""
+    request = handshake.keep_alive(next(_MINUTES))
     assert request is not None
     return request
 
@@ -47,11 +48,10 @@ def test_quirk_8_interval_is_half_of_the_timeout_and_at_most_30_s(
     camera: MakeCamera, text: str, seconds: int
 ) -> None:
     handshake = playing(session(camera(), text))
-    assert handshake.next_deadline_us() is None
     assert handshake.keep_alive(5) is None
-    assert handshake.next_deadline_us() == 5 + seconds * SECOND
-    assert due(handshake)
-    assert handshake.next_deadline_us() == 5 + 2 * seconds * SECOND
+    for deadline_us in 5 + seconds * SECOND, 5 + 2 * seconds * SECOND:
+        assert handshake.keep_alive(deadline_us - 1) is None
+        assert handshake.keep_alive(deadline_us)
 
 
 @pytest.mark.parametrize(
@@ -143,5 +143,4 @@ def test_unknown_messages_are_ignored(camera: MakeCamera, message: bytes) -> Non
 def test_no_keep_alive_is_due_before_play(camera: MakeCamera) -> None:
     handshake = camera().handshake
     assert handshake.keep_alive(0) is None
-    assert handshake.next_deadline_us() is None
     assert handshake.hear(b"OPTIONS * RTSP/1.0\r\n\r\n") == b""

@@ -46,11 +46,6 @@ class AudioSegment:
         return self.at_us + len(self.pcm) * 1_000_000 // DECODED_AUDIO_RATE
 
 
-def has_decodable_audio(session: CameraSession) -> bool:
-    """Whether a session has an audio track in a supported codec. The track may still be empty."""
-    return _audio_track(session) is not None
-
-
 class AudioReader:
     """Decodes AAC, G.711 and Opus of one camera.
 

@@ -16,8 +16,9 @@ from bench.harness.audio_samples import (
 )
 from bench.harness.encoded_audio import T0, Scene, sounding
 
-from kilocam.analysis.audio.audio_reader import AudioReader, AudioSegment, has_decodable_audio
+from kilocam.analysis.audio.audio_reader import AudioReader, AudioSegment
 from kilocam.analysis.pictures import StoredPieces
+from kilocam.analysis.types import has_supported_audio
 
 S = 1_000_000
 CODECS: list[tuple[Codec, int]] = [
@@ -122,9 +123,9 @@ def test_unsupported_codec_or_no_footage_yields_nothing() -> None:
     video, sound = session.tracks
     for tracks in ((video,), (video, replace(sound, codec="g729"))):
         unsupported = replace(session, tracks=tracks)
-        assert not has_decodable_audio(unsupported)
+        assert not has_supported_audio(unsupported)
         assert list(AudioReader()([(unsupported, p) for _, p in footage], T0, T0 + 4 * S)) == []
-    assert has_decodable_audio(session)
+    assert has_supported_audio(session)
     assert list(AudioReader()((), T0, T0 + S)) == []
     assert list(AudioReader()(footage, T0 + 20 * S, T0 + 30 * S)) == []
 

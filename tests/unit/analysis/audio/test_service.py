@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 import pytest
 from tests.fakes import pieces as made
 
-from kilocam.analysis.audio.audio_reader import has_decodable_audio
+from kilocam.analysis.audio.audio_reader import _audio_track
 from kilocam.analysis.audio.camera_queue import AudioQueueOptions
 from kilocam.analysis.audio.service import AudioService, AudioServiceOptions
 from kilocam.analysis.audio.types import AudioOutcome, AudioTask, DetectedSound, Transcript
@@ -173,7 +173,7 @@ async def _running() -> AsyncIterator[RunningService]:
 def test_supported_codecs_are_those_that_can_be_decoded(codec: str) -> None:
     assert (
         has_supported_audio(_session(codec))
-        == has_decodable_audio(_session(codec))
+        == (_audio_track(_session(codec)) is not None)
         == (codec in AUDIO_CODECS)
     )
     assert not has_supported_audio(made.session(GATE))
