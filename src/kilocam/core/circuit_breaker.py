@@ -29,11 +29,6 @@ class CircuitBreaker:
         self._failures = 0
         self._next_try_us = 0
 
-    @property
-    def is_open(self) -> bool:
-        """Whether the last call failed."""
-        return self._failures > 0
-
     def allow_call(self) -> bool:
         """Whether a call is allowed now; while open, true once after each wait."""
         if not self._failures:

@@ -76,9 +76,8 @@ def map_driver_errors(where: str) -> Iterator[None]:
     try:
         yield
     except _CONFLICTS as error:
-        constraint = getattr(error, "constraint_name", None) or ""
         raise DatabaseConflict(
-            f"another process changed the data first: {_first_line(error)}", constraint=constraint
+            f"another process changed the data first: {_first_line(error)}"
         ) from error
     except (pg.QueryCanceledError, pg.LockNotAvailableError) as error:
         raise StatementTimeout(

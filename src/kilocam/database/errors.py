@@ -45,10 +45,6 @@ class StatementTimeout(DatabaseError):
 class DatabaseConflict(DatabaseError):
     """Another transaction was first; read the data again and retry."""
 
-    def __init__(self, text: str, *, constraint: str = "") -> None:
-        super().__init__(text)
-        self.constraint = constraint
-
 
 class RowRejected(DatabaseError):
     """A value or a row violates a constraint of the table."""

@@ -1,7 +1,6 @@
 """An open transaction: runs statements, returns rows, raises our errors."""
 
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from asyncpg import Connection
@@ -76,19 +75,3 @@ class Transaction:
         with map_driver_errors(self._where):
             found = await self._connection.fetchmany(sql, rows, timeout=self._timeout_s)
         return [dict(row) for row in found]
-
-    @asynccontextmanager
-    async def savepoint(self) -> AsyncIterator[None]:
-        """Roll back only the statements inside the block if it fails."""
-        with map_driver_errors(self._where):
-            await self._connection.execute("savepoint part", timeout=self._timeout_s)
-        try:
-            yield
-        except Exception:
-            with map_driver_errors(self._where):
-                await self._connection.execute(
-                    "rollback to savepoint part", timeout=self._timeout_s
-                )
-            raise
-        with map_driver_errors(self._where):
-            await self._connection.execute("release savepoint part", timeout=self._timeout_s)

@@ -18,7 +18,6 @@ from kilocam.ingest.probe import (
     advise_on_track,
     describe_sample,
     probe,
-    sample_camera,
 )
 from kilocam.ingest.transport.certificate_pins import CertificatePins
 from kilocam.ingest.transport.choice import TransportChoice
@@ -46,6 +45,5 @@ __all__ = [
     "describe_sample",
     "gstreamer_pipeline_for",
     "probe",
-    "sample_camera",
     "scanner_name",
 ]

@@ -129,24 +129,13 @@ async def play_camera(
     url: str, seconds: float, runner: PipelineRunner | None, transport: Transport = "auto"
 ) -> CameraSample:
     """Like `probe`, with the received data."""
-    connected = await _connect(url, runner, transport)
+    # A probe is a first use: it accepts a self-signed certificate, but stores no pin.
+    pins = CertificatePins()
+    connected = await open_camera(url, TcpDialler(), runner, transport=transport, pins=pins)
     session, pieces = await _sample(connected, seconds)
     report = await asyncio.to_thread(describe_sample, session, pieces, seconds)
     report = replace(report, transport=connected.transport, fingerprint=connected.fingerprint)
     return CameraSample(session=session, pieces=pieces, report=report)
-
-
-async def sample_camera(
-    url: str, seconds: float, runner: PipelineRunner | None, transport: Transport = "auto"
-) -> tuple[CameraSession, list[Piece]]:
-    """Play a camera for `seconds` from the first packet on; raises `ConnectFailed`."""
-    return await _sample(await _connect(url, runner, transport), seconds)
-
-
-async def _connect(url: str, runner: PipelineRunner | None, transport: Transport) -> AnyConnection:
-    """A probe is a first use: it accepts a self-signed certificate, but stores no pin."""
-    pins = CertificatePins()
-    return await open_camera(url, TcpDialler(), runner, transport=transport, pins=pins)
 
 
 async def _sample(connected: AnyConnection, seconds: float) -> tuple[CameraSession, list[Piece]]:
@@ -197,7 +186,7 @@ async def _sample(connected: AnyConnection, seconds: float) -> tuple[CameraSessi
 
 
 def describe_sample(session: CameraSession, pieces: Sequence[Piece], seconds: float) -> ProbeReport:
-    """The tracks in the result of `sample_camera`."""
+    """The tracks in the received pieces."""
     reader = AccessUnitReader(session.tracks)
     units: list[AccessUnit] = []
     for piece in pieces:

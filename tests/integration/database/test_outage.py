@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import AsyncIterator
-from contextlib import suppress
 
 import pytest
 import pytest_asyncio
@@ -235,22 +234,6 @@ async def test_ignored_error_in_a_transaction_fails_the_commit(
 
         with pytest.raises(DatabaseError, match="nothing was stored"):
             await passed_over()
-
-
-async def test_savepoint_rolls_back_only_its_statements(installation: Installation) -> None:
-    await run_as_admin(installation, NOTES)
-    async with installation.database() as database:
-        async with database.for_tenant("default") as transaction:
-            await transaction.execute("insert into note values ('default', 1)")
-            with suppress(RowRejected):
-                async with transaction.savepoint():
-                    await transaction.execute("insert into note values ('default', 2)")
-                    await transaction.fetch("select 'x'::text::int")
-            async with transaction.savepoint():
-                await transaction.execute_many(
-                    "insert into note values ($1, $2)", [("default", 3), ("default", 4)]
-                )
-        assert await notes(database) == [1, 3, 4]
 
 
 async def test_misuse_is_not_reported_as_an_outage(installation: Installation) -> None:
