@@ -1,12 +1,13 @@
 // Keyboard shortcuts of a view; they rest while the user types or has a dialog open.
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 
 type Keys = Record<string, (shift: boolean) => void>;
 
 export function useKeys(keys: Keys): void {
   const newest = useRef(keys);
   newest.current = keys; // what a key does is as new as the picture
-  useEffect(() => {
+  // A plain effect runs a frame later, and would miss a key that is pressed at once.
+  useLayoutEffect(() => {
     const pressed = (event: KeyboardEvent) => {
       const act = newest.current[event.key];
       const typing =
