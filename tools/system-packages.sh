@@ -2,8 +2,8 @@
 system_packages() {
   wanted="ffmpeg gstreamer1.0-tools gstreamer1.0-plugins-base gstreamer1.0-plugins-good gstreamer1.0-plugins-bad
     gstreamer1.0-plugins-ugly gstreamer1.0-libav gir1.2-gst-rtsp-server-1.0 gir1.2-gst-plugins-base-1.0 python3-gi
-    chromium firefox-esr webkit2gtk-driver xvfb espeak-ng glib-networking caddy haproxy jq nginx-core
-    libnginx-mod-rtmp openssl prometheus iproute2 nftables"
+    chromium chromium-headless-shell firefox-esr webkit2gtk-driver xvfb espeak-ng glib-networking caddy haproxy jq
+    nginx-core libnginx-mod-rtmp openssl prometheus iproute2 nftables"
   # Without a compiler, the few tests that need one are skipped.
   [ "$(id -u)" != 0 ] || wanted="$wanted gcc g++"
   missing=""

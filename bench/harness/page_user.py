@@ -8,14 +8,17 @@ import sys
 import threading
 import time
 import tty
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from bench.harness.accessibility import find_serious_faults
 from bench.harness.recorder_harness import wait_until
-from playwright.sync_api import expect
+from playwright.sync_api import Browser, expect, sync_playwright
 
 CHROMIUM = "/usr/bin/chromium"
+HEADLESS_SHELL = "/usr/bin/chromium-headless-shell"
+"""Chromium without its own user interface, which costs more CPU than most tests of the page."""
 CHROMIUM_ARGUMENTS = [
     "--no-sandbox", "--disable-gpu", "--disable-background-networking",
     "--disable-component-update", "--no-first-run", "--disable-sync",
@@ -24,6 +27,17 @@ _KILOCAM = [sys.executable, "-m", "kilocam"]
 BOOT_S = 180.0
 REFUSED = "rtsp://127.0.0.1:9/nobody"
 """Nobody listens at the discard port."""
+
+
+@contextmanager
+def launch_chromium() -> Iterator[Browser]:
+    """Playwright holds the event loop of this thread meanwhile."""
+    expect.set_options(timeout=30_000)  # a busy machine may take long
+    with (
+        sync_playwright() as playwright,
+        playwright.chromium.launch(executable_path=HEADLESS_SHELL, args=CHROMIUM_ARGUMENTS) as it,
+    ):
+        yield it
 
 
 class KilocamProcess:

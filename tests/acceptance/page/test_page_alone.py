@@ -82,6 +82,14 @@ def test_page_shows_times_of_the_site_and_names_its_zone(opened: Open) -> None:
     expect(page.get_by_test_id("moment")).to_contain_text("2026-03-29 03:00:30 CEST")
 
 
+def test_settings_show_the_version_of_the_server_on_a_phone(opened: Open) -> None:
+    viewer = {**ADMIN, "role": "viewer", "user": "", "version": "7.8.9"}
+    page = opened("UTC", "UTC", "#/settings", session=viewer)
+    page.set_viewport_size({"width": 390, "height": 844})
+    expect(page.get_by_test_id("version")).to_have_text("Kilocam 7.8.9")
+    expect(page.get_by_test_id("version")).to_be_in_viewport(ratio=1)
+
+
 def test_times_name_their_zone_only_if_they_occur_twice(opened: Open) -> None:
     found = [event(2, "2026-10-25T01:30:00Z"), event(1, "2026-10-24T21:30:00Z")]
     listed = {"items": found, "next_cursor": None}

@@ -3,6 +3,7 @@
 import asyncio
 import base64
 import io
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import Any
 
@@ -13,8 +14,7 @@ import pytest
 from mcp import Client, MCPError
 from mcp.client.streamable_http import streamable_http_client
 from mcp.types import BlobResourceContents
-from tests.acceptance.conftest import RunningSystem
-from tests.acceptance.test_page import numbers_near, see
+from tests.acceptance.page.shared_system import RunningSystem, numbers_near, see
 
 from kilocam.core import format_time
 from kilocam.media import read_frame_number
@@ -50,7 +50,7 @@ async def ask(system: RunningSystem, token: str) -> Answers:
         Client(streamable_http_client(f"{system.url}/mcp", http_client=http)) as client,
     ):
         cameras = await client.call_tool("list_cameras")
-        found = await client.call_tool("search", {"query": "truck at hour"})
+        found = await client.call_tool("search", {"query": "car at hour"})
         footage = await client.call_tool("get_footage", {"id": "hour", **span})
         [event] = (found.structured_content or {})["items"]
         [film] = (await client.read_resource(f"kilocam://{event['clip_url']}")).contents
@@ -64,9 +64,10 @@ async def ask(system: RunningSystem, token: str) -> Answers:
 
 
 def test_mcp_client_lists_cameras_finds_an_event_and_opens_its_clip(system: RunningSystem) -> None:
-    at_us = system.hour.truth.spec.start_us + 60 * S
-    see(system, "truck", at_us)
-    answers = asyncio.run(ask(system, viewer(system)))
+    at_us = system.hour.truth.spec.start_us + 40 * S
+    see(system, "car", at_us)
+    with ThreadPoolExecutor(1) as apart:  # this thread's loop may be the browser's
+        answers = apart.submit(asyncio.run, ask(system, viewer(system))).result()
     listed = {camera["id"] for camera in answers.cameras["items"]}
     assert listed == {"cam-0", "cam-1", "cam-2", "cam-3", "refused"}
     assert answers.found["items"][0]["start"] == format_time(at_us + S)

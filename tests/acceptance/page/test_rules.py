@@ -3,17 +3,23 @@
 import json
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
-from datetime import UTC, datetime
 from itertools import combinations
 from typing import Any
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 import pytest
-from playwright.sync_api import Browser, Page, expect
-from tests.acceptance.conftest import RunningSystem
-from tests.acceptance.test_page import PHONE, SHOWS, WIDER
+from playwright.sync_api import Page, expect
+from tests.acceptance.page.screen import (
+    DESKTOP,
+    PHONE,
+    SHOWS,
+    WIDER,
+    NewPage,
+    open_camera,
+    settle,
+)
+from tests.acceptance.page.shared_system import RunningSystem
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
 from kilocam.bus import StreamPosition
@@ -22,7 +28,6 @@ from kilocam.database import TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import Keyring, load_camera_rules
 
-pytestmark = pytest.mark.timeout(600)
 CAMERA = "cam-0"
 S = 1_000_000
 
@@ -48,45 +53,26 @@ def asked(system: RunningSystem, method: str, path: str, given: object = None) -
     return json.loads(text) if text else None
 
 
-@contextmanager
-def opened(
-    chromium: Browser, signed_in: Page, system: RunningSystem, **options: Any
-) -> Iterator[Page]:
-    """The camera's view with its picture there; its rules go afterwards."""
-    state = signed_in.context.storage_state()
-    context = chromium.new_context(storage_state=state, **options)
-    page = context.new_page()
-    page.goto(f"{system.url}/#/camera/{CAMERA}")
-    video = page.get_by_test_id("stage").locator("video")
-    page.wait_for_function(SHOWS, arg=video.element_handle())
-    yield page
-    context.close()
+@pytest.fixture(autouse=True)
+def _remove_rules(system: RunningSystem) -> Iterator[None]:
+    yield
     for rule in asked(system, "GET", "rules")["items"]:
         asked(system, "DELETE", f"rules/{rule['name']}")
 
 
-@contextmanager
-def signed_in_as(chromium: Browser, system: RunningSystem, role: str) -> Iterator[Page]:
-    """A page of somebody else."""
-    headers = {"Authorization": f"Bearer {system.token}"}
-    context = chromium.new_context()
-    made = context.request.post(
-        f"{system.url}/v1/tokens", headers=headers, data={"role": role, "name": "page"}
-    )
-    given = {"token": made.json()["token"]}
-    assert context.request.post(f"{system.url}/v1/session", data=given).ok
-    yield context.new_page()
-    context.close()
+def open_picture(page: Page, system: RunningSystem) -> None:
+    """Open the camera's view, and wait for its picture."""
+    open_camera(page, system, CAMERA)
+    video = page.get_by_test_id("stage").locator("video")
+    page.wait_for_function(SHOWS, arg=video.element_handle())
 
 
 @pytest.fixture
-def view(chromium: Browser, signed_in: Page, system: RunningSystem) -> Iterator[Page]:
-    """At about noon: what was counted today is not cut by midnight."""
-    west = datetime.now(UTC).hour - 12  # of Greenwich
-    zone = f"Etc/GMT{west:+d}" if west else "UTC"
-    size = {"width": 1280, "height": 1000}
-    with opened(chromium, signed_in, system, viewport=size, timezone_id=zone) as page:
-        yield page
+def view(new_page: NewPage, system: RunningSystem) -> Page:
+    page = new_page(viewport={"width": 1280, "height": 1000})
+    page.clock.install()
+    open_picture(page, system)
+    return page
 
 
 def click_in_picture(page: Page, *points: tuple[float, float]) -> None:
@@ -179,37 +165,29 @@ def test_drawn_line_counts_crossings(view: Page, system: RunningSystem) -> None:
         await WindowWriter(database, "page", rules_of=load_camera_rules).write(result)
 
     system.write(write)
-    expect(count).to_have_text("Today 1 in, 0 out", timeout=30_000)
+    view.clock.fast_forward(10_000)  # until the page asks again
+    expect(count).to_have_text("Today 1 in, 0 out")
 
 
-def test_drawing_fits_a_phone(chromium: Browser, signed_in: Page, system: RunningSystem) -> None:
-    state = signed_in.context.storage_state()
-    context = chromium.new_context(**PHONE, storage_state=state)  # type: ignore[arg-type]  # the keys are those of the call
-    page = context.new_page()
-    page.goto(f"{system.url}/#/camera/{CAMERA}")
-    page.get_by_test_id("draw-line").click()
-    expect(page.get_by_label("Name")).to_be_visible()
-    for field in (page.get_by_label("Name"), page.get_by_label("Of what")):
+def test_drawing_fits_a_phone(phone: Page, system: RunningSystem) -> None:
+    open_camera(phone, system, CAMERA)
+    phone.get_by_test_id("draw-line").click()
+    expect(phone.get_by_label("Name")).to_be_visible()
+    for field in (phone.get_by_label("Name"), phone.get_by_label("Of what")):
         box = field.bounding_box()
         assert box is not None
         assert box["height"] > 40  # for a finger
-    assert page.evaluate(WIDER) == []
-    context.close()
+    assert phone.evaluate(WIDER) == []
 
 
-WIDE = {"viewport": {"width": 1280, "height": 800}}
+@pytest.fixture(params=[DESKTOP, PHONE], ids=["desk", "phone"])
+def small(request: pytest.FixtureRequest, new_page: NewPage) -> Page:
+    """An empty page in which little of the view fits."""
+    return new_page(**request.param)
 
 
-@pytest.fixture(params=[WIDE, PHONE], ids=["desk", "phone"])
-def small(
-    request: pytest.FixtureRequest, chromium: Browser, signed_in: Page, system: RunningSystem
-) -> Iterator[Page]:
-    """Where little of it fits."""
-    with opened(chromium, signed_in, system, **request.param) as page:
-        yield page
-
-
-def test_refused_drawing_scrolls_to_its_reason(small: Page) -> None:
+def test_refused_drawing_scrolls_to_its_reason(small: Page, system: RunningSystem) -> None:
+    open_picture(small, system)
     small.get_by_test_id("draw-line").click()
     click_in_picture(small, (0.5, 0.5))
     small.get_by_test_id("rules-over").press("Enter")  # the second end at the same place
@@ -228,12 +206,11 @@ def test_rule_names_are_readable_inside_the_picture_and_do_not_overlap(
         polygon = [[x, y], [0.5, 0.3], [0.4, 0.6]]
         asked(system, "PUT", f"rules/{name}", {"kind": "zone", "polygon": polygon})
     asked(system, "PUT", "rules/line", {"kind": "line", "line": [[0.1, 0.01], [0.3, 0.4]]})
-    small.reload()
+    open_picture(small, system)
     texts = small.get_by_test_id("rules-over").locator("text")
     expect(texts).to_have_count(len(names))
     stage = small.get_by_test_id("stage").locator("video")
-    small.wait_for_function(SHOWS, arg=stage.element_handle())
-    small.wait_for_timeout(300)  # the names take their places by the picture's size
+    settle(small)  # the names take their places by the picture's size
     whole = stage.bounding_box()
     assert whole is not None
     boxes = [box for each in texts.all() if (box := each.bounding_box())]
@@ -252,7 +229,7 @@ def test_rule_names_are_readable_inside_the_picture_and_do_not_overlap(
 
 def test_remove_button_is_beside_its_rule(small: Page, system: RunningSystem) -> None:
     asked(system, "PUT", "rules/l", {"kind": "line", "line": [[0.1, 0.1], [0.3, 0.4]]})
-    small.reload()
+    open_camera(small, system, CAMERA)
     expect(small.get_by_test_id("count-l")).to_be_visible()
     beside = (
         small.get_by_test_id("rules")
@@ -267,17 +244,23 @@ def test_remove_button_is_beside_its_rule(small: Page, system: RunningSystem) ->
 
 
 def test_viewers_see_no_buttons_for_rules(
-    view: Page, chromium: Browser, system: RunningSystem
+    page: Page, new_page: NewPage, system: RunningSystem
 ) -> None:
     """The same buttons are there for who may use them."""
     asked(system, "PUT", "rules/l", {"kind": "line", "line": [[0.1, 0.1], [0.3, 0.4]]})
-    view.reload()
-    remove = "Remove l"
-    expect(view.get_by_test_id("draw-mask")).to_be_visible()
-    expect(view.get_by_label(remove)).to_be_visible()
-    with signed_in_as(chromium, system, "viewer") as page:
-        page.goto(f"{system.url}/#/camera/{CAMERA}")
-        expect(page.get_by_test_id("count-l")).to_be_visible()
-        for button in ("draw-zone", "draw-line", "draw-mask", "blur"):
-            expect(page.get_by_test_id(button)).to_be_hidden()
-        expect(page.get_by_label(remove)).to_be_hidden()
+    open_camera(page, system, CAMERA)
+    expect(page.get_by_test_id("draw-mask")).to_be_visible()
+    expect(page.get_by_label("Remove l")).to_be_visible()
+    made = page.request.post(
+        f"{system.url}/v1/tokens",
+        headers={"Authorization": f"Bearer {system.token}"},
+        data={"role": "viewer", "name": "page"},
+    )
+    page.close()
+    viewer = new_page(signed_in=False)
+    assert viewer.request.post(f"{system.url}/v1/session", data={"token": made.json()["token"]}).ok
+    open_camera(viewer, system, CAMERA)
+    expect(viewer.get_by_test_id("count-l")).to_be_visible()
+    for button in ("draw-zone", "draw-line", "draw-mask", "blur"):
+        expect(viewer.get_by_test_id(button)).to_be_hidden()
+    expect(viewer.get_by_label("Remove l")).to_be_hidden()

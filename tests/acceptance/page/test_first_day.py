@@ -27,7 +27,7 @@ from kilocam.analysis import cache_directory
 from kilocam.simulate.demo_cameras import DemoFootage
 from kilocam.web import page_directory
 
-PLAN = Path(__file__).parents[2] / "src/kilocam/web/page/icon.png"
+PLAN = Path(__file__).parents[3] / "src/kilocam/web/page/icon.png"
 
 
 @pytest.fixture
@@ -40,16 +40,16 @@ def empty_kilocam():
             stack.callback(started.stop)
             return started
 
+        up = start("up", "--data", folder / "data", "--http", "127.0.0.1:0")
         film = folder / "street.mp4"
         subprocess.run(
             ["ffmpeg", "-v", "error", "-i", DemoFootage.find(cache_directory()).outdoor[0],
-             "-t", "30", "-vf", "scale=512:-2", "-g", "20", "-bf", "0", "-preset", "faster", film],
+             "-t", "30", "-vf", "scale=512:-2", "-g", "5", "-bf", "0", "-preset", "veryfast", film],
             check=True,
         )  # fmt: skip
         cameras = start(
             "simulate", film, "--cameras=2", "--port=0", "--user=me", "--password=p@ss/word"
         )
-        up = start("up", "--data", folder / "data", "--http", "127.0.0.1:0")
         first = cameras.wait_line(r"(127.0.0.1:\d+/cam/)0")
         link = up.wait_line(r"^sign in: (\S+)").replace("127.0.0.1", "localhost")  # for passkeys
         yield link, [f"rtsp://{first}0", f"rtsp://{first}1"]

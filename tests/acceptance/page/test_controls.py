@@ -10,8 +10,8 @@ import pytest
 from bench.harness.accessibility import find_serious_faults
 from bench.harness.page_user import CHROMIUM, CHROMIUM_ARGUMENTS, KilocamProcess
 from bench.harness.postgres import open_directory
-from playwright.sync_api import Page, expect, sync_playwright
-from tests.acceptance.test_page import PHONE, SHOWS
+from playwright.sync_api import Page, expect
+from tests.acceptance.page.screen import PHONE, SHOWS
 from tests.fakes.ptz_camera import decode, pitch_of, tone
 
 from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
@@ -47,7 +47,7 @@ def simulated_camera():
 
 
 @pytest.fixture(scope="module")
-def site():
+def site(chromium):
     """A camera, a Kilocam, and a browser whose microphone hears a tone."""
     with ExitStack() as stack:
         folder = stack.enter_context(open_directory())
@@ -72,7 +72,7 @@ def site():
             "--host-resolver-rules=MAP kilocam.test 127.0.0.1",
             "--no-proxy-server",
         ]
-        camera.browser = stack.enter_context(sync_playwright()).chromium.launch(
+        camera.browser = chromium.browser_type.launch(
             executable_path=CHROMIUM, args=[*CHROMIUM_ARGUMENTS, *microphone]
         )
         stack.callback(camera.browser.close)

@@ -1,0 +1,186 @@
+"""Searches by words, by an event and by a picture; alerts and questions."""
+
+import base64
+import io
+from functools import partial
+
+import numpy as np
+from PIL import Image
+from playwright.sync_api import Page, expect
+from tests.acceptance.page.screen import (
+    WIDER,
+    hold_requests,
+    settle,
+)
+from tests.acceptance.page.shared_system import RunningSystem, see
+from tests.fakes.image_files import encode_picture
+
+from kilocam.analysis import (
+    EMBEDDING_MODEL,
+    ImageEmbeddingTask,
+    ObjectEmbedding,
+    event_id,
+    load_model,
+    models_directory,
+)
+from kilocam.analysis.embeddings.image_model import UploadedImageEmbedder
+from kilocam.analysis.pictures import box_slices
+from kilocam.core import Window, format_time
+from kilocam.database import TenantDatabase
+from kilocam.events import SimilarityIndex
+
+DROP = """([type, data]) => {
+    const bytes = Uint8Array.from(atob(data), each => each.charCodeAt(0));
+    const dataTransfer = new DataTransfer();
+    dataTransfer.items.add(new File([bytes], "dropped", { type }));
+    document.body.dispatchEvent(
+        new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
+}"""
+
+
+async def _keep(portrait: ObjectEmbedding, database: TenantDatabase, _: object) -> None:
+    await SimilarityIndex(database).save(portrait)
+
+
+def cut(picture: bytes, box: tuple[float, float, float, float]) -> bytes:
+    """A part of a picture, as somebody cuts it out."""
+    with Image.open(io.BytesIO(picture)) as whole:
+        pixels = np.asarray(whole)
+    return encode_picture(pixels[box_slices(box, pixels.shape[1], pixels.shape[0])], "png")
+
+
+def test_similar_events_are_shown_with_a_way_back(page: Page, system: RunningSystem) -> None:
+    key, start_us = system.hour.key, system.hour.truth.spec.start_us
+    for label, second, vector in (
+        ("backpack", 64, (1.0, 0.0)), ("suitcase", 70, (0.6, 0.8)), ("handbag", 76, (0.8, 0.6))
+    ):  # fmt: skip
+        at_us = start_us + second * 1_000_000
+        see(system, label, at_us)
+        window = Window(
+            tenant=key.tenant, camera=key.camera, start_us=at_us, end_us=at_us + 2_000_000
+        )
+        portrait = ObjectEmbedding(
+            window=window, event_id=event_id(key, at_us, 0), label=label, at_us=at_us,
+            model="test@1", vector=vector,
+        )  # fmt: skip
+        system.write(partial(_keep, portrait))
+    see(system, "motorcycle", start_us + 82_000_000)  # how it looks is not known
+    page.goto(f"{system.url}/#/events")
+    cards = page.get_by_test_id("event")
+    expect(cards.filter(has_text="motorcycle")).to_have_count(1)
+    cards.filter(has_text="backpack").get_by_role("button", name="Similar").click()
+    expect(page.get_by_test_id("like")).to_contain_text("Like backpack")
+    expect(cards).to_have_count(2)
+    assert cards.locator("b").all_inner_texts() == ["handbag", "suitcase"]
+    assert cards.locator(".likeness").all_inner_texts() == ["0.80", "0.60"]
+    page.get_by_role("button", name="Back").click()
+    cards.filter(has_text="motorcycle").get_by_role("button", name="Similar").click()
+    expect(page.get_by_role("alert")).to_contain_text("compare")
+    expect(cards).to_have_count(0)
+    page.get_by_role("searchbox").fill("suitcase")
+    expect(page.get_by_test_id("like")).to_have_count(0)
+    expect(cards).to_have_count(1)
+
+
+def test_dropped_picture_finds_its_event(phone: Page, system: RunningSystem) -> None:
+    key, start_us = system.hour.key, system.hour.truth.spec.start_us
+    embedder = UploadedImageEmbedder(load_model(EMBEDDING_MODEL, models_directory()))
+    boxes = {"kite": (0.25, 0.25, 0.25, 0.5), "frisbee": (0.0, 0.0, 0.3, 0.3),
+             "umbrella": (0.6, 0.5, 0.4, 0.5)}  # fmt: skip
+    shown = b""
+    for second, (label, box) in enumerate(boxes.items(), 5):
+        at_us = start_us + second * 2_000_000
+        see(system, label, at_us)
+        at = format_time(at_us + 1_000_000)  # where `see` saw it best
+        url = f"{system.url}/v1/cameras/{key.camera}/snapshot.jpg?at={at}"
+        taken = phone.request.get(url).body()
+        outcome = embedder.embed(ImageEmbeddingTask(data=taken, box=box))
+        window = Window(
+            tenant=key.tenant, camera=key.camera, start_us=at_us, end_us=at_us + 2_000_000
+        )
+        system.write(partial(_keep, ObjectEmbedding(
+            window=window, event_id=event_id(key, at_us, 0), label=label, at_us=at_us,
+            model=outcome.model, vector=outcome.vector,
+        )))  # fmt: skip
+        shown = shown or cut(taken, box)
+    phone.goto(f"{system.url}/")
+    with phone.expect_file_chooser() as chooser:
+        phone.get_by_role("button", name="Search by a picture").press("Enter")
+    chooser.value.set_files({"name": "kite.png", "mimeType": "image/png", "buffer": shown})
+    cards = phone.get_by_test_id("event")
+    expect(phone.get_by_test_id("like")).to_contain_text("Like your picture")
+    expect(phone.get_by_test_id("like").get_by_role("presentation")).to_be_visible()
+    expect(cards).to_have_count(3)
+    expect(cards.first.locator("b")).to_have_text("kite")
+    assert float(cards.first.locator(".likeness").inner_text()) > 0.95
+    assert phone.evaluate(WIDER) == []
+    phone.get_by_role("button", name="Back").click()
+    expect(phone.get_by_test_id("like")).to_have_count(0)
+    phone.evaluate(DROP, ["image/png", base64.b64encode(shown).decode()])
+    expect(cards.first.locator("b")).to_have_text("kite")
+    phone.evaluate(DROP, ["image/png", base64.b64encode(b"a text").decode()])
+    expect(phone.get_by_role("alert")).to_contain_text("picture")
+    expect(cards).to_have_count(0)
+
+
+def test_saved_search_alerts_about_new_events(page: Page, system: RunningSystem) -> None:
+    start_us = system.hour.truth.spec.start_us
+    page.goto(f"{system.url}/#/events")
+    page.get_by_role("searchbox").fill("giraffe")
+    page.get_by_role("button", name="Alert me").click()
+    alerts = page.get_by_test_id("alerts")
+    expect(alerts).to_contain_text("giraffe")
+    see(system, "giraffe", start_us + 84_000_000)
+    expect(alerts.get_by_role("link", name="giraffe: giraffe at hour")).to_have_count(1)
+    page.get_by_role("button", name="No more alerts of giraffe").click()
+    expect(alerts.get_by_role("link")).to_have_count(0)
+
+
+def test_answer_is_shown_beside_its_footage(page: Page, system: RunningSystem) -> None:
+    see(system, "bear", system.hour.truth.spec.start_us + 86_000_000)
+    page.goto(f"{system.url}/")
+    field = page.get_by_role("searchbox", name="Search or ask")
+    field.fill("when was the last bear seen?")  # from wherever one is
+    field.press("Enter")
+    answer = page.get_by_test_id("answer")
+    expect(answer).to_contain_text("The last bear")
+    answer.get_by_text("What it rests on").click()
+    expect(answer.get_by_text("Checked: ")).to_be_visible()
+    expect(answer.get_by_text("read: wanted: last")).to_be_visible()
+    cards = page.get_by_test_id("event")
+    expect(cards).to_have_count(1)
+    expect(cards.locator("b")).to_have_text("bear")
+    field.fill("what is the meaning of life?")
+    page.get_by_role("button", name="Ask").click()
+    expect(answer).to_contain_text("understand")
+    expect(cards).to_have_count(0)
+    field.fill("bear")
+    expect(answer).to_have_count(0)
+    expect(cards).to_have_count(1)
+
+
+def test_search_works_while_a_clip_plays(page: Page, system: RunningSystem) -> None:
+    see(system, "horse", system.hour.truth.spec.start_us + 165_000_000)
+    page.goto(f"{system.url}/#/events")
+    play = page.get_by_role("button", name="Play horse")
+    expect(play).to_be_visible()
+    held = hold_requests(page, "**/v1/search")
+    with page.expect_request("**/v1/search"):
+        page.get_by_role("searchbox").fill("zebra crossing nowhere")
+    play.click()
+    for route in held:
+        route.continue_()
+    expect(page.get_by_text("Nothing was found.")).to_be_visible()
+
+
+def test_late_event_list_does_not_replace_search_results(page: Page, system: RunningSystem) -> None:
+    see(system, "cat", system.hour.truth.spec.start_us + 240_000_000)
+    held = hold_requests(page, "**/v1/events?*")
+    page.goto(f"{system.url}/#/events")
+    page.get_by_role("searchbox").fill("dog at the hour")
+    expect(page.get_by_text("Nothing was found.")).to_be_visible()
+    assert held
+    for route in held:
+        route.fulfill(response=route.fetch())
+    settle(page)
+    expect(page.get_by_test_id("event")).to_have_count(0)
