@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from kilocam.analysis import ActivityBaseline
+from kilocam.analysis.scheduling.types import ActivityBaseline
 from kilocam.core import CameraKey
 from kilocam.core.files import write_atomic
 
