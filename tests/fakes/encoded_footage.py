@@ -61,6 +61,7 @@ def encode(
     params = f"scenecut=0:keyint={gop}"
     if codec == "h265":
         params += f":bframes={b_frames}:open-gop=0:repeat-headers=1:log-level=none"
+        params += ":pools=none:frame-threads=1"  # its threads wait for each other on a busy machine
     encoder.options = {"preset": "veryfast", "crf": "26", f"{name}-params": params}
     units = []
     for number, picture in enumerate([*frames, None]):
@@ -116,6 +117,6 @@ def record(name: str, units: Sequence[bytes], *, codec: str = "h264") -> Recordi
     return Recording(CameraKey("default", name), session, tuple(pieces), tuple(keys_us))
 
 
-def pictures_of(file: Path, first: int, count: int) -> Iterator[VideoFrame]:
+def pictures_of(file: Path, first: int, count: int, step: int = 1) -> Iterator[VideoFrame]:
     with av.open(str(file)) as container:
-        yield from islice(container.decode(video=0), first, first + count)
+        yield from islice(container.decode(video=0), first, first + count * step, step)

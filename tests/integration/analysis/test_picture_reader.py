@@ -98,13 +98,18 @@ def test_unknown_codec_gives_no_picture(street: Path) -> None:
     assert list(PictureReader()(camera.between(T0, T0 + S), T0)) == []
 
 
+@pytest.fixture(scope="module")
+def h265_units(street: Path) -> list[bytes]:
+    return encode(list(pictures_of(street, 0, 60)), b_frames=2, codec="h265")
+
+
 @pytest.mark.parametrize("seed", range(5))
 @pytest.mark.parametrize("codec", ["h264", "h265"])
 def test_damaged_footage_only_loses_pictures(
-    street: Path, busy: Recording, codec: str, seed: int
+    h265_units: list[bytes], busy: Recording, codec: str, seed: int
 ) -> None:
     if codec == "h265":
-        busy = record("new", encode(list(pictures_of(street, 0, 60)), codec=codec), codec=codec)
+        busy = record("new", h265_units, codec=codec)
     random = np.random.default_rng(seed)
     footage = []
     for session, piece in busy.between(T0, T0 + 6 * S):
@@ -119,11 +124,8 @@ def test_damaged_footage_only_loses_pictures(
     assert count <= 60
 
 
-def test_h265_pictures_match_ffmpeg(
-    street: Path,
-) -> None:
-    units = encode(list(pictures_of(street, 0, 60)), b_frames=2, codec="h265")
-    camera = record("new", units, codec="h265")
+def test_h265_pictures_match_ffmpeg(h265_units: list[bytes]) -> None:
+    camera = record("new", h265_units, codec="h265")
     assert len(camera.keys_us) == 3
     source = PictureReader()
     for at in camera.keys_us:
@@ -131,7 +133,7 @@ def test_h265_pictures_match_ffmpeg(
         assert (key.at_us, key.width, key.height) == (at, 640, 360)
     pictures = list(source(camera.between(T0, T0 + 6 * S), T0))
     assert [p.at_us - T0 for p in pictures] == [n * 100_000 for n in range(60)]
-    for picture, sent in zip(pictures, _decoded(units), strict=True):
+    for picture, sent in zip(pictures, _decoded(h265_units), strict=True):
         assert np.array_equal(picture.rgb(640, 360), sent)
 
 

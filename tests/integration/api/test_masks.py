@@ -83,8 +83,8 @@ async def test_snapshots_clips_and_playlists_are_masked_for_viewers(
             answer = await client.get("/v1/cameras/gate/snapshot.jpg", params=asked)
             (picture,) = pictures(answer.content)
             assert (picture[: picture.shape[0] // 6].std() < 10) == hidden
-        for name in ("clip", "timelapse"):
-            made = await client.get(f"/v1/cameras/gate/{name}.mp4", params=between(1, 5))
+        for name, more in (("clip", {}), ("timelapse", {"seconds": "2"})):
+            made = await client.get(f"/v1/cameras/gate/{name}.mp4", params=between(1, 5) | more)
             check(pictures(made.content), hidden=hidden)
         check(pictures((await played(client))[0]), hidden=hidden)
         check(pictures((await played(client, quality="low"))[0]), hidden=hidden)

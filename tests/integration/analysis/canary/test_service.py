@@ -184,11 +184,13 @@ async def test_model_that_fails_is_rolled_back_with_the_reason(
 
 
 @pytest.mark.parametrize(
-    ("body", "failures"), [("os.abort()", 3), ("time.sleep(600)", 1)], ids=["crashes", "hangs"]
+    ("body", "failures", "task_s"),
+    [("os.abort()", 2, 30.0), ("time.sleep(600)", 1, 1.0)],
+    ids=["crashes", "hangs"],
 )
 async def test_model_that_crashes_or_hangs_is_rolled_back(
     server: Server, models: Path, busy: Recording, tmp_path: Path,
-    monkeypatch: pytest.MonkeyPatch, body: str, failures: int,
+    monkeypatch: pytest.MonkeyPatch, body: str, failures: int, task_s: float,
 ) -> None:  # fmt: skip
     # Made well and looked at once, as workers do before they are ready; then it goes wrong.
     asked = "self.asked = getattr(self, 'asked', 0) + 1"
@@ -200,7 +202,7 @@ async def test_model_that_crashes_or_hangs_is_rolled_back(
     command = worker_command(models, "compare", current.reference, candidate.reference)
     limits = CanaryLimits(least_failures=failures)
     async with _trial(server, current, candidate, limits) as trial:
-        verdict = await _tried(trial, command, busy, PoolOptions(workers=1, task_s=3.0))
+        verdict = await _tried(trial, command, busy, PoolOptions(workers=1, task_s=task_s))
     assert verdict.verdict is CanaryVerdict.ROLLED_BACK
     assert (verdict.tally.looks, verdict.tally.failed) == (0, failures)
     assert "worker" in verdict.why

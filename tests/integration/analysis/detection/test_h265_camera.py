@@ -27,7 +27,8 @@ def film(street: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """6 s of the street as H.265 in MP4, a key frame a second."""
     file = tmp_path_factory.mktemp("film") / "street.mp4"
     with av.open(str(file), "w") as out:
-        params = "keyint=10:min-keyint=10:scenecut=0:bframes=0:pools=1:log-level=none"
+        params = "keyint=10:min-keyint=10:scenecut=0:bframes=0"
+        params += ":pools=none:frame-threads=1:log-level=none"
         options = {"preset": "ultrafast", "crf": "26", "x265-params": params}
         stream = out.add_stream("libx265", rate=Fraction(10), options=options)
         assert isinstance(stream, VideoStream)
@@ -40,14 +41,16 @@ def film(street: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     return file
 
 
-async def _recorded(url: str, seconds: float) -> MemoryPieceSink:
+async def _recorded(url: str, key_frames: int) -> MemoryPieceSink:
     sink = MemoryPieceSink()
     ingest = ConnectionManager(
         sink=sink, clock=SystemClock(), random=Random(1), dialler=TcpDialler(), epoch=1
     )
     ingest.apply([CameraSpec(tenant=KEY.tenant, camera=KEY.camera, url=url)])
     running = asyncio.create_task(ingest.run())
-    await asyncio.sleep(seconds)
+    async with asyncio.timeout(60):
+        while sum(bool(piece.key_us) for piece in sink.pieces) < key_frames:
+            await asyncio.sleep(0.05)
     running.cancel()
     await asyncio.gather(running, return_exceptions=True)
     assert ingest.crashes == 0
@@ -66,8 +69,8 @@ def _windows(session: CameraSession, pieces: list[Piece]) -> list[GopRef]:
 @pytest.mark.asyncio
 async def test_h265_camera_is_recorded_and_analysed(film: Path, detector: SsdliteDetector) -> None:
     async with Simulator(SimulatedFleet(groups=[CameraGroup(source=film, count=1)])) as simulator:
-        report = await probe(simulator.url(0), seconds=3)
-        sink = await _recorded(simulator.url(0), 5)
+        url = simulator.url(0)
+        report, sink = await asyncio.gather(probe(url, seconds=3), _recorded(url, 5))
     (track,) = report.tracks
     assert (track.codec, track.width, track.height) == ("h265", 640, 360)
     assert (round(track.fps), track.key_frame_s) == (10, 1.0)

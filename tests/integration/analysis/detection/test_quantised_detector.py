@@ -21,22 +21,20 @@ from kilocam.analysis.models.setup.tfjs_to_onnx import arrays_digest
 
 
 @pytest.fixture(scope="module")
-def whole() -> onnx.ModelProto:
-    return onnx.load_model_from_string(load_model(FLOAT_DETECTOR_MODEL, models_directory()).network)
+def model() -> onnx.ModelProto:
+    whole = load_model(FLOAT_DETECTOR_MODEL, models_directory()).network
+    return quantise_model(onnx.load_model_from_string(whole), read_ranges())
 
 
-def test_build_is_reproducible(whole: onnx.ModelProto) -> None:
-    once, again = (quantise_model(whole, read_ranges()) for _ in range(2))
-    assert once.SerializeToString(deterministic=True) == again.SerializeToString(deterministic=True)
-
+def test_build_is_reproducible(model: onnx.ModelProto) -> None:
+    """Another process built the installed model; `cli/test_setup.py` compares whole files."""
     installed = load_model(DETECTOR_MODEL, models_directory())
     digest = arrays_digest(onnx.load_model_from_string(installed.network))
-    assert arrays_digest(once) == digest
+    assert arrays_digest(model) == digest
     assert installed.manifest.version.endswith(f"-{digest[:8]}")
 
 
-def test_every_convolution_has_8_bit_weights(whole: onnx.ModelProto) -> None:
-    model = quantise_model(whole, read_ranges())
+def test_every_convolution_has_8_bit_weights(model: onnx.ModelProto) -> None:
     arrays = {each.name: numpy_helper.to_array(each) for each in model.graph.initializer}
     convolutions = [node for node in model.graph.node if node.op_type == "Conv"]
     makers = {node.output[0]: node for node in model.graph.node}
@@ -64,8 +62,7 @@ def test_rounding_keeps_the_sum_of_each_channel() -> None:
 def test_detections_match_the_32_bit_detector(detector: SsdliteDetector, street: Path) -> None:
     exact = SsdliteDetector(load_model(FLOAT_DETECTOR_MODEL, models_directory()))
     of = DetectorAgreement()
-    for number in range(10, 790, 60):
-        [frame] = pictures_of(street, number, 1)
+    for frame in pictures_of(street, 10, 13, step=60):
         pixels = frame.reformat(300, 300, "rgb24").to_ndarray().astype(np.uint8)
         seen = [each.detect(pixels, 4 / 3, 0) for each in (exact, detector)]
         of = sum(compare_detections(seen[0], seen[1], ()).values(), of)

@@ -45,6 +45,11 @@ async def _pid(pool: AnalysisPool, camera: str = "fine") -> int:
     return (await pool.do(_task(camera))).state.detected_us
 
 
+async def _pause() -> None:
+    """Leave the CPU to a worker that starts; its priority is low."""
+    await asyncio.sleep(0.02)
+
+
 def _gone(pid: int) -> bool:
     try:
         os.kill(pid, 0)
@@ -162,6 +167,7 @@ async def test_worker_works_until_its_successor_is_ready(tmp_path: Path) -> None
         pids = {first}
         while len(pids) < 3:  # each task runs at once, in any idle worker
             pids.add(await _pid(pool))
+            await _pause()
         assert _gone(first)
         assert 2 <= pool.counts.recycled <= 3
         assert pool.counts.crashed == 0
@@ -176,6 +182,7 @@ async def test_workers_are_replaced_one_at_a_time(tmp_path: Path) -> None:
             while not all(map(_gone, before)):
                 await asyncio.gather(_pid(pool), _pid(pool))
                 most = max(most, len(pool._all))
+                await _pause()
         assert most == 3  # those that work, and one successor
     assert pool.counts.crashed == 0
 
@@ -191,6 +198,7 @@ async def test_worker_without_a_successor_is_kept(
         async with asyncio.timeout(60):
             while "model eye" not in caplog.text:
                 assert await _pid(pool) == first
+                await _pause()
         assert await _pid(pool) == first
 
 

@@ -195,6 +195,7 @@ async def test_each_change_is_reported_once(env: EventsFixture) -> None:
     assert ChangeCursor.parse(str(changes[0].changed)) == changes[0].changed
 
 
+@pytest.mark.usefixtures("quick_feed")
 async def test_change_feed_serves_each_listener_from_its_cursor(env: EventsFixture) -> None:
     async with ChangeFeed(env.queries) as feed:
         start = await feed.latest_cursor("default")

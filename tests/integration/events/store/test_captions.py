@@ -21,6 +21,9 @@ TODAY = date(2026, 11, 29)
 SAID = "A woman in a yellow raincoat pushes a bicycle."
 PERSON = make_contribution(0, 0).event_id
 THEIRS = make_contribution(0, 0, key=FOREIGN).event_id
+WAITS_FOR_THIS_TRANSACTION = """
+  select count(*) from pg_locks where not granted and pg_backend_pid() = any(pg_blocking_pids(pid))
+"""
 
 
 @pytest.fixture
@@ -77,7 +80,10 @@ async def test_caption_waits_for_a_window_being_written(
             transaction, window_at(1), ContributionKind.DETECTION, [make_contribution(0, 1)]
         )
         describing = asyncio.create_task(enrichments.save_caption(GATE, PERSON, SAID, "eye-1"))
-        await asyncio.sleep(0.3)  # it comes to the event that is just made again
+        async with asyncio.timeout(60):
+            while not await transaction.fetchval(WAITS_FOR_THIS_TRANSACTION):
+                assert not describing.done()
+                await asyncio.sleep(0.01)
         assert not describing.done()
     assert await describing
     event = await the_event(env)

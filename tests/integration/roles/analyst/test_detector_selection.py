@@ -23,6 +23,7 @@ from kilocam.analysis import (
     BusTrialStore,
     CanaryCounts,
     CanaryLimits,
+    CanaryOptions,
     CanaryTrial,
     CanaryVerdict,
     ModelError,
@@ -38,6 +39,7 @@ from kilocam.api.operations.models import ModelList
 from kilocam.bus import Bus, BusUnavailable
 from kilocam.core import CameraKey, SystemClock, Window
 from kilocam.core.settings import AnalysisSettings
+from kilocam.roles.analyst import detector_selection
 from kilocam.roles.analyst.detector_selection import DetectorSelection
 
 pytestmark = pytest.mark.asyncio
@@ -48,6 +50,13 @@ PROMOTED = CanaryCounts(
     cost_us=10,
     candidate_cost_us=10,
 )
+
+
+@pytest.fixture(autouse=True)
+def short_intervals(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(detector_selection, "_STATUS_INTERVAL_S", 0.2)
+    options = partial(CanaryOptions, save_interval_s=0.2, core_share=1.0)
+    monkeypatch.setattr(detector_selection, "CanaryOptions", options)
 
 
 @pytest.fixture(scope="module")

@@ -19,6 +19,12 @@ from kilocam.roles.recorder.window_publisher import RecorderLog, WindowPublisher
 RECORDER = "recorder-0"
 
 
+@pytest.fixture(autouse=True)
+def short_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(window_publisher, "_SETTLE_S", 0.1)
+    monkeypatch.setattr(window_publisher, "_WARN_AFTER_S", 0.2)
+
+
 @pytest.fixture
 def server(tmp_path: Path) -> Iterator[Server]:
     server = Server(tmp_path)
