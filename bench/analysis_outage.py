@@ -91,13 +91,7 @@ class Result(AnalysisRun):
         }
 
     def _evaluate_live(self, windows: Sequence[StoredWindow], back_us: int, to_us: int) -> None:
-        live = [
-            row
-            for row in windows
-            if row.analysed_us is not None
-            and row.start_us >= back_us
-            and row.analysed_us - row.start_us < _LATE_US
-        ]
+        live = live_windows(windows, back_us)
         first: dict[str, int] = {}
         for row in live:
             assert row.analysed_us is not None
@@ -109,6 +103,17 @@ class Result(AnalysisRun):
         current_us = max(first.values(), default=back_us)
         pauses = longest_pauses_s(live, self.cameras, current_us, to_us)
         self.longest_pause_s = round(max(pauses), 2)
+
+
+def live_windows(windows: Sequence[StoredWindow], from_us: int) -> list[StoredWindow]:
+    """The windows from this time on that were analysed without a backlog's delay."""
+    return [
+        row
+        for row in windows
+        if row.analysed_us is not None
+        and row.start_us >= from_us
+        and row.analysed_us - row.start_us < _LATE_US
+    ]
 
 
 def _quarters(values: Sequence[float]) -> list[Sequence[float]]:
@@ -143,15 +148,7 @@ def prove(
         recorder = it.pid("recorder-0")
         with analyst_machines(it, 2) as machines:
             time.sleep(learning_s)
-            for each in machines:
-                each.kill()
-            out_us = time.time_ns() // 1000
-            time.sleep(outage_s)
-            back_us = time.time_ns() // 1000
-            for each in machines:
-                each.start()
-            for each in machines:
-                each.wait_ready(seconds=120)
+            out_us, back_us = switch_off(machines, outage_s)
             result.ready_s = round((time.time_ns() // 1000 - back_us) / 1e6, 1)
             _wait_drained(result, machines, after_s)
             to_us = time.time_ns() // 1000
@@ -161,6 +158,20 @@ def prove(
     result.faults += errors
     result.evaluate(report.stored, out_us, back_us, to_us)
     return result
+
+
+def switch_off(machines: Sequence[AnalystMachine], seconds: float) -> tuple[int, int]:
+    """Cause an outage, and wait until the machines are ready again; returns its start and end."""
+    for each in machines:
+        each.kill()
+    out_us = time.time_ns() // 1000
+    time.sleep(seconds)
+    back_us = time.time_ns() // 1000
+    for each in machines:
+        each.start()
+    for each in machines:
+        each.wait_ready(seconds=120)
+    return out_us, back_us
 
 
 def _wait_drained(result: Result, machines: Sequence[AnalystMachine], after_s: float) -> None:

@@ -172,7 +172,7 @@ def prove(
                 result.killed += 1
                 kill_at = time.monotonic() + kill_every_s
             for query in (SIGN_WORDS, words):
-                for found in _search(it, query):
+                for found in search(it, query):
                     state = found["event_id"], found["end"]
                     results.setdefault(state, (time.time_ns() / 1000, found))
             time.sleep(0.25)
@@ -182,7 +182,7 @@ def prove(
         if kill_every_s:
             it.end_cameras()  # stop the speech, so that the analyst can catch up
             _wait_caught_up(it)
-            for found in _search(it, words):
+            for found in search(it, words):
                 state = found["event_id"], found["end"]
                 results.setdefault(state, (time.time_ns() / 1000, found))
         sentences = it.get_json("/v1/events?class=speech&limit=500")["items"]
@@ -194,7 +194,7 @@ def prove(
     )
     for kind, of, ends_s, outcome in kinds:
         for camera in of:
-            moments = _moments(ledger, camera, from_us, to_us)
+            moments = shown_times(ledger, camera, from_us, to_us)
             found_s = [
                 round((found_us - moment) / 1e6 - ends_s, 2)
                 for moment in moments
@@ -203,7 +203,7 @@ def prove(
             outcome.latencies_s += found_s
             outcome.shown += len(moments)
             outcome.missed += len(moments) - len(found_s)
-    result.duplicates = _count_duplicates(sentences)
+    result.duplicates = count_duplicates(sentences)
     titles = {(found["kind"], found["title"]) for _, found in results.values()}
     result.text_titles = sorted(title for kind, title in titles if kind == "text")
     result.speech_titles = sorted(title for kind, title in titles if kind == "speech")
@@ -236,7 +236,7 @@ def _wait_caught_up(it: RunningKilocam) -> None:
         time.sleep(1)
 
 
-def _count_duplicates(events: Iterable[dict[str, Any]]) -> int:
+def count_duplicates(events: Iterable[dict[str, Any]]) -> int:
     """Number of overlapping sentences of one camera, which means that one was stored twice."""
     spans = sorted(
         {
@@ -250,23 +250,22 @@ def _count_duplicates(events: Iterable[dict[str, Any]]) -> int:
 def _first(
     results: Iterable[tuple[float, dict[str, Any]]], kind: str, camera: int, moment_us: int
 ) -> float | None:
-    """Time of the first search result that contains a sign or sentence of this moment.
+    """Time of the first search result that contains a sign or sentence of this moment."""
+    times = (at_us for at_us, found in results if shows_moment(found, kind, camera, moment_us))
+    return min(times, default=None)
+
+
+def shows_moment(found: dict[str, Any], kind: str, camera: int, moment_us: int) -> bool:
+    """Whether a search result contains a sign or sentence of this moment.
 
     A sign that disappears and returns within seconds may be a single, longer event.
     """
-    return min(
-        (
-            found_us
-            for found_us, found in results
-            if found["kind"] == kind
-            and found["camera"] == f"cam{camera}"
-            and parse_time(found["start"]) - 10e6 < moment_us < parse_time(found["end"]) + 2e6
-        ),
-        default=None,
-    )
+    start_us, end_us = parse_time(found["start"]), parse_time(found["end"])
+    is_near = start_us - 10e6 < moment_us < end_us + 2e6
+    return is_near and (found["kind"], found["camera"]) == (kind, f"cam{camera}")
 
 
-def _moments(ledger: Ledger, camera: int, from_us: int, to_us: int) -> list[int]:
+def shown_times(ledger: Ledger, camera: int, from_us: int, to_us: int) -> list[int]:
     """Times in [from, to) at which the sign appeared or the speech began."""
     found = {
         ledger.picture_us(camera, SHOWN_S * FPS, near_us=near_us)
@@ -275,7 +274,8 @@ def _moments(ledger: Ledger, camera: int, from_us: int, to_us: int) -> list[int]
     return sorted(at for at in found if from_us <= at < to_us)
 
 
-def _search(it: RunningKilocam, query: str) -> list[dict[str, Any]]:
+def search(it: RunningKilocam, query: str) -> list[dict[str, Any]]:
+    """The results of `POST /v1/search`."""
     items: list[dict[str, Any]] = it.post_json("/v1/search", {"query": query, "limit": 100})[
         "items"
     ]

@@ -96,17 +96,21 @@ def prove(
     numbers: Sequence[signal.Signals],
     folder: Path,
     rng: random.Random,
+    pause_s: float = 3.0,
 ) -> Result:
-    """Send the signals at random times while all cameras are recorded, then check the recording."""
+    """Send the signals at random times while all cameras are recorded, then check the recording.
+
+    Each recorder records for `pause_s` or up to twice as long.
+    """
     count = sum(group.count for group in groups)
     with simulated_cameras(groups, folder) as playing:
         with recorder(folder, [playing.url(n) for n in range(count)]) as recording:
             recording.wait_recording(count)
             injected = []
             for number in numbers:
-                time.sleep(rng.uniform(3, 6))
+                time.sleep(rng.uniform(pause_s, 2 * pause_s))
                 injected.append(inject_fault(recording, number, count))
-            time.sleep(3)
+            time.sleep(pause_s)
             ledger = playing.stop()
             recording.wait_quiet()
         return check_recordings(recording, ledger, injected, range(count))

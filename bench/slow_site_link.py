@@ -16,7 +16,8 @@ import random
 import sys
 import time
 import urllib.parse
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -29,6 +30,7 @@ from bench.harness.tcp_relay import TcpRelay, tcp_relay
 
 from kilocam.core import CameraKey, format_time, parse_time
 from kilocam.record import Archive
+from kilocam.simulate import CameraGroup
 
 RATE = 256
 """Data rate limit in kbit/s."""
@@ -59,10 +61,33 @@ class Result:
     """Number of decodable pictures in the fetched clip."""
 
 
-def prove(cameras: int = 2, outage_s: float = 20, poor_s: float = 20, kills: int = 0) -> Result:
-    """Run the test once."""
-    result = Result()
-    mix = CameraMix(appearing=cameras, always=0, still=0)
+@dataclass(frozen=True, slots=True)
+class LinkedSite:
+    """A site, its central server and the link between them."""
+
+    site: RunningKilocam
+    centre: RunningKilocam
+    link: TcpRelay
+
+    def wait_caught_up(self) -> None:
+        """Wait until the central server has the events that the first camera has now."""
+        expected = list_events(self.site, "cam0")
+        wait_until(
+            lambda: expected.keys() <= list_events(self.centre, f"{_SITE}-cam0").keys(),
+            300,
+            "the site's events at the central server",
+        )
+
+    def max_kbps(self) -> float:
+        """The highest data rate of the site so far, over ten seconds."""
+        passed = self.link.passed.copy()
+        most = max(sum(passed[first + s] for s in range(_PERIOD_S)) for first in passed)
+        return round(most * 8 / _PERIOD_S / 1000, 1)
+
+
+@contextmanager
+def linked_site(groups: Sequence[CameraGroup]) -> Iterator[LinkedSite]:
+    """Run both installations; yields when the central server has the first event."""
     with running_kilocam(cameras=1, roles="recorder,control,api") as centre:
         centre.wait_ready()
         token = centre.post_json("/v1/tokens", {"role": "site", "name": _SITE})["token"]
@@ -71,46 +96,34 @@ def prove(cameras: int = 2, outage_s: float = 20, poor_s: float = 20, kills: int
                 f'[edge]\ncentre = "http://127.0.0.1:{link.port}"\ntoken = "{token}"\n'
                 f"rate = {RATE}\n"
             )
-            with running_kilocam(groups=mix.groups(), extra=extra, roles="edge,api") as site:
+            with running_kilocam(groups=groups, extra=extra, roles="edge,api") as site:
                 site.wait_ready()
                 site.wait_recording()
-                _run(result, site, centre, link, outage_s, poor_s, kills)
+                camera = f"{_SITE}-cam0"
+                wait_until(lambda: centre.answers(f"/v1/cameras/{camera}"), 120, "a first report")
+                wait_until(lambda: list_events(centre, camera), 120, "a first event")
+                yield LinkedSite(site, centre, link)
+
+
+def prove(cameras: int = 2, outage_s: float = 20, poor_s: float = 20, kills: int = 0) -> Result:
+    """Run the test once."""
+    result = Result()
+    with linked_site(CameraMix(appearing=cameras, always=0, still=0).groups()) as it:
+        it.link.down = True
+        begun = time.time()
+        time.sleep(outage_s)
+        it.link.down = False
+        ended = time.time()
+        it.wait_caught_up()
+        result.caught_up_s = round(time.time() - ended, 1)
+        time.sleep(2 * _PERIOD_S)  # pictures of the events are still being sent
+        result.max_kbps = it.max_kbps()
+        _slow_down_link(it.link, poor_s)
+        _kill((it.site, it.centre), kills)
+        fetch_footage(result, it.site, it.centre, begun + min(5.0, outage_s / 4))
+        it.site.end_cameras()
+        compare_events(result, it.site, it.centre)
     return result
-
-
-def _run(
-    result: Result,
-    site: RunningKilocam,
-    centre: RunningKilocam,
-    link: TcpRelay,
-    outage_s: float,
-    poor_s: float,
-    kills: int,
-) -> None:
-    wait_until(lambda: centre.answers(f"/v1/cameras/{_SITE}-cam0"), 120, "the site's first report")
-    wait_until(
-        lambda: _events(centre, f"{_SITE}-cam0"), 120, "the first event at the central server"
-    )
-    link.down = True
-    begun = time.time()
-    time.sleep(outage_s)
-    link.down = False
-    ended, expected = time.time(), _events(site, "cam0")
-    wait_until(
-        lambda: expected.keys() <= _events(centre, f"{_SITE}-cam0").keys(),
-        300,
-        "the events of the outage",
-    )
-    result.caught_up_s = round(time.time() - ended, 1)
-    time.sleep(2 * _PERIOD_S)  # pictures of the events are still being sent
-    per_s = [link.passed[s] for s in range(min(link.passed), max(link.passed) + 1)]
-    sums = [sum(per_s[at : at + _PERIOD_S]) for at in range(len(per_s) - _PERIOD_S + 1)]
-    result.max_kbps = round(max(sums) * 8 / _PERIOD_S / 1000, 1)
-    _slow_down_link(link, poor_s)
-    _kill((site, centre), kills)
-    _fetch(result, site, centre, begun + min(5.0, outage_s / 4))
-    site.end_cameras()
-    _compare(result, site, centre)
 
 
 def _slow_down_link(link: TcpRelay, seconds: float) -> None:
@@ -140,8 +153,8 @@ def _kill(installations: Sequence[RunningKilocam], kills: int) -> None:
         it.wait_ready()
 
 
-def _fetch(result: Result, site: RunningKilocam, centre: RunningKilocam, at: float) -> None:
-    """Fetch ten seconds that were recorded while the link was down."""
+def fetch_footage(result: Result, site: RunningKilocam, centre: RunningKilocam, at: float) -> None:
+    """Fetch ten seconds of the first camera, and compare them with the footage at the site."""
     from_us, to_us = round(at * 1e6), round((at + 10) * 1e6)
     period = {"from": format_time(from_us), "to": format_time(to_us)}
     path, begun = f"/v1/cameras/{_SITE}-cam0", time.time()
@@ -170,15 +183,15 @@ def _fetch(result: Result, site: RunningKilocam, centre: RunningKilocam, at: flo
         result.pictures = sum(1 for _ in film.decode(video=0))
 
 
-def _compare(result: Result, site: RunningKilocam, centre: RunningKilocam) -> None:
+def compare_events(result: Result, site: RunningKilocam, centre: RunningKilocam) -> None:
     """Compare all events, and repeat until they are equal or the time is over."""
 
     def are_equal() -> bool:
         result.missing, result.surplus, result.differing = 0, 0, []
         result.events = 0
         for camera in range(len(site.names)):
-            there = _events(site, f"cam{camera}")
-            came = _events(centre, f"{_SITE}-cam{camera}")
+            there = list_events(site, f"cam{camera}")
+            came = list_events(centre, f"{_SITE}-cam{camera}")
             result.events += len(there)
             result.missing += len(there.keys() - came.keys())
             result.surplus += len(came.keys() - there.keys())
@@ -205,7 +218,8 @@ def _same(one: Any, other: Any) -> bool:
     return bool(one == other)
 
 
-def _events(it: RunningKilocam, camera: str) -> dict[str, dict[str, Any]]:
+def list_events(it: RunningKilocam, camera: str) -> dict[str, dict[str, Any]]:
+    """All events of a camera, by their id."""
     found: dict[str, dict[str, Any]] = {}
     cursor = ""
     while True:

@@ -23,6 +23,7 @@ from kilocam.simulate import CameraGroup, FaultInterval, Faults
 
 PLAIN = PatternSpec(seconds=60)
 HEAVY = PatternSpec(width=1920, height=1080, seconds=6, bitrate_kbps=16_000, strict_cbr=True)
+FLAP_EVERY = FaultInterval(low_s=4, high_s=20)
 QUIRKS = (
     ServerQuirk.OTHER_CHANNELS,
     ServerQuirk.RTP_BEFORE_PLAY,
@@ -32,9 +33,15 @@ QUIRKS = (
 )
 
 
-def fleet(count: int, flapping: int, heavy: int, plain: PatternSpec = PLAIN) -> list[CameraGroup]:
+def fleet(
+    count: int,
+    flapping: int,
+    heavy: int,
+    plain: PatternSpec = PLAIN,
+    flap_every: FaultInterval = FLAP_EVERY,
+) -> list[CameraGroup]:
     """`count` cameras in total; five of them have one quirk each."""
-    flap = Faults(flap=FaultInterval(low_s=4, high_s=20), away_s=1.0)
+    flap = Faults(flap=flap_every, away_s=1.0)
     return [
         CameraGroup(count=count - flapping - heavy - len(QUIRKS), source=plain),
         CameraGroup(count=flapping, source=plain, faults=flap),

@@ -6,7 +6,8 @@ so that none was counted twice. Each event must match its windows, and exist onc
 
 import asyncio
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from itertools import pairwise
 
@@ -15,7 +16,7 @@ from bench.harness.running_kilocam import RunningKilocam
 
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.database import TenantDatabase
+from kilocam.database import TenantDatabase, Transaction
 from kilocam.installation.installation import Installation
 from kilocam.record import LogPosition, replay
 
@@ -93,22 +94,40 @@ def check_consistency(
     return report
 
 
-async def _compare(
-    it: RunningKilocam, report: ConsistencyReport, recorded: Counter[tuple[str, int]]
-) -> None:
+def stored_windows(it: RunningKilocam) -> list[StoredWindow]:
+    """The windows that are in the database now."""
+
+    async def read() -> list[StoredWindow]:
+        async with _transaction(it) as transaction:
+            return await _read_windows(transaction)
+
+    return asyncio.run(read())
+
+
+@asynccontextmanager
+async def _transaction(it: RunningKilocam) -> AsyncIterator[Transaction]:
     installation = Installation(DataDir(it.data), load_settings(it.config))
     async with (
         TenantDatabase(installation.shards, installation.database_secrets) as database,
         database.for_tenant("default") as transaction,
     ):
-        rows = await transaction.fetch(_WINDOWS)
+        yield transaction
+
+
+async def _read_windows(transaction: Transaction) -> list[StoredWindow]:
+    rows = await transaction.fetch(_WINDOWS)
+    return [StoredWindow(r["camera"], r["start_us"], r["outcome"], r["looked_us"]) for r in rows]
+
+
+async def _compare(
+    it: RunningKilocam, report: ConsistencyReport, recorded: Counter[tuple[str, int]]
+) -> None:
+    async with _transaction(it) as transaction:
+        report.stored = await _read_windows(transaction)
         counts = await transaction.fetch(_COUNTS)
         stages = await transaction.fetch(_STAGES)
         events = await transaction.fetch(_EVENTS)
         report.events = await transaction.fetchval("select count(*) from event")
-    report.stored = [
-        StoredWindow(r["camera"], r["start_us"], r["outcome"], r["looked_us"]) for r in rows
-    ]
     outcomes = Counter(row.outcome for row in report.stored)
     report.analysed = outcomes.pop("looked", 0)
     report.skipped = dict(outcomes)

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from kilocam.analysis import cache_directory
 from kilocam.bench.lost_packets import (
     EVER,
     camera_id,
@@ -70,8 +71,10 @@ def simulated_cameras(
 ) -> Iterator[SimulatedCameras]:
     """Run simulated cameras in their own process; the ledger is written to `folder`.
 
-    `options` are further arguments of `run_simulator`.
+    Encoded footage stays in `cache`, by default beside the demo's. `options` are further arguments
+    of `run_simulator`.
     """
+    cache = cache or cache_directory() / "footage"
     ledger = folder / "ledger.jsonl"
     fleet = folder / "fleet.pickle"
     fleet.write_bytes(

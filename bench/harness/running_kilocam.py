@@ -143,6 +143,15 @@ class RunningKilocam(ProcessTree):
             # Where the gateway is is written once all serve, a little later on a busy machine.
             wait_until(self._address.exists, seconds, "where the gateway is")
 
+    def wait_footage(self, last_s: float, seconds: float = 60) -> None:
+        """Until the API shows footage of the first camera that is this old."""
+
+        def is_stored() -> bool:
+            found = self.get_json(f"/v1/cameras/cam0/footage?{between(last_s + 1, last_s)}")
+            return bool(found["ranges"])
+
+        wait_until(is_stored, seconds, f"{last_s:g} s of footage")
+
     def wait_announced(self, seconds: float = 60) -> None:
         """Until new windows reach the queue again."""
         mark = self.data / "announced-recorder-0.json"
@@ -200,7 +209,10 @@ class RunningKilocam(ProcessTree):
         """Whether a GET succeeds now."""
         try:
             self.get(path)
-        except (urllib.error.URLError, OSError):
+        except urllib.error.HTTPError as refusal:
+            refusal.close()
+            return False
+        except OSError:
             return False
         return True
 

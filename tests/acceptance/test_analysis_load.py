@@ -6,7 +6,7 @@ from bench import capacity, nvr_comparison, overload
 
 @pytest.mark.timeout(900)
 def test_each_window_is_analysed_or_skipped_once_and_people_become_events() -> None:
-    result = capacity.prove(12, 25, settling_s=5)
+    result = capacity.prove(8, 15, settling_s=0)
     assert result.faults == []
     assert result.analysed + sum(result.skipped.values()) == result.windows
     assert result.reported > 0

@@ -82,7 +82,7 @@ def test_installation_of_two_machines_is_restored_onto_a_new_postgres() -> None:
             }
             server.send(f"/v1/cameras?tenant={tenant}", camera)
         cluster.wait_settled(2, machines=2)
-        time.sleep(2 * SECONDS)
+        time.sleep(2 * SECONDS)  # the length of the footage is the input
         secrets = fill(server, first.data, first.config, start)
         end = datetime.now(UTC).isoformat()
         time.sleep(SECONDS)  # for the last pictures before `end`

@@ -1,11 +1,48 @@
 """Search for text in pictures and for speech in a whole Kilocam."""
 
+import time
+from typing import Any
+
 import pytest
 from bench import enrichments
+from bench.harness.measurements import recording_kilocam
+from bench.harness.recorder_harness import wait_until
+
+from kilocam.core import now_us
+from kilocam.simulate import CameraGroup
 
 
 @pytest.mark.timeout(900)
 def test_search_finds_ocr_text_and_speech() -> None:
+    speech, words, _ = enrichments.speech_footage()
+    # Sign and sentence come right after the start, and again every 30 s.
+    phase_s = enrichments.SHOWN_S - 8
+    films = enrichments.sign_footage(), speech
+    groups = [CameraGroup(source=film, phase_s=phase_s) for film in films]
+    from_us = now_us()
+    with recording_kilocam(groups=groups) as it:
+
+        def find(kind: str, query: str) -> list[dict[str, Any]]:
+            time.sleep(0.25)  # leaves the CPU to the models
+            return [each for each in enrichments.search(it, query) if each["kind"] == kind]
+
+        signs = wait_until(lambda: find("text", enrichments.SIGN_WORDS), 300, "the sign found")
+        spoken = wait_until(lambda: find("speech", words), 300, "the sentence found")
+        sentences = it.get_json("/v1/events?class=speech&limit=500")["items"]
+        it.end_cameras()
+    for camera, (kind, found) in enumerate((("text", signs), ("speech", spoken))):
+        moments = enrichments.shown_times(it.ledger, camera, from_us, now_us())
+        assert any(
+            enrichments.shows_moment(each, kind, camera, at) for each in found for at in moments
+        )
+    assert all(each["title"].startswith('text "LOADING BAY 7" at cam0') for each in signs)
+    assert all("at cam1" in each["title"] for each in spoken)
+    assert enrichments.count_duplicates(sentences) == 0
+
+
+@pytest.mark.full
+@pytest.mark.timeout(900)
+def test_benchmark_finds_signs_and_sentences_over_several_loops() -> None:
     # The last 15 s do not count; before them, each loop of 30 s has a sign and a sentence.
     result = enrichments.prove(2, 46, settling_s=5, patience_s=300)
     assert result.signs.shown >= 1

@@ -82,17 +82,14 @@ async def test_probe_names_an_invalid_answer(handler: Handler, what: str) -> Non
 
 @pytest.mark.asyncio
 async def test_probe_warns_about_streams_that_cannot_be_analysed_well() -> None:
-    strange = dataclasses.replace(VIDEO, codec="X-STRANGE")
-    async with server(plays(lambda camera, _: camera.frame(P))) as port:
-        status, keyless, _ = await probed(f"rtsp://u:secret@127.0.0.1:{port}/cam", "--seconds", "2")
+    async def report(codec: str) -> str:
+        media = dataclasses.replace(VIDEO, codec=codec)
+        async with server(plays(lambda camera, _: camera.frame(P), media=media)) as port:
+            status, out, _ = await probed(f"rtsp://u:secret@127.0.0.1:{port}/cam", "--seconds", "2")
         assert status == 0
-    async with server(plays(lambda camera, _: camera.frame(P), media=strange)) as port:
-        status, unknown, _ = await probed(f"rtsp://u:secret@127.0.0.1:{port}/cam", "--seconds", "2")
-        assert status == 0
-    h265 = dataclasses.replace(VIDEO, codec="H265")
-    async with server(plays(lambda camera, _: camera.frame(P), media=h265)) as port:
-        status, costly, _ = await probed(f"rtsp://u:secret@127.0.0.1:{port}/cam", "--seconds", "2")
-        assert status == 0
+        return out
+
+    keyless, unknown, costly = await asyncio.gather(*map(report, ("H264", "X-STRANGE", "H265")))
     assert "GOP" in keyless
     assert "H.264" not in keyless
     assert "x-strange" in unknown

@@ -6,6 +6,7 @@ tests/integration/ingest/test_bad_cameras.py.
 
 import asyncio
 import os
+import re
 import resource
 import shutil
 import socket
@@ -232,6 +233,11 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
     subprocess.run(["umount", "--lazy", str(disk)], check=True, timeout=10)
 
 
+def dropped_pieces(recording: RecorderProcess) -> float:
+    pages = "".join(file.read_text() for file in recording.data.glob("run/metrics/*.prom"))
+    return sum(map(float, re.findall(r"^\w+_dropped_pieces_total\S+ (\S+)", pages, re.MULTILINE)))
+
+
 def test_full_disk_leaves_a_gap_with_its_cause_and_recording_continues(
     tmp_path: Path, small_disk: Path
 ) -> None:
@@ -251,7 +257,8 @@ def test_full_disk_leaves_a_gap_with_its_cause_and_recording_continues(
             log = tmp_path / "recorder.log"
             full = "No space left on device"
             wait_until(lambda: full in log.read_text(), 30, "a full disk noticed")
-            time.sleep(15)
+            # The oldest are dropped first, so this many include pieces of every camera.
+            wait_until(lambda: dropped_pieces(recording) >= 15, 60, "footage dropped")
             ballast.unlink()
             freed_us = time.time_ns() // 1000
             wait_until(

@@ -7,16 +7,24 @@ answers 461 to TCP.
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
-from bench.harness.recorder_harness import EVER, process, recorder, wait_until
+from bench.harness.recorder_harness import (
+    EVER,
+    RecorderProcess,
+    camera_id,
+    process,
+    recorder,
+    wait_until,
+)
 from tests.acceptance.live555_film import live555_film
 
 from kilocam.bitstream import H264NalKind, h264_nal_kind
 from kilocam.core import CameraKey, format_time
 from kilocam.media import FileTrack, MediaFile, open_media
+from kilocam.record import PieceRef
 
 SECONDS = 8
 # A sound that changes all the time, so that no two frames of it are the same; late by what the
@@ -26,7 +34,7 @@ FILM = (
     f"-f lavfi -itsoffset 0.0213334 -i aevalsrc=0.5*sin(2*PI*(300+100*t)*t):s=48000 -t {SECONDS} "
     "-c:v libx264 -preset veryfast -bf 2 -g 50 -c:a aac -b:a 64k"
 )
-CAMERA = CameraKey("default", "cam0")
+SERVERS = ["gstreamer-mp4", "gstreamer-mkv", "live555-mkv"]
 pytestmark = pytest.mark.timeout(300)  # the first run compiles live555
 
 
@@ -37,26 +45,32 @@ def served(server: list[str], film: Path) -> Iterator[str]:
         yield f"rtsp://127.0.0.1:{int(running.stdout.readline())}/film"
 
 
-def record_and_export(server: list[str], film: Path, folder: Path) -> MediaFile:
-    """The first playing of the film, recorded and exported by the real commands."""
-    with served(server, film) as url, recorder(folder, [url]) as recording:
+def make_film(source: Path, suffix: str) -> Path:
+    film = source.with_suffix(f".{suffix}")
+    if not film.exists():  # Matroska knows milliseconds only: half of what the source may be off
+        copy = ["ffmpeg", "-v", "error", "-i", str(source), "-c", "copy", str(film)]
+        subprocess.run(copy, check=True, timeout=60)
+    return film
 
-        def stored_us() -> int:
-            marks = recording.archive().marks(CAMERA, *EVER)
-            return marks[-1].entry.end_us - marks[0].entry.wall_us if marks else 0
 
-        wait_until(lambda: stored_us() >= (SECONDS - 1) * 1_000_000, 60, "the film recorded")
-        marks = recording.archive().marks(CAMERA, *EVER)
-        sessions = {mark.entry.session for mark in marks}
-        assert len(sessions) == 1
-        times = [format_time(us) for us in (marks[0].entry.wall_us, marks[-1].entry.end_us)]
-        exported = folder / "out.mp4"
-        # While it is recorded: the newest footage comes through the recorder's socket.
-        subprocess.run(
-            [sys.executable, "-m", "kilocam", "export", "--camera", "cam0", "--from", times[0],
-             "--to", times[1], "-o", str(exported), "--data", str(recording.data)],
-            check=True, timeout=60,
-        )  # fmt: skip
+def export_first_playing(recording: RecorderProcess, camera: str, exported: Path) -> MediaFile:
+    """The first playing of the film, exported by the real command."""
+    key = CameraKey("default", camera)
+
+    def read_marks() -> list[PieceRef]:
+        marks = recording.archive().marks(key, *EVER)
+        first = [mark for mark in marks if mark.entry.session == marks[0].entry.session]
+        stored_us = first[-1].entry.end_us - first[0].entry.wall_us if first else 0
+        return first if stored_us >= (SECONDS - 1) * 1_000_000 else []
+
+    marks = wait_until(read_marks, 60, "the film recorded in one session")
+    times = [format_time(us) for us in (marks[0].entry.wall_us, marks[-1].entry.end_us)]
+    # While it is recorded: the newest footage comes through the recorder's socket.
+    subprocess.run(
+        [sys.executable, "-m", "kilocam", "export", "--camera", camera, "--from", times[0],
+         "--to", times[1], "-o", str(exported), "--data", str(recording.data)],
+        check=True, timeout=60,
+    )  # fmt: skip
     return open_media(exported)
 
 
@@ -75,21 +89,34 @@ def shown_us(track: FileTrack, at: int) -> float:
     return track.samples[at].pts * 1_000_000 / track.clock_rate
 
 
-@pytest.fixture(scope="module", params=["gstreamer-mp4", "gstreamer-mkv", "live555-mkv"])
+@pytest.fixture(scope="module")
+def source(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    film = tmp_path_factory.mktemp("exact") / "film.mp4"
+    subprocess.run([*FILM.split(), str(film)], check=True, timeout=60)
+    return film
+
+
+@pytest.fixture(scope="module")
+def recording(source: Path) -> Iterator[RecorderProcess]:
+    """One recorder with a camera for each of `SERVERS`."""
+    gstreamer = ["/usr/bin/python3", str(Path(__file__).with_name("gst_film.py"))]
+    commands = {"gstreamer": gstreamer, "live555": [str(live555_film())]}
+    with ExitStack() as stack:
+        urls = [
+            stack.enter_context(served(commands[name], make_film(source, suffix)))
+            for name, suffix in (each.split("-") for each in SERVERS)
+        ]
+        yield stack.enter_context(recorder(source.parent, urls))
+
+
+@pytest.fixture(scope="module", params=SERVERS)
 def films(
-    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
+    request: pytest.FixtureRequest, source: Path, recording: RecorderProcess
 ) -> tuple[MediaFile, MediaFile]:
     """The film as it is, and as it was recorded and exported."""
-    folder = tmp_path_factory.mktemp("exact")
-    name, suffix = request.param.split("-")
-    gstreamer = ["/usr/bin/python3", str(Path(__file__).with_name("gst_film.py"))]
-    server = gstreamer if name == "gstreamer" else [str(live555_film())]
-    source, film = folder / "film.mp4", folder / f"film.{suffix}"
-    subprocess.run([*FILM.split(), str(source)], check=True, timeout=60)
-    if film != source:  # Matroska knows milliseconds only: half of what the source may be off
-        copy = ["ffmpeg", "-v", "error", "-i", str(source), "-c", "copy", str(film)]
-        subprocess.run(copy, check=True, timeout=60)
-    return open_media(source), record_and_export(server, film, folder)
+    camera = camera_id(SERVERS.index(request.param))
+    exported = export_first_playing(recording, camera, source.with_name(f"{camera}.mp4"))
+    return open_media(source), exported
 
 
 def test_every_slice_comes_back_in_order_with_the_same_parameter_sets(

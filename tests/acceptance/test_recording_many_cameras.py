@@ -6,15 +6,18 @@ import pytest
 from bench.thousand_cameras import fleet, prove
 
 from kilocam.media import PatternSpec
+from kilocam.simulate import FaultInterval
 
 CACHE = Path("build/bench-cache")
 
 
 def test_thirty_cameras_are_stored_packet_for_packet(tmp_path: Path) -> None:
-    result = prove(fleet(30, 3, 0, PatternSpec(seconds=10)), 15, tmp_path, None)
+    # In five seconds each camera repeats its film, and three of them reconnect.
+    cameras = fleet(30, 3, 0, PatternSpec(seconds=4), FaultInterval(low_s=1, high_s=3))
+    result = prove(cameras, 5, tmp_path, None)
     assert result.differences == []
     assert result.connections > 30
-    assert result.packets > 30 * 15 * 15
+    assert result.packets > 30 * 15 * 5
 
 
 @pytest.mark.full

@@ -1,26 +1,90 @@
 """Analysis while its processes are killed and frozen: each window counts once, newest first."""
 
+import signal
+import time
+
 import pytest
 from bench import analysis_chaos, analysis_outage
+from bench.chaos import camera_groups
+from bench.harness.analyst_machines import (
+    ANALYST,
+    WITHOUT_ANALYSTS,
+    AnalystMachine,
+    analyst_machines,
+)
+from bench.harness.consistency_check import check_consistency, stored_windows
+from bench.harness.measurements import recording_kilocam
+from bench.harness.process_tree import signal_processes
+from bench.harness.recorder_harness import wait_until
+from bench.harness.running_kilocam import RunningKilocam
 
-BUSY = 11
-"""One of this many cameras shows a street."""
+from kilocam.core import now_us
+
+CAMERAS = 6
+"""One of them shows a street."""
+OUTAGE_S = 21
+"""The backlog is analysed in spans of 10 s, and this touches three of them."""
+pytestmark = pytest.mark.timeout(900)
 
 
-@pytest.mark.timeout(900)
-def test_windows_are_kept_once_while_analysts_are_killed_and_frozen() -> None:
-    result = analysis_chaos.prove(BUSY, 30, seed=1, settling_s=5)
+def wait_analysing(machine: AnalystMachine) -> None:
+    before = max(0, machine.figure(ANALYST, "looked"))
+    wait_until(lambda: machine.figure(ANALYST, "looked") > before, 120, f"{machine.name} analyses")
+
+
+def wait_live(it: RunningKilocam, from_us: int) -> None:
+    def are_all_live() -> bool:
+        time.sleep(0.2)  # each look opens the database
+        live = analysis_outage.live_windows(stored_windows(it), from_us)
+        return len({row.camera for row in live}) == CAMERAS
+
+    wait_until(are_all_live, 120, "new windows of all cameras analysed")
+
+
+def kill_and_freeze(frozen: AnalystMachine, other: AnalystMachine) -> None:
+    """One machine is frozen until it has lost its cameras, while the other loses processes."""
+    wait_analysing(frozen)
+    wait_analysing(other)
+    processes = frozen.all
+    signal_processes(processes, signal.SIGSTOP)
+    signal_processes(other.workers, signal.SIGKILL)
+    wait_analysing(other)
+    signal_processes(other.workers, signal.SIGSTOP)
+    wait_until(lambda: other.pending, 120, "windows that wait for a frozen worker")
+    other.wait_replaced(ANALYST, other.kill(ANALYST), seconds=120)
+    wait_until(lambda: other.figure(ANALYST, "cameras") == CAMERAS, 120, "all cameras taken over")
+    signal_processes(processes, signal.SIGCONT)
+    wait_analysing(frozen)
+
+
+@pytest.fixture(scope="module")
+def result() -> analysis_outage.Result:
+    """Two machines with analysts: first single faults, then an outage of both."""
+    result = analysis_outage.Result(cameras=CAMERAS, seconds=OUTAGE_S)
+    with recording_kilocam(groups=camera_groups(CAMERAS), roles=WITHOUT_ANALYSTS) as it:
+        recorder = it.pid("recorder-0")
+        with analyst_machines(it, 2) as machines:
+            kill_and_freeze(*machines)
+            out_us, back_us = analysis_outage.switch_off(machines, OUTAGE_S)
+            wait_live(it, back_us)
+            to_us = now_us()
+            report = check_consistency(it)
+            _, errors = analysis_chaos.read_logs([it, *machines])
+        result.stop(it, report, recorder)
+    result.faults += errors
+    result.evaluate(report.stored, out_us, back_us, to_us)
+    return result
+
+
+def test_windows_are_kept_once_while_analysts_are_killed_and_frozen(
+    result: analysis_outage.Result,
+) -> None:
     assert result.faults == []
-    assert result.injected
     assert result.analysed + sum(result.skipped.values()) == result.windows
     assert result.packets > 0
 
 
-@pytest.mark.timeout(900)
-def test_waiting_windows_are_analysed_newest_first() -> None:
-    result = analysis_outage.prove(BUSY, 30, 90, learning_s=5)
-    assert result.faults == []
-    assert result.analysed + sum(result.skipped.values()) == result.windows
+def test_waiting_windows_are_analysed_newest_first(result: analysis_outage.Result) -> None:
     assert result.outage_analysed > 0
     assert result.inverted <= analysis_outage.INVERTED
 
@@ -41,3 +105,12 @@ def test_ten_minutes_of_killing_and_freezing_lose_nothing() -> None:
     assert result.faults == []
     assert result.lost_leases > 0
     assert result.analysed + sum(result.skipped.values()) == result.windows
+
+
+@pytest.mark.full
+def test_analysis_catches_up_after_a_longer_outage() -> None:
+    result = analysis_outage.prove(11, 30, 90, learning_s=5)
+    assert result.faults == []
+    assert result.analysed + sum(result.skipped.values()) == result.windows
+    assert result.outage_analysed > 0
+    assert result.inverted <= analysis_outage.INVERTED

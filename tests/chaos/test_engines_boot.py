@@ -1,9 +1,11 @@
 """Start of recording while queue and database cannot start."""
 
 import stat
+from functools import partial
 from pathlib import Path
 
 import pytest
+from bench.harness.recorder_harness import wait_until
 from bench.harness.running_kilocam import running_kilocam
 
 
@@ -18,13 +20,14 @@ def test_recording_starts_without_queue_and_database() -> None:
         it.wait_recording()
         assert not it.child("nats").get("ready")
         assert not it.child("postgres").get("ready")
-        assert it.lines(f"{it.data / 'nats'} is a file")
-        assert it.lines(f"{it.data / 'postgres'} is not a directory")
+        for problem in ("nats is a file", "postgres is not a directory"):
+            wait_until(partial(it.lines, f"{it.data}/{problem}"), 60, problem)
         for engine in ("nats", "postgres"):
             (it.data / engine).unlink()
         it.wait_ready()
         it.wait_announced()
         assert stat.S_IMODE((it.data / "admin-token").stat().st_mode) == 0o600
+        it.wait_footage(5)
         assert it.footage(0, 5)["gaps"] == []
         assert it.stop() == 0
         truth = it.recorded()

@@ -1,6 +1,7 @@
 """Recording, live view and playback while queue and database are killed and frozen."""
 
 import urllib.error
+from contextlib import ExitStack
 
 import pytest
 from bench.harness.recorder_harness import wait_until
@@ -18,27 +19,38 @@ def _viewers_are_served(it: RunningKilocam) -> None:
     assert it.live(2) > 0
 
 
+def _freeze_queue_then_both_then_database(it: RunningKilocam) -> None:
+    """The supervisor notices after 10 s and ends the server; until then it is simply silent."""
+    nats, postgres = map(it.pid, ENGINES)
+    with ExitStack() as queue:
+        queue.enter_context(it.frozen("nats"))
+        _viewers_are_served(it)
+        with it.frozen("postgres"):
+            _viewers_are_served(it)
+            with pytest.raises(urllib.error.HTTPError) as caught:
+                it.get("/v1/cameras/cam0/footage", token=STRANGER)
+            with caught.value as refusal:
+                assert refusal.code == 503
+            it.wait_dead("nats", nats)
+            _viewers_are_served(it)
+            queue.close()
+            it.wait_replaced("nats", nats)
+            it.wait_dead("postgres", postgres)
+            _viewers_are_served(it)
+
+
 @pytest.mark.timeout(600)
 def test_killed_and_frozen_servers_leave_no_gap() -> None:
     with running_kilocam(cameras=6) as it:
         it.wait_ready()
         it.wait_recording()
+        it.wait_footage(5)
         recorder, gateway = it.pid("recorder-0"), it.pid("api-0")
         _viewers_are_served(it)
         for engine in ENGINES:
             it.wait_replaced(engine, it.kill(engine))
         it.wait_announced()
-        for engine in ENGINES:
-            before = it.pid(engine)
-            with it.frozen(engine):
-                # The supervisor notices after 10 s; until then it is simply silent.
-                _viewers_are_served(it)
-                if engine == "postgres":
-                    with pytest.raises(urllib.error.HTTPError) as caught:
-                        it.get("/v1/cameras/cam0/footage", token=STRANGER)
-                    assert caught.value.code == 503
-                it.wait_dead(engine, before)
-                _viewers_are_served(it)
+        _freeze_queue_then_both_then_database(it)
         it.wait_ready()
         it.wait_announced()
         # The API's circuit breaker tries the database again after up to five seconds.

@@ -12,10 +12,11 @@ from kilocam.simulate import CameraGroup
 
 
 def test_killed_and_frozen_recorder_leaves_gaps_with_causes(tmp_path: Path) -> None:
-    groups = [CameraGroup(count=10, source=PatternSpec(seconds=10, key_interval_s=0.5))]
-    result = prove(groups, [signal.SIGKILL, signal.SIGSTOP], tmp_path, random.Random(1))
+    groups = [CameraGroup(count=30, source=PatternSpec(seconds=10, key_interval_s=0.5))]
+    strokes = [signal.SIGKILL, signal.SIGSTOP]
+    result = prove(groups, strokes, tmp_path, random.Random(1), pause_s=1.0)
     assert result.faults == []
-    assert (result.injected, result.cameras) == (2, 10)
+    assert (result.injected, result.cameras) == (2, 30)
     assert result.records > 500
 
 
