@@ -51,9 +51,9 @@ def kill_and_freeze(frozen: AnalystMachine, other: AnalystMachine) -> None:
     wait_analysing(other)
     signal_processes(other.workers, signal.SIGSTOP)
     wait_until(lambda: other.pending, 120, "windows that wait for a frozen worker")
-    other.wait_replaced(ANALYST, other.kill(ANALYST), seconds=120)
     wait_until(lambda: other.figure(ANALYST, "cameras") == CAMERAS, 120, "all cameras taken over")
     signal_processes(processes, signal.SIGCONT)
+    other.wait_replaced(ANALYST, other.kill(ANALYST), seconds=120)
     wait_analysing(frozen)
 
 
