@@ -148,9 +148,9 @@ function ImportCameras() {
       <Trouble text={loss} />
       {rows
         ?.filter((row) => row.problem || row.loss)
-        .map(({ line, name, problem, keep }) => (
+        .map(({ line, name, problem, loss }) => (
           <p key={line} class="trouble">
-            {t("Line {0}: {1}", line, problem || t("{0} loses footage.", keep ? `${name} (${keep})` : name))}
+            {t("Line {0}: {1}", line, problem || `${name}: ${loss}`)}
           </p>
         ))}
     </Form>
