@@ -120,7 +120,9 @@ class ChangeFeed:
         if channel.since is None or after < channel.since:
             return await self._event_queries.changes(tenant, after, limit=BATCH)
         at = bisect_right(channel.changes, after, key=lambda event: event.changed)
-        return tuple(channel.changes[at : at + BATCH])
+        batch = channel.changes[at : at + BATCH]
+        newest = {event.id: event for event in batch}  # as the database has only the last version
+        return tuple(event for event in batch if newest[event.id] is event)
 
     def _listen(self, tenant: str) -> _Channel:
         channel = self._channels.setdefault(tenant, _Channel())
