@@ -36,6 +36,7 @@ def pytest_configure() -> None:
         if is_setting or name.startswith("LC_") or name == "LANGUAGE":
             del os.environ[name]
     os.environ.update(TZ="UTC", LANG="C.UTF-8")
+    os.environ["OPENBLAS_NUM_THREADS"] = "1"  # its idle threads spin in each process with NumPy
     time.tzset()
     os.umask(0o022)
     direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY", "")
@@ -53,13 +54,21 @@ def pytest_collection_finish() -> None:
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
-    """Distribute whole files among the workers, and those of `SHARED_WORKER` in groups."""
+    """Distribute whole files among the workers, and those of `SHARED_WORKER` in groups.
+
+    The last worker begins at the end. So unit tests, which never wait, run beside those that do.
+    """
     from xdist.scheduler import LoadFileScheduling
 
     class Scheduler(LoadFileScheduling):
         def _split_scope(self, nodeid: str) -> str:
             groups = (group for start, group in SHARED_WORKER.items() if nodeid.startswith(start))
             return next(groups, None) or super()._split_scope(nodeid)
+
+        def _assign_work_unit(self, node: Any) -> None:
+            if node is self.nodes[-1]:
+                self.workqueue.move_to_end(next(reversed(self.workqueue)), last=False)
+            super()._assign_work_unit(node)
 
     return Scheduler(config, log)
 
