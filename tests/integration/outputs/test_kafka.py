@@ -42,14 +42,15 @@ async def test_frozen_kafka_broker_is_retried(env: OutputsFixture) -> None:
             await env.happens(0, 3)
             await caught_up(env, delivery)
             place = await env.place()
+            failures = delivery.failures["away"]  # the first connection may take over a second
             cluster.freeze()
             await env.happens(10, 3)
-            await until(lambda: delivery.failures["away"] >= 2)
+            await until(lambda: delivery.failures["away"] >= failures + 2)
             assert await env.place() == place
             assert delivery.behind_since_us is not None
             cluster.thaw()
             await caught_up(env, delivery)
-            assert delivery.problem == ""
+            await until(lambda: delivery.problem == "")
         messages = await asyncio.to_thread(cluster.consume, "insights", delivery.delivered)
     values = [json.loads(message.value() or b"") for message in messages]
     page = await env.insight.changes("default", ChangeCursor.before(0))
