@@ -30,6 +30,8 @@ setup() {
   # pip hides the notice of the build.
   [ -e src/kilocam/ingest/_packet_loop.abi3.so ] ||
     echo "Kilocam uses slower code in place of its compiled modules; see docs/how-to/install.md" >&2
+  # Otherwise each process of the first start compiles the same sources.
+  .venv/bin/python -m compileall -q -x node_modules src
   .venv/bin/kilocam setup
   echo "$want" > "$stamp"
 }

@@ -15,7 +15,9 @@ from tests.released.server import running
 from kilocam.engines.service_user import find_service_user
 from kilocam.object_store import Bucket
 
-RELEASES = sorted(file.parent for file in Path(__file__).parent.glob("*/data.tar.xz"))
+_FOLDERS = (file.parent for file in Path(__file__).parent.glob("*/data.tar.xz"))
+RELEASES = sorted(_FOLDERS, key=lambda folder: ("." in folder.name, folder.name))
+"""Those that are named by their commit come first: the oldest needs no object store."""
 
 
 @pytest.fixture(scope="module", params=RELEASES, ids=lambda folder: folder.name)
