@@ -97,6 +97,8 @@ class WorkerPool(Generic[Task, Outcome]):
         self._free_slots = asyncio.Semaphore(self.options.workers)
         self._idle: list[_WorkerProcess] = []
         self._all: set[_WorkerProcess] = set()
+        self._stopping: set[_WorkerProcess] = set()
+        """Workers that were told to stop. One stays here if the wait for its end is cancelled."""
         self._replacement: asyncio.Task[None] | None = None
 
     async def __aenter__(self) -> Self:
@@ -108,8 +110,8 @@ class WorkerPool(Generic[Task, Outcome]):
         if self._replacement is not None:
             self._replacement.cancel()
             await asyncio.wait([self._replacement])
-        await asyncio.gather(*(worker.stop(self.options.stop_s) for worker in self._all))
-        self._all.clear()
+        workers = self._all | self._stopping
+        await asyncio.gather(*(self._stop(worker, self.options.stop_s) for worker in workers))
 
     def change_command(self, command: Sequence[str]) -> None:
         """Use this command for new workers; existing workers finish their task and are replaced."""
@@ -118,8 +120,7 @@ class WorkerPool(Generic[Task, Outcome]):
     async def stop_idle(self) -> None:
         """Stop idle workers; the next task starts a new one."""
         idle, self._idle = self._idle, []
-        await asyncio.gather(*(worker.stop(self.options.stop_s) for worker in idle))
-        self._all.difference_update(idle)  # not earlier: `__aexit__` stops the workers in `_all`
+        await asyncio.gather(*(self._stop(worker, self.options.stop_s) for worker in idle))
         self.counts.recycled += len(idle)
 
     async def do(self, task: Task) -> Outcome:
@@ -212,13 +213,17 @@ class WorkerPool(Generic[Task, Outcome]):
             self.counts.overdue += 1
         elif isinstance(error, WorkerError):
             self.counts.crashed += 1
-        self._all.discard(worker)
-        await worker.stop(0)
+        await self._stop(worker, 0)
 
     async def _retire(self, worker: "_WorkerProcess") -> None:
         self.counts.recycled += 1
+        await self._stop(worker, self.options.stop_s)
+
+    async def _stop(self, worker: "_WorkerProcess", grace_s: float) -> None:
         self._all.discard(worker)
-        await worker.stop(self.options.stop_s)
+        self._stopping.add(worker)
+        await worker.stop(grace_s)
+        self._stopping.discard(worker)
 
 
 AnalysisPool = WorkerPool[AnalysisTask, AnalysisOutcome]

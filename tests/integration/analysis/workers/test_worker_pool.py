@@ -174,6 +174,17 @@ async def test_worker_works_until_its_successor_is_ready(tmp_path: Path) -> None
 
 
 @pytest.mark.asyncio
+async def test_pool_waits_for_a_worker_that_is_being_replaced(tmp_path: Path) -> None:
+    async with _pool(tmp_path, PoolOptions(workers=1, max_tasks=1, stop_s=1)) as pool:
+        first = await _pid(pool)
+        os.kill(first, signal.SIGSTOP)  # so it does not end by itself
+        async with asyncio.timeout(60):
+            while not pool.counts.recycled:
+                await asyncio.sleep(0.01)
+    assert _gone(first)
+
+
+@pytest.mark.asyncio
 async def test_workers_are_replaced_one_at_a_time(tmp_path: Path) -> None:
     async with _pool(tmp_path, PoolOptions(workers=2, max_tasks=1)) as pool:
         before = set(await asyncio.gather(_pid(pool), _pid(pool)))

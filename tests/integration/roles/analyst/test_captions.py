@@ -3,7 +3,7 @@
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from io import BytesIO
 
@@ -212,7 +212,8 @@ async def test_invalid_answers_store_nothing(
         assert (await stage.event(event)).description == "At last."
         spent = await _spent(database)
         for child in psutil.Process().children(recursive=True):
-            assert KEY not in " ".join([*child.cmdline(), *child.environ().values()])
+            with suppress(psutil.NoSuchProcess):  # such as a connection's process of Postgres
+                assert KEY not in " ".join([*child.cmdline(), *child.environ().values()])
     assert spent == 6  # the 401, the 429 and the 500 are not charged
     assert counts["asked"] == 9
     assert KEY not in caplog.text
