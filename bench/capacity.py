@@ -229,7 +229,7 @@ def main() -> int:
         seconds=120.0,
         busy=(0.1, "share of cameras with people, at any time"),
         latency=(5.0, "limit in seconds for p95 of appearances and of events"),
-        late=(3600.0, "limit in seconds for the events that catch-up finds"),
+        late=(900.0, "limit in seconds for p95 of the events that catch-up finds"),
         missed=(0.0, "limit for the share of missed appearances"),
         settling=(_SETTLING_S, "seconds before the measurement"),
         gather=(0.0, "seconds for which a simulated camera collects frames to send together"),
