@@ -55,11 +55,11 @@ from bench.harness.running_kilocam import RunningKilocam
 from bench.machine_speed import key_frame_ms
 
 from kilocam.bench.cpu_usage import UsageMeter, busy_percent
+from kilocam.core.units import MINUTE_US
 
 PAUSE_S = 10.0
 _SETTLING_S = 30.0
 _OLD_US = 10_000_000
-_MINUTE_US = 60_000_000
 
 
 @dataclass(kw_only=True)
@@ -204,13 +204,13 @@ def _by_minute(
     """Figures for each minute, which show whether a run was slow throughout or only once."""
     from_us, to_us = period
     minutes = []
-    for start_us in range(from_us, to_us - _MINUTE_US + 1, _MINUTE_US):
-        end_us = start_us + _MINUTE_US
+    for start_us in range(from_us, to_us - MINUTE_US + 1, MINUTE_US):
+        end_us = start_us + MINUTE_US
         times = sorted(
             r.analysed_us for r in windows if r.analysed_us and start_us <= r.analysed_us < end_us
         )
         pauses = percentiles(longest_pauses_s(windows, cameras, start_us, end_us))
-        idle_us = max((b - a for a, b in pairwise(times)), default=_MINUTE_US)
+        idle_us = max((b - a for a, b in pairwise(times)), default=MINUTE_US)
         minutes.append(
             {
                 "analyses_per_s": round(len(times) / 60, 1),
