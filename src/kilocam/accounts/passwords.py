@@ -21,7 +21,7 @@ def hash_password(password: str) -> str:
         raise InvalidField(
             "password", f"the password is too short: use {MIN_PASSWORD_LENGTH} characters or more"
         )
-    # The costs are OWASP's minimum, because recording shares the processor.
+    # The costs are OWASP's minimum, because recording shares the CPU.
     argon = Argon2id(salt=os.urandom(16), length=32, iterations=2, lanes=1, memory_cost=19 * 1024)
     return argon.derive_phc_encoded(_encode(password))
 

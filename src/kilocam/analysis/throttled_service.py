@@ -14,7 +14,7 @@ RETRY_S = 15.0
 
 
 class ThrottledService(ABC, Generic[RequestT]):
-    """Processes requests one after the other. After each it waits, to keep its processor share."""
+    """Processes requests one after the other. After each it waits, to keep its CPU share."""
 
     name: ClassVar[str]
     """In messages, such as "OCR"."""
@@ -34,7 +34,7 @@ class ThrottledService(ABC, Generic[RequestT]):
                 continue
             begun_us = self.clock.monotonic_us()
             spent_us = await self._process(request)
-            if spent_us is None:  # the processor time of a failure is unknown: use elapsed time
+            if spent_us is None:  # the CPU time of a failure is unknown: use elapsed time
                 spent_us = self.clock.monotonic_us() - begun_us
             await throttle(spent_us, self._core_share)
 
@@ -54,7 +54,7 @@ class ThrottledService(ABC, Generic[RequestT]):
 
     @abstractmethod
     async def _process(self, request: RequestT) -> int | None:
-        """Process a request. Returns the processor time in µs, or None after a failure."""
+        """Process a request. Returns the CPU time in µs, or None after a failure."""
 
     async def _wait_for_request(self) -> None:
         await self._wake.wait()
@@ -69,5 +69,5 @@ class ThrottledService(ABC, Generic[RequestT]):
 
 
 async def throttle(spent_us: int, core_share: float) -> None:
-    """Wait until the processor time just spent is no more than a share of one core."""
+    """Wait until the CPU time just spent is no more than a share of one core."""
     await asyncio.sleep(spent_us / 1e6 * (1 / core_share - 1))

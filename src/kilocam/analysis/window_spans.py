@@ -28,7 +28,7 @@ def trace_skipped(windows: Iterable[SkippedWindow]) -> None:
 async def traced_analysis(
     job: ScheduledWindow, analysis: Awaitable[AnalysisOutcome]
 ) -> AnalysisOutcome:
-    """Await an analysis inside its span, which gets the processor time of each stage."""
+    """Await an analysis inside its span, which gets the CPU time of each stage."""
     if not is_tracing():
         return await analysis
     with window_span("analyse window", job.window):

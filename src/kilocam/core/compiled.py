@@ -58,6 +58,6 @@ def shared_with(module: ModuleType | None) -> Callable[[_State], _State]:
     """Replace a class that has only slots for numbers by its namesake of a compiled module.
 
     That type has the same attributes, but holds them as C numbers. The module reads them without a
-    lookup, and no number is an object of its own, which would miss the processor's cache.
+    lookup, and no number is an object of its own, which would miss the CPU's cache.
     """
     return lambda state: getattr(module, state.__name__) if module else state

@@ -7,7 +7,7 @@ class TokenBucket:
     """Fills with time; work may overdraw it.
 
     Args:
-        share: tokens that it gains in a microsecond. If a token is a microsecond of processor time,
+        share: tokens that it gains in a microsecond. If a token is a microsecond of CPU time,
             this is the share of a core.
         capacity: the largest number of tokens; the bucket is full at first.
         clock: measures the time.

@@ -2,7 +2,7 @@
 
 Devices are tested in another process with generated video, because a driver may crash or hang. Then
 a new process continues with the next device. A device must give the same pictures as software. It
-is used for transcoding if it takes less processor time, including the time to open a decoder.
+is used for transcoding if it takes less CPU time, including the time to open a decoder.
 
 `python -m kilocam.media.hwaccel DEVICE...` writes one line at the start of each device, and one for
 each codec that works.
@@ -58,7 +58,7 @@ _SEGMENT = PatternSpec(width=1280, height=720, fps=15, seconds=4)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeviceTrial:
-    """Result of a device for a codec; times are processor milliseconds per 1280x720 picture."""
+    """Result of a device for a codec; times are CPU milliseconds per 1280x720 picture."""
 
     device: str
     codec: Codec
@@ -169,7 +169,7 @@ def _codec(entry: PictureFormat) -> Codec:
 
 
 def _decoded(codec: Codec, opener: DecoderFactory) -> tuple[float, list[tuple[int | None, bytes]]]:
-    """Processor milliseconds per picture, and times and digests of the pictures."""
+    """CPU milliseconds per picture, and times and digests of the pictures."""
     entry, packets = _test_video(codec)
     began = time.process_time()
     decoder = opener(entry)

@@ -53,7 +53,7 @@ class Clip:
     left_out: tuple[str, ...]
     """Recorded tracks that are not in the clip, or differ from the recording, with reasons."""
     transcoded: bool
-    """Its pictures are transcoded, which takes processor time."""
+    """Its pictures are transcoded, which takes CPU time."""
     parts: ClipParts
     """Header and samples; read them once, in a worker thread."""
 

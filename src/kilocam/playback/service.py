@@ -186,7 +186,7 @@ class Playback:
             return make_init(name)
         segment = SegmentName.parse(name)
         view = await self._view(key, segment)
-        # Altered views take processor time; unaltered segments must not wait for them.
+        # Altered views take CPU time; unaltered segments must not wait for them.
         limit = self._threads.encoding if view.alters else self._threads.reading
         make = self._cache.segments.make
         made = await self._threads.run_patiently(limit, make, key, segment, view)

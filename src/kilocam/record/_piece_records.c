@@ -1,7 +1,7 @@
 /* The usual case of `ActiveFile._add` and `ActiveFile._index` of write/active_file.py: a piece that
  * is not encrypted. Also `_summarise` of index.py.
  *
- * The event loop drafts the header while the numbers of a piece are still in the processor's cache.
+ * The event loop drafts the header while the numbers of a piece are still in the CPU's cache.
  * The writer thread adds the hashes, and copies the index entry from the header.
  *
  * The Python methods are the reference. Change both together:

@@ -1,7 +1,7 @@
 """The process `retention`: thins the footage of this machine by the retention rules.
 
 The first recorder starts it while a rule thins, so that rewriting files takes neither the
-interpreter nor the processor from recording. On a machine that shares its database with others it
+interpreter nor the CPU from recording. On a machine that shares its database with others it
 always runs: it also fetches the rules, and reports the disks.
 """
 

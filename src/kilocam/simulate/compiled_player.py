@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 MAX_TRACKS = 4
 """The compiled sender has room for this many tracks of a camera."""
 MANY_RUNS, MANY_RUNS_TICK_S = 500, 0.02
-"""With more runs the wheel ticks less often, as each tick takes the processor's cache from the
+"""With more runs the wheel ticks less often, as each tick takes the CPU's cache from the
 programs beside it. Each frame still has its own `send()`."""
 _DUE_US = attrgetter("due_us")
 

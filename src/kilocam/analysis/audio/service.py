@@ -43,7 +43,7 @@ _DATABASE = "database access for audio results"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AudioServiceOptions:
-    """Processor share and timeouts of audio analysis."""
+    """CPU share and timeouts of audio analysis."""
 
     queue: AudioQueueOptions = field(default_factory=AudioQueueOptions)
     core_share: float = 0.5
@@ -70,7 +70,7 @@ class AudioService(ThrottledService[AudioRequest]):
     """Whether the workers have the model for other sounds, which they find also without speech."""
     counts: Counter[str] = field(default_factory=Counter)
     """Requests are `turns`, their failures `failed`, `unreadable`, `refused` and `overtaken`.
-    Events are `said` and `sounds`. Each stage has its length of audio (`…_heard_us`) and processor
+    Events are `said` and `sounds`. Each stage has its length of audio (`…_heard_us`) and CPU
     time (`…_cost_us`)."""
     problem: str = ""
     """Why audio analysis does not run; empty if it does."""
@@ -239,7 +239,7 @@ class AudioService(ThrottledService[AudioRequest]):
     # Analysis
 
     async def _process(self, request: AudioRequest) -> int | None:
-        """Analyse and store. Returns the processor time, or None after a failure."""
+        """Analyse and store. Returns the CPU time, or None after a failure."""
         transcribes = await self._retry.attempt(
             _DATABASE, self.transcribes(request.audio_range.key)
         )

@@ -173,7 +173,7 @@ class _Transcription:
 
     @contextmanager
     def timed(self, stage: str, sound: AudioSegment | None = None) -> Iterator[None]:
-        """Add the processor time and length of audio of a stage."""
+        """Add the CPU time and length of audio of a stage."""
         begun = self._stopwatch_ns()
         yield
         cost_us = (self._stopwatch_ns() - begun) // 1000

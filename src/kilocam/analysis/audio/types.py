@@ -62,11 +62,11 @@ class AudioOutcome:
     loud: bool
     """Some of the audio was above the noise floor."""
     spent_us: dict[str, int]
-    """Processor time by stage: decode, loudness, voice, speech, sounds."""
+    """CPU time by stage: decode, loudness, voice, speech, sounds."""
     heard_us: dict[str, int]
     """Length of audio by stage."""
 
     @property
     def cost_us(self) -> int:
-        """Processor time of all stages."""
+        """CPU time of all stages."""
         return sum(self.spent_us.values())

@@ -56,7 +56,7 @@ class BackfillStorage(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BackfillOptions:
-    """Processor share and delays of back-fill."""
+    """CPU share and delays of back-fill."""
 
     core_share: float = 0.5
     """Share of one core."""

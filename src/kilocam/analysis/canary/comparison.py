@@ -30,7 +30,7 @@ class ComparisonTask:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DetectorOutput:
-    """Detections of one detector, and the processor time they took."""
+    """Detections of one detector, and the CPU time they took."""
 
     seen: tuple[Detection, ...]
     cost_us: int

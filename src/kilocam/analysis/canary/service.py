@@ -184,7 +184,7 @@ class CanaryService(ThrottledService[_Comparison]):
         return summary, best
 
     async def _process(self, request: _Comparison) -> int:
-        """Compare. Returns the processor time of both detectors."""
+        """Compare. Returns the CPU time of both detectors."""
         summary, camera = request
         try:
             outcome = await self.workers.do(await self._task(summary))

@@ -37,7 +37,7 @@ class CanaryLimits:
     failed: float = 0.01
     """Share of pictures. Losing one analysis in a hundred is acceptable."""
     cost: float = 2.0
-    """Relative to the processor time of the detector in use."""
+    """Relative to the CPU time of the detector in use."""
     deviations: float = 3.3
     """Standard deviations: 99.9 % certainty for a single verdict. The rule is checked every few
     seconds for days, and objects in one picture are not independent, so 95 % would be too
@@ -90,7 +90,7 @@ class CanaryCounts:
     kinds: Mapping[str, DetectorAgreement] = field(default_factory=dict)
     cost_us: int = 0
     candidate_cost_us: int = 0
-    """Processor time of the candidate."""
+    """CPU time of the candidate."""
 
     def __add__(self, other: "CanaryCounts") -> "CanaryCounts":
         return CanaryCounts(
@@ -157,7 +157,7 @@ def _rollback_reason(tally: CanaryCounts, limits: CanaryLimits, failure: str) ->
                 "are not found by the detector in use"
             )
     if tally.looks >= limits.least_looks and _cost_ratio(tally) > limits.cost:
-        return f"it takes {_cost_ratio(tally):.1f} times the processor time of the detector in use"
+        return f"it takes {_cost_ratio(tally):.1f} times the CPU time of the detector in use"
     return ""
 
 
@@ -191,7 +191,7 @@ def _summary(tally: CanaryCounts) -> str:
     return (
         f"in {tally.looks} pictures it missed {agreement.missed} of {agreement.known} objects, "
         f"found {agreement.extra} of its {agreement.found} alone and took "
-        f"{_cost_ratio(tally):.1f} times the processor time"
+        f"{_cost_ratio(tally):.1f} times the CPU time"
     )
 
 

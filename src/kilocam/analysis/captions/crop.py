@@ -31,7 +31,7 @@ class CropTask:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CropOutcome:
-    """The crop as JPEG, and the processor time."""
+    """The crop as JPEG, and the CPU time."""
 
     jpeg: bytes
     cost_us: int

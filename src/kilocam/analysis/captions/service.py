@@ -76,7 +76,7 @@ class CaptionStorage(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CaptionOptions:
-    """Budget, processor share and delays of captions."""
+    """Budget, CPU share and delays of captions."""
 
     budget: int
     """Captions for each tenant and UTC day."""
@@ -112,7 +112,7 @@ class CaptionService(ThrottledService[CaptionRequest]):
     counts: Counter[str] = field(default_factory=Counter)
     """The counts of `CaptionQueue`. Events that were `taken` end as `over_budget`, `needless`,
     `unreadable`, `uncut`, `refused`, `unkept`, `gone`, `described` or `failed_…` (by `LlmFailure`).
-    `asked` counts requests to the model, `cost_us` the processor time of cropping."""
+    `asked` counts requests to the model, `cost_us` the CPU time of cropping."""
     problem: str = ""
     """Why the last request to the model failed; empty if it succeeded."""
     _key_frames_only: bool = field(init=False, default=False)

@@ -144,7 +144,7 @@ class AnalysisOutcome:
 
     @property
     def cost_us(self) -> int:
-        """Processor time of all stages."""
+        """CPU time of all stages."""
         return sum(count.cost_us for count in self.stages.values())
 
 

@@ -108,7 +108,7 @@ class ObjectEmbedder:
         )
 
     def embed_region(self, decode: Callable[[], Picture], box: Box) -> EmbeddingOutcome:
-        """Embed a box of a picture. Decoding counts as processor time of the task."""
+        """Embed a box of a picture. Decoding counts as CPU time of the task."""
         begun = self._stopwatch_ns()
         vector = self.vector(crop(decode(), box, self.width, self.height))
         cost_us = (self._stopwatch_ns() - begun) // 1000

@@ -52,7 +52,7 @@ class EmbeddingStorage(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EmbeddingOptions:
-    """Processor share and limits of embedding."""
+    """CPU share and limits of embedding."""
 
     core_share: float = 0.1
     """Share of one core."""
@@ -159,7 +159,7 @@ class EmbeddingService(ThrottledService[EmbeddingRequest]):
         return self._queue.take()
 
     async def _process(self, request: EmbeddingRequest) -> int | None:
-        """Embed and store. Returns the processor time, or None after a failure."""
+        """Embed and store. Returns the CPU time, or None after a failure."""
         try:
             outcome = await self._embed(request)
         except FootageError:

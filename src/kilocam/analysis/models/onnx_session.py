@@ -48,7 +48,7 @@ class OnnxSession:
 def _open_session(
     model: Model, file: str, accelerator: Accelerator
 ) -> onnxruntime.InferenceSession:
-    """ONNX Runtime turns to the processor if an accelerator fails; here that is an error."""
+    """ONNX Runtime turns to the CPU if an accelerator fails; here that is an error."""
     provider = PROVIDERS[accelerator]
     if not set(provider.names) <= set(onnxruntime.get_available_providers()):
         raise ModelError(

@@ -57,7 +57,7 @@ class OcrStorage(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OcrOptions:
-    """Processor share and intervals of OCR."""
+    """CPU share and intervals of OCR."""
 
     core_share: float = 0.25
     """Share of one core."""
@@ -264,7 +264,7 @@ class OcrService(ThrottledService[OcrRequest]):
         return self._queue.take(self.clock.monotonic_us())
 
     async def _process(self, request: OcrRequest) -> int | None:
-        """Run OCR and store the text. Returns the processor time, or None after a failure."""
+        """Run OCR and store the text. Returns the CPU time, or None after a failure."""
         is_on = await self._retry.attempt("reading options", self.is_on(request.summary.key))
         if is_on is FAILED:
             self.counts["failed"] += 1

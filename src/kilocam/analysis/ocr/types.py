@@ -36,7 +36,7 @@ class TextLine:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OcrOutcome:
-    """Lines found, time of the picture and processor time."""
+    """Lines found, time of the picture and CPU time."""
 
     at_us: int
     lines: tuple[TextLine, ...]

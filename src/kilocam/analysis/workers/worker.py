@@ -66,7 +66,7 @@ def serve_tasks(
     """Answer tasks until standard input closes; `prepare` loads the models.
 
     `first_step` completes the tasks of a batch before any is done. Its code then stays in the
-    processor's caches. `Any`: the pool and the worker are started for the same kind of task.
+    CPU's caches. `Any`: the pool and the worker are started for the same kind of task.
     """
     # Kept open, because opening the file takes ten times as long as reading it.
     statm = os.open(_STATM, os.O_RDONLY)

@@ -1,6 +1,6 @@
 """What Kilocam uses for one camera and one viewer.
 
-Measured values are those of docs/explanation/performance.md: change them together. Processor time
+Measured values are those of docs/explanation/performance.md: change them together. CPU time
 is in cores of the machine that is described there.
 """
 

@@ -208,7 +208,7 @@ Vector = Sequence[float]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EmbeddingOutcome:
-    """A vector, its model and the processor time."""
+    """A vector, its model and the CPU time."""
 
     vector: Vector
     model: str

@@ -49,7 +49,7 @@ static PyModuleDef definition = {
 PyMODINIT_FUNC PyInit__luma(void)
 {
     if (!processor_is_supported()) {
-        PyErr_SetString(PyExc_ImportError, "the processor lacks AVX2 or BMI2");
+        PyErr_SetString(PyExc_ImportError, "the CPU lacks AVX2 or BMI2");
         return NULL;
     }
     prepare_tables();

@@ -154,7 +154,7 @@ def test_similar_model_is_promoted_after_a_day() -> None:
         ({"failed": 100}, "failed", {"100", "2100"}),
         (
             {"candidate_cost_us": 4100},
-            "processor",
+            "CPU",
             {"2.0"},
         ),
     ],

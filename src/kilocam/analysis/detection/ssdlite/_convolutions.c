@@ -1,7 +1,7 @@
-/* The layers of the 8-bit detector for processors with AVX-512 VNNI.
+/* The layers of the 8-bit detector for CPUs with AVX-512 VNNI.
  *
  * They give the same numbers as ONNX Runtime's QLinearConv and QLinearAdd, which are the reference
- * and run on all other processors. `compiled_layers.py` arranges the weights and calls them.
+ * and run on all other CPUs. `compiled_layers.py` arranges the weights and calls them.
  *
  * Tensors are unsigned bytes with the channel as last axis. One instruction (VPDPBUSD) multiplies
  * four neighbouring bytes by four signed weights and adds them to a sum, for 16 sums at once.
@@ -376,7 +376,7 @@ static PyMethodDef functions[] = {{NULL}};
 
 static PyModuleDef definition = {PyModuleDef_HEAD_INIT, "_convolutions", NULL, 0, NULL};
 
-/* On another processor the module has no functions, so that none of them can be called. */
+/* On another CPU the module has no functions, so that none of them can be called. */
 PyMODINIT_FUNC PyInit__convolutions(void) {
     PyObject *module = new_module(&definition);
     if (module == NULL ||

@@ -3,7 +3,7 @@ from numpy.typing import NDArray
 
 SOURCE_CRC: int
 IS_SUPPORTED: bool
-"""Whether the processor has AVX-512 VNNI. If not, the functions are missing."""
+"""Whether the CPU has AVX-512 VNNI. If not, the functions are missing."""
 
 def scale_picture(
     pixels: NDArray[np.uint8],

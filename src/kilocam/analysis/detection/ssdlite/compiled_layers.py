@@ -47,10 +47,10 @@ class LayerWeights:
 
 @cache
 def load_layers() -> tuple[ModuleType | None, str]:
-    """The compiled module if it runs on this processor, and `compiled` or why it does not."""
+    """The compiled module if it runs on this CPU, and `compiled` or why it does not."""
     module, name = load_compiled("kilocam.analysis.detection.ssdlite._convolutions")
     if module is not None and not module.IS_SUPPORTED:
-        return None, "ONNX Runtime (the processor has no AVX-512 VNNI)"
+        return None, "ONNX Runtime (the CPU has no AVX-512 VNNI)"
     return module, name.replace("Python", "ONNX Runtime", 1)
 
 

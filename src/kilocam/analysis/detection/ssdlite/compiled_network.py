@@ -2,7 +2,7 @@
 
 It gives the same numbers as ONNX Runtime in less time. ONNX Runtime still turns the
 results of the last convolutions into boxes and scores. A network with another structure, and any
-network on a processor without AVX-512 VNNI, runs in ONNX Runtime alone.
+network on a CPU without AVX-512 VNNI, runs in ONNX Runtime alone.
 """
 
 from collections import Counter

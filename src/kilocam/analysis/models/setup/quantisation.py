@@ -4,7 +4,7 @@ The ranges of activations were measured once (`python -m bench.quantisation --ca
 stored in `quantisation_ranges.json`, because measurements differ slightly between machines.
 Activations are unsigned. Weights are signed, with a scale for each channel.
 
-On processors without VNNI, ONNX Runtime adds pairs of products in 16 bits. That would overflow with
+On CPUs without VNNI, ONNX Runtime adds pairs of products in 16 bits. That would overflow with
 8-bit weights, so they have 7 bits. Depthwise convolutions cannot overflow and have 8.
 """
 
