@@ -56,7 +56,7 @@ def pytest_collection_finish() -> None:
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
     """Distribute whole files among the workers, and those of `SHARED_WORKER` in groups.
 
-    The last worker begins at the end. So unit tests, which never wait, run beside those that do.
+    The last worker begins at the end, where most tests wait. So they run beside those that compute.
     """
     from xdist.scheduler import LoadFileScheduling
 
