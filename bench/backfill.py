@@ -52,9 +52,7 @@ def main() -> int:
         at_most("people before", before, 0),
         at_least("people found", after, 1),
         at_most("parts that are still not analysed", remaining["stretches"], 0),
-        at_most(
-            "processor time, factor", _factor(plan["core_seconds"], result["core_seconds"]), FACTOR
-        ),
+        at_most("CPU time, factor", _factor(plan["core_seconds"], result["core_seconds"]), FACTOR),
         at_most("wall time, factor", _factor(plan["wall_seconds"], wall_s), FACTOR),
     ]
     figures = {"load_before": load, "plan": plan, "result": result, "wall_s": round(wall_s, 1)}

@@ -12,7 +12,7 @@ share `--busy` of the cameras shows a street with people. Half of this share are
 show people. The other half comes from twice as many cameras, which alternate: 12 s without people,
 12 s with people. The remaining cameras show the empty street with sensor noise.
 
-Real cameras send on their own processors, but the simulator takes this machine's. With `--gather`
+Real cameras send on their own CPUs, but the simulator takes this machine's. With `--gather`
 it takes less, and the wait of its frames counts as latency.
 
 Latency is the time from the first packet of the picture that first shows the object (by the ledger)

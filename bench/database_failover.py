@@ -25,8 +25,9 @@ import asyncpg
 import nats
 from bench.harness.cluster import running_cluster
 from bench.harness.consistency_check import check_consistency
-from bench.harness.nats import NatsCluster, free_ports
+from bench.harness.nats import NatsCluster
 from bench.harness.patroni_cluster import INSTALL, PatroniCluster, missing_programs
+from bench.harness.ports import free_port
 from bench.harness.recorder_harness import wait_until
 from bench.harness.report import at_least, at_most, parse_options, print_result
 from bench.harness.running_kilocam import RunningKilocam, running_kilocam
@@ -193,7 +194,7 @@ def prove(cameras: int) -> Result:
         patroni = PatroniCluster(cluster.folder, stack)
         settings = (
             f'[database]\nurl = "{patroni.url}"\n[bus]\nurl = "{queue.url}"\n'
-            f'[machine]\nname = "a"\nlisten = "127.0.0.1:{free_ports(1)[0]}"\n'
+            f'[machine]\nname = "a"\nlisten = "127.0.0.1:{free_port()}"\n'
         )
         it = stack.enter_context(running_kilocam(groups=groups, extra=settings))
         try:

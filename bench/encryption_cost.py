@@ -1,4 +1,4 @@
-"""Measures the processor time that `storage.encrypt` adds to recording.
+"""Measures the CPU time that `storage.encrypt` adds to recording.
 
     python -m bench.encryption_cost [--cameras 100] [--seconds 30]
 
@@ -80,7 +80,7 @@ def main() -> int:
     }
     added = round(100 * (with_encryption / without - 1), 1)
     checks = [
-        at_most("added processor time, percent", added, MAX_ADDED_PERCENT),
+        at_most("added CPU time, percent", added, MAX_ADDED_PERCENT),
         at_least("packets compared", compared.packets, 1),
         at_most("connections with differences", len(compared.differences), 0),
         at_most("files with plain sessions", readable, 0),

@@ -20,9 +20,10 @@ import urllib.request
 from contextlib import ExitStack, suppress
 from typing import Any
 
-from bench.harness.cluster import Cluster, free_port, running_cluster
+from bench.harness.cluster import Cluster, running_cluster
 from bench.harness.helm_chart import Manifest, prepare_pod, render, rendered_secrets, workloads
 from bench.harness.monitoring_files import ALERTS, dashboard_queries
+from bench.harness.ports import free_port
 from bench.harness.process_tree import process_family, signal_processes
 from bench.harness.recorder_harness import process, wait_until
 from bench.harness.report import Check, at_most, parse_options, print_checks

@@ -1,4 +1,4 @@
-"""Tests how evenly cameras are analysed when the processor is too slow.
+"""Tests how evenly cameras are analysed when the CPU is too slow.
 
     python -m bench.overload --cameras 100 --seconds 180
 

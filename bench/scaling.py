@@ -34,7 +34,7 @@ _SETTLE_S = 20.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SizeCost:
-    """Processor time for each camera, in percent of one core; medians of the rounds."""
+    """CPU time for each camera, in percent of one core; medians of the rounds."""
 
     cameras: int
     whole: float

@@ -1,4 +1,4 @@
-"""Measures what copying to an object store adds to the processor time of recording.
+"""Measures what copying to an object store adds to the CPU time of recording.
 
     python -m bench.store_cost
 

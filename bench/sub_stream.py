@@ -4,7 +4,7 @@
 
 One Kilocam records main streams of 1920x1080 pixels and 4 Mbit/s, and analyses them. Then the same
 cameras get a `detect_url`. Half of them show a street with people, the others a quiet scene.
-Processor time is in percent of one core for each camera. OCR and embeddings read the main stream
+CPU time is in percent of one core for each camera. OCR and embeddings read the main stream
 in both cases, and have a fixed budget for all cameras, so they are listed apart.
 """
 

@@ -14,7 +14,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.harness.recorder_harness import compare_with_ledger, recorder, simulated_cameras
+from bench.harness.recorder_harness import (
+    RecorderProcess,
+    compare_with_ledger,
+    recorder,
+    simulated_cameras,
+    stored_sessions,
+    wait_until,
+)
 from bench.harness.report import at_most, parse_options, print_result
 
 from kilocam.media import PatternSpec
@@ -63,19 +70,31 @@ class ComparisonResult:
     differences: list[str]
 
 
+def _wait_reconnected(recording: RecorderProcess, cameras: Sequence[int]) -> None:
+    """Wait until each camera has footage of a second connection; a short run may have none yet."""
+
+    def are_all_back() -> bool:
+        archive = recording.archive()
+        return all(len(stored_sessions(archive, camera)) > 1 for camera in cameras)
+
+    wait_until(are_all_back, 180, "a second connection of each camera that disconnects")
+
+
 def prove(
     groups: Sequence[CameraGroup], seconds: float, folder: Path, cache: Path | None
 ) -> ComparisonResult:
-    """Record for `seconds`, stop the cameras and then the recorder, and compare."""
+    """Record for at least `seconds`, stop the cameras and then the recorder, and compare."""
     count = sum(group.count for group in groups)
     with simulated_cameras(groups, folder, cache=cache) as playing:
         began = time.monotonic()
         with recorder(folder, [playing.url(n) for n in range(count)]) as recording:
             # Some of the cameras that disconnect are always offline.
-            flapping = sum(group.count for group in groups if group.faults.flap)
-            recording.wait_recording(count - flapping, 180)
+            faults = [group.faults for group in groups for _ in range(group.count)]
+            flapping = [number for number, each in enumerate(faults) if each.flap]
+            recording.wait_recording(count - len(flapping), 180)
             start_s = time.monotonic() - began
             time.sleep(seconds)
+            _wait_reconnected(recording, flapping)
             ledger = playing.stop()
             recording.wait_quiet()
         found = compare_with_ledger(recording.archive(), ledger, range(count))

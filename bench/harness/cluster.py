@@ -21,7 +21,6 @@ import pickle
 import secrets
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -30,6 +29,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
+from bench.harness.ports import free_port
 from bench.harness.process_tree import ProcessTree, process_family, signal_processes
 from bench.harness.recorder_harness import SimulatedCameras, camera_id, process, stop, wait_until
 
@@ -311,12 +311,6 @@ def running_cluster(*, namespaces: bool = True, engines: bool = True) -> Iterato
                 lines = each.lines("")[-30:] if each.log.exists() else []
                 print(f"-- log of machine {each.name}", *lines, sep="\n", file=sys.stderr)
             raise
-
-
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
 
 
 @contextmanager

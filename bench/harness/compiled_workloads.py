@@ -112,7 +112,7 @@ def unusable_modules() -> dict[str, str]:
         parts = source.relative_to(package.parent).with_suffix("").parts
         if "node_modules" not in parts:
             loaded[source.stem[1:]] = load_compiled(".".join(parts))
-    loaded["convolutions"] = load_layers()  # also checks the processor
+    loaded["convolutions"] = load_layers()  # also checks the CPU
     return {name: reason for name, (module, reason) in loaded.items() if module is None}
 
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from bench.harness.nats import free_ports
+from bench.harness.ports import free_port
 
 DEPLOY = Path(__file__).parents[2] / "deploy"
 _FILES = {"haproxy": "haproxy.cfg", "nginx": "nginx.conf"}
@@ -36,7 +36,7 @@ def load_balancer(
     kind: str, folder: Path, servers: Sequence[str], balance: str = "", tls: Path | None = None
 ) -> Iterator[str]:
     """Run it; yields its URL. Without a certificate in `tls` it speaks plain HTTP."""
-    (port,) = free_ports(1)
+    port = free_port()
     file, text = folder / _FILES[kind], configuration(kind, port, servers, balance, tls)
     if kind == "nginx":
         paths = "".join(

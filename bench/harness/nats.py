@@ -3,11 +3,10 @@
 import asyncio
 import resource
 import signal
-import socket
 import subprocess
-from contextlib import ExitStack
 from pathlib import Path
 
+from bench.harness.ports import free_ports
 from bench.harness.process_tree import signal_processes
 
 from kilocam.bus import BusTarget
@@ -58,12 +57,6 @@ class Server:
     def close(self) -> None:
         if self._process is not None:
             self.kill()
-
-
-def free_ports(count: int) -> list[int]:
-    with ExitStack() as stack:
-        probes = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
-        return [probe.getsockname()[1] for probe in probes]
 
 
 class NatsCluster:

@@ -12,7 +12,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from urllib.request import urlopen
 
-from bench.harness.nats import free_ports
+from bench.harness.ports import free_ports
 from bench.harness.process_tree import process_family, signal_processes
 from bench.harness.recorder_harness import wait_until
 

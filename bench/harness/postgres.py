@@ -4,7 +4,7 @@
         async with installation.database() as database: ...
 
 `tests/integration/conftest.py` makes the fixtures `postgres` (the shared server) and
-`installation` (a fresh, migrated database on it, one tenant `default`) known to every room.
+`installation` (a fresh, migrated database on it, one tenant `default`) known to all its tests.
 """
 
 import asyncio
@@ -41,7 +41,7 @@ from kilocam.events import create_partitions
 from kilocam.installation.installation import FLEET_MIGRATIONS
 
 SECRETS = DatabaseSecrets(b"a secret for tests, 32 bytes long")
-ROOMS = (FLEET_MIGRATIONS,)
+MIGRATIONS = (FLEET_MIGRATIONS,)
 
 
 @contextmanager
@@ -161,10 +161,12 @@ _COPY_PRIVILEGES = """
 class Installation:
     """One fresh database on a server, prepared as control prepares it."""
 
-    def __init__(self, server: PostgresServer, rooms: Sequence[MigrationPackage] = ROOMS) -> None:
+    def __init__(
+        self, server: PostgresServer, migrations: Sequence[MigrationPackage] = MIGRATIONS
+    ) -> None:
         self.server = server
         self.name = f"test_{random_names.token_hex(6)}"
-        self.rooms = tuple(rooms)
+        self.migrations = tuple(migrations)
         self.shards: tuple[Shard, ...] = (Shard(url=self.url(ADMIN)),)
 
     def url(self, role: str) -> str:
@@ -174,7 +176,7 @@ class Installation:
         return TenantDatabase(self.shards, SECRETS, limits=limits or PATIENT)
 
     def control(self, limits: PoolLimits | None = None) -> ControlDatabase:
-        return ControlDatabase(self.shards, SECRETS, self.rooms, limits=limits or PATIENT)
+        return ControlDatabase(self.shards, SECRETS, self.migrations, limits=limits or PATIENT)
 
     async def prepare(self, *, partitions: bool = False) -> None:
         """Create the database as a copy of one that was prepared before on this server.
@@ -182,10 +184,10 @@ class Installation:
         Args:
             partitions: include those for events of these days, which take longest to create.
         """
-        kind = (*self.rooms, partitions)
+        kind = (*self.migrations, partitions)
         template = self.server.templates.get(kind)
         if template is None:
-            first = Installation(self.server, self.rooms)
+            first = Installation(self.server, self.migrations)
             await first.migrate()
             if partitions:
                 async with first.control() as control:

@@ -7,8 +7,9 @@ import socket
 import subprocess
 import sys
 import time
-from contextlib import ExitStack
 from pathlib import Path
+
+from bench.harness.ports import free_ports
 
 from kilocam.core.settings import StorageSettings
 from kilocam.object_store import Bucket, ObjectStoreError
@@ -61,7 +62,8 @@ class S3Server:
         is_new = not self._ports
         for _ in range(3):  # another process may take a port before the server does
             if is_new:
-                self._ports = _free_ports([*_PORTS, *(f"{name}.grpc" for name in _PORTS)])
+                names = [*_PORTS, *(f"{name}.grpc" for name in _PORTS)]
+                self._ports = dict(zip(names, free_ports(len(names)), strict=True))
             with self.log.open("ab") as log:
                 self._process = subprocess.Popen(
                     self._command(), stdout=log, stderr=log, cwd=self._folder
@@ -123,9 +125,3 @@ DIE_WITH_PARENT = (
     "import ctypes, os, sys; ctypes.CDLL(None).prctl(1, 9); os.execvp(sys.argv[1], sys.argv[1:])"
 )
 """PR_SET_PDEATHSIG with SIGKILL: a test run that is killed leaves no server."""
-
-
-def _free_ports(names: list[str]) -> dict[str, int]:
-    with ExitStack() as stack:
-        probes = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in names]
-        return {name: probe.getsockname()[1] for name, probe in zip(names, probes, strict=True)}

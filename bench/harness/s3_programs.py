@@ -8,7 +8,7 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
-from bench.harness.cluster import free_port
+from bench.harness.ports import free_port
 from bench.harness.recorder_harness import wait_until
 from bench.harness.s3 import BUCKET, DIE_WITH_PARENT
 

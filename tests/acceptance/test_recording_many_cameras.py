@@ -12,11 +12,11 @@ CACHE = Path("build/bench-cache")
 
 
 def test_thirty_cameras_are_stored_packet_for_packet(tmp_path: Path) -> None:
-    # In five seconds each camera repeats its film, and three of them reconnect.
+    # In five seconds each camera repeats its film. Three of them reconnect.
     cameras = fleet(30, 3, 0, PatternSpec(seconds=4), FaultInterval(low_s=1, high_s=3))
     result = prove(cameras, 5, tmp_path, None)
     assert result.differences == []
-    assert result.connections > 30
+    assert result.connections >= 33
     assert result.packets > 30 * 15 * 5
 
 

@@ -1,4 +1,4 @@
-"""What integration tests of several rooms share: one real Postgres a session."""
+"""What integration tests of several packages share: one real Postgres a session."""
 
 import asyncio
 import gc

@@ -133,7 +133,10 @@ def test_keys_seek_and_return_to_live_view(page: Page, system: RunningSystem) ->
     grab(page, "past")
     page.keyboard.press(" ")
     page.wait_for_function("() => document.querySelector('[data-testid=past]').paused")
-    page.wait_for_timeout(400)  # the page's clock follows the video five times a second
+    clock = page.get_by_test_id("moment")  # it follows the video five times a second
+    eventually(
+        page, lambda: abs(int(clock.get_attribute("data-now")) * 1000 - shown_us(page)) < 1e5
+    )
     first = grab(page, "past")
     page.keyboard.press("ArrowRight")
     eventually(page, lambda: shown_us(page) - first.now_us >= 9_000_000)

@@ -8,8 +8,8 @@ from urllib.parse import unquote
 import httpx
 import pytest
 from bench.harness.clock import FakeClock
+from bench.harness.ports import free_port
 from tests.fakes.whole_api import ok
-from tests.integration.api.test_proxies import free_port
 
 from kilocam.accounts.sessions import SessionManager
 from kilocam.api.authentication import SESSION_COOKIE

@@ -3,7 +3,6 @@
 import asyncio
 import json
 import re
-import socket
 import ssl
 import subprocess
 from collections.abc import Iterator
@@ -12,6 +11,7 @@ from pathlib import Path
 
 import httpx
 import pytest
+from bench.harness.ports import free_port
 from tests.integration.api.conftest import ServedGateway
 from websockets.asyncio.client import connect
 
@@ -45,13 +45,6 @@ def example(kind: str, served: ServedGateway, port: int, certificate: Path) -> s
     text = found[1].replace("127.0.0.1:8000", f"127.0.0.1:{served.port}")
     text = re.sub(r"(listen |bind )\S*443", rf"\g<1>127.0.0.1:{port}", text)
     return re.sub(r"/etc/\S+\.(pem|key)", str(certificate), text)
-
-
-def free_port() -> int:
-    with socket.socket() as listening:
-        listening.bind(("127.0.0.1", 0))
-        port: int = listening.getsockname()[1]
-        return port
 
 
 @contextmanager

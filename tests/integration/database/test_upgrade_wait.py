@@ -6,7 +6,7 @@ from dataclasses import replace
 import asyncpg
 import pytest
 from bench.harness.clock import FakeClock
-from bench.harness.postgres import PATIENT, ROOMS, SECRETS
+from bench.harness.postgres import MIGRATIONS, PATIENT, SECRETS
 
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
@@ -60,7 +60,7 @@ class WatchedClock(FakeClock):
 async def test_transaction_waits_for_the_migrations(installation):
     await as_superuser(installation, UNDO)
     clock = WatchedClock()
-    async with new_release(installation, clock, last_migrations(ROOMS)) as database:
+    async with new_release(installation, clock, last_migrations(MIGRATIONS)) as database:
         asking = asyncio.create_task(ask(database, NEW_STATEMENT))
         await clock.was_read.wait()
         await installation.migrate()

@@ -11,7 +11,7 @@ from kilocam.database import ControlDatabase, TenantDatabase
 from kilocam.events import EventQueries, WindowWriter, continue_change_numbers
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
-ROOMS = (FLEET_MIGRATIONS, EVENTS_MIGRATIONS)
+MIGRATIONS = (FLEET_MIGRATIONS, EVENTS_MIGRATIONS)
 
 
 @dataclass(frozen=True)
@@ -26,7 +26,7 @@ class EventsFixture:
 @pytest_asyncio.fixture
 async def env(postgres: PostgresServer) -> AsyncIterator[EventsFixture]:
     """Tenants `default` and `other`."""
-    installation = Installation(postgres, ROOMS)
+    installation = Installation(postgres, MIGRATIONS)
     await installation.prepare(partitions=True)
     async with installation.database() as database, installation.control() as control:
         await database.place_tenant("other")

@@ -1,12 +1,12 @@
 """Cameras that fail: each has a cause in one line and does not affect others."""
 
 import asyncio
-import socket
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from random import Random
 
 import pytest
+from bench.harness.ports import free_port
 from tests.fakes.memory_sink import MemoryPieceSink
 from tests.unit.ingest.rtp_frames import RtpSender
 
@@ -106,13 +106,6 @@ async def failure(url: str, *, within_s: float = 3.0) -> ConnectFailed:
     assert "\n" not in str(caught.value)
     assert "secret" not in str(caught.value)
     return caught.value
-
-
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port: int = probe.getsockname()[1]
-        return port
 
 
 @pytest.mark.asyncio

@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 from bench import camera_matrix
+from bench.harness.ports import free_port
 from tests.integration.ingest.test_encrypted_cameras import certificate  # noqa: F401
-from tests.integration.ingest.test_gstreamer_source import free_port, program, recorded, sent
+from tests.integration.ingest.test_gstreamer_source import program, recorded, sent
 
 from kilocam.rtsp import AccessUnit, AccessUnitReader, UnitKind
 

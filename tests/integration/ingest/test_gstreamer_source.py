@@ -19,6 +19,7 @@ import av
 import numpy as np
 import psutil
 import pytest
+from bench.harness.ports import free_port
 from tests.fakes.memory_sink import MemoryPieceSink
 
 from kilocam.bitstream import H264NalKind, h264_nal_kind
@@ -63,12 +64,6 @@ def video_file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     file = tmp_path_factory.mktemp("film") / "film.mp4"
     subprocess.run([*FILM.split(), str(file)], check=True, timeout=60)
     return file
-
-
-def free_port(kind: int = socket.SOCK_STREAM) -> int:
-    with socket.socket(socket.AF_INET, kind) as found:
-        found.bind(("127.0.0.1", 0))
-        return int(found.getsockname()[1])
 
 
 @contextmanager

@@ -26,7 +26,7 @@ async def test_database_is_copied_only_into_an_empty_one(postgres, installation,
     contents = await export_dump(installation.url(ADMIN), fakes.SECRETS, dump)
     copy = fakes.Installation(postgres)
     postgres.copies.append(copy.name)
-    await import_dump(copy.url(ADMIN), fakes.SECRETS, dump, contents, fakes.ROOMS)
+    await import_dump(copy.url(ADMIN), fakes.SECRETS, dump, contents, fakes.MIGRATIONS)
     async with copy.control() as control, copy.database() as database:
         assert await control.migrate() == []
         found = await FleetControl(control, Fleet(database, keyring), keyring).assignments()
@@ -35,7 +35,7 @@ async def test_database_is_copied_only_into_an_empty_one(postgres, installation,
     assert await has_other_keys(copy.url(ADMIN), strange)
     assert not await has_other_keys(copy.url(ADMIN), fakes.SECRETS)
     with pytest.raises(DatabaseError, match="empty one"):
-        await import_dump(copy.url(ADMIN), fakes.SECRETS, dump, contents, fakes.ROOMS)
+        await import_dump(copy.url(ADMIN), fakes.SECRETS, dump, contents, fakes.MIGRATIONS)
 
 
 async def test_camera_that_is_no_longer_declared_meets_its_fate(installation, tmp_path):

@@ -12,6 +12,7 @@ from pathlib import Path
 import aiomqtt
 import pytest
 from bench.harness.clock import FakeClock
+from bench.harness.ports import free_ports
 from tests.fakes.memory_output import outgoing
 from tests.integration.outputs.conftest import OutputsFixture, caught_up, running, until
 
@@ -29,7 +30,7 @@ class Broker:
     """NATS in MQTT mode; can be killed and restarted with its data."""
 
     def __init__(self, folder: Path) -> None:
-        self.port, client = _free_port(), _free_port()
+        self.port, client = free_ports(2)
         self._folder = folder
         (folder / "nats.conf").write_text(f"""
             server_name: broker
@@ -71,13 +72,6 @@ class Broker:
         return StreamSettings.model_validate(
             {"name": "home", "kind": "mqtt", "url": f"mqtt://127.0.0.1:{self.port}", **login}
         )
-
-
-def _free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port: int = probe.getsockname()[1]
-        return port
 
 
 @pytest.fixture

@@ -441,7 +441,7 @@ def test_later_sync_does_not_repair_a_failed_one(
     disk.fails = 1
     record(writer, made[4:])
     eventually(lambda: disk.failed)
-    time.sleep(0.3)
+    time.sleep(15 * options.sync_us / 1e6)  # the input: time for later syncs
     assert writer.durable() == before
     eventually(writer.flush)
     assert stored(tmp_path / "log") == made

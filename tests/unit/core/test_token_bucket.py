@@ -1,4 +1,4 @@
-"""The token bucket for processor time."""
+"""The token bucket for CPU time."""
 
 from bench.harness.clock import FakeClock
 

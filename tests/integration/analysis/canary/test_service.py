@@ -185,7 +185,7 @@ async def test_model_that_fails_is_rolled_back_with_the_reason(
 
 @pytest.mark.parametrize(
     ("body", "failures", "task_s"),
-    [("os.abort()", 2, 30.0), ("time.sleep(600)", 1, 1.0)],
+    [("os.abort()", 3, 30.0), ("time.sleep(600)", 1, 1.0)],
     ids=["crashes", "hangs"],
 )
 async def test_model_that_crashes_or_hangs_is_rolled_back(

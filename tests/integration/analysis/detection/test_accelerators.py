@@ -1,4 +1,4 @@
-"""An accelerator reaches ONNX Runtime, and is never replaced by the processor in silence."""
+"""An accelerator reaches ONNX Runtime, and is never replaced by the CPU in silence."""
 
 import asyncio
 from pathlib import Path

@@ -17,7 +17,7 @@ from bench.harness.sample_windows import (
     window_at,
 )
 from tests.fakes.sql_injection import run_as_admin
-from tests.integration.events.conftest import ROOMS, EventsFixture
+from tests.integration.events.conftest import MIGRATIONS, EventsFixture
 
 from kilocam.analysis import Contribution, ObjectEmbedding
 from kilocam.core import CameraKey
@@ -207,7 +207,7 @@ async def test_missing_partition_and_unknown_tenant_are_refused(
 async def test_database_without_pgvector_works_except_for_similarity(
     postgres: PostgresServer,
 ) -> None:
-    installation = Installation(postgres, ROOMS)
+    installation = Installation(postgres, MIGRATIONS)
     await bootstrap(installation.url(ADMIN), SECRETS)
     await run_as_admin(installation, "drop extension vector")
     async with installation.database() as database, installation.control() as control:

@@ -364,8 +364,9 @@ async def test_partition_dropped_during_a_database_call_stays_dropped() -> None:
         await asyncio.sleep(0.01)
         scenario.service.dropped(GATE.partition)
         await scenario.until(lambda: not scenario.storage.errors)
-        await asyncio.sleep(0.6)
-        assert scenario.workers.tasks == []
+        scenario.looked(camera="yard")
+        await scenario.until(lambda: len(scenario.workers.tasks) >= 5)
+        assert {task.key.camera for task in scenario.workers.tasks} == {"yard"}
 
 
 @pytest.mark.asyncio

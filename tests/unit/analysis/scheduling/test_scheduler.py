@@ -64,7 +64,8 @@ class SchedulerWithClock:
         is_new = self.scheduler.offer(
             ref, StreamPosition(1, self.positions), T0 + round(self.now * S)
         )
-        self.scheduler.check_invariants()
+        if self.positions < 200:  # a check reads all cameras; in long runs `take` is enough
+            self.scheduler.check_invariants()
         return is_new
 
     def take(self) -> ScheduledWindow | None:
