@@ -18,12 +18,24 @@ settings.register_profile("kilocam", deadline=None, suppress_health_check=[Healt
 settings.load_profile("kilocam")
 
 SHARED_WORKER = {
+    "tests/acceptance/page/test_first_day.py": "first day",  # it has a Kilocam of its own
     "tests/acceptance/page/": "page",
     "tests/integration/object_store/": "store",
     "tests/integration/evidence/test_clip_": "store",
     "tests/integration/playback/test_encrypted_footage.py": "store",
 }
 """Files that run in one worker, by the start of their paths: they share a slow server."""
+LONGEST = (
+    "page",
+    "tests/chaos/test_analysis.py",
+    "first day",
+    "tests/acceptance/test_site_link.py",
+    "tests/released/test_released.py",
+    "tests/acceptance/test_recording_bad_input.py",
+    "tests/chaos/test_engines_killed.py",
+    "tests/chaos/test_recorder_killed.py",
+)
+"""Files and groups that start first; at the end, they would leave the other workers idle."""
 
 
 def pytest_configure() -> None:
@@ -66,7 +78,9 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
             return next(groups, None) or super()._split_scope(nodeid)
 
         def _assign_work_unit(self, node: Any) -> None:
-            if node is self.nodes[-1]:
+            if longest := next((each for each in LONGEST if each in self.workqueue), None):
+                self.workqueue.move_to_end(longest, last=False)
+            elif node is self.nodes[-1]:
                 self.workqueue.move_to_end(next(reversed(self.workqueue)), last=False)
             super()._assign_work_unit(node)
 

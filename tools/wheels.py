@@ -1,8 +1,8 @@
-"""Builds the files of a release into dist/: the sources, a wheel for each processor, a pure wheel.
+"""Builds the files of a release into dist/: the sources, a wheel for each CPU, a pure wheel.
 
 python3.11 -m tools.wheels
 
-Zig's C compiler builds the compiled modules for both processors on any Linux machine, and
+Zig's C compiler builds the compiled modules for both CPUs on any Linux machine, and
 `auditwheel` checks them. The tools are installed into a temporary folder.
 """
 
@@ -24,7 +24,7 @@ from tools.platform_check import MACHINES, OLDEST, OLDEST_GLIBC
 
 ROOT = Path(__file__).parents[1]
 ZIG_STUBS = re.compile(r"__builtin_cpu_(supports|is)|target_clones")
-"""Zig compiles these tests of the processor, but they always choose the slowest code."""
+"""Zig compiles these tests of the CPU, but they always choose the slowest code."""
 
 
 class ReleaseError(Exception):
@@ -43,10 +43,10 @@ def install_tools(folder: Path) -> Path:
 
 
 def copy_headers(folder: Path) -> Path:
-    """Copy Python's headers, so that they serve both processors.
+    """Copy Python's headers, so that they serve both CPUs.
 
     The stable ABI depends on sizes and byte order only, which are the same for both. But Debian's
-    `pyconfig.h` includes a file for each processor, and only this machine's is installed.
+    `pyconfig.h` includes a file for each CPU, and only this machine's is installed.
     """
     include = Path(sysconfig.get_path("include"))
     shutil.copytree(include, folder)
@@ -65,11 +65,11 @@ def build(python: Path, project: Path, target: str, out: Path, env: Mapping[str,
 
 
 def compiler_env(python: Path, machine: str, headers: Path) -> dict[str, str]:
-    """The variables that make `hatch_build.py` compile for a processor and the oldest glibc."""
+    """The variables that make `hatch_build.py` compile for a CPU and the oldest glibc."""
     major, minor = OLDEST_GLIBC
     target = f"{machine}-linux-gnu.{major}.{minor}"
     return {
-        # Without `-mcpu`, Zig may use all instructions of this machine's processor.
+        # Without `-mcpu`, Zig may use all instructions of this machine's CPU.
         "CC": shlex.join([str(python), "-m", "ziglang", "cc", "-target", target, "-mcpu=baseline"]),
         "CFLAGS": shlex.join([f"-I{headers}", "-s"]),
         "ZIG_GLOBAL_CACHE_DIR": str(headers.with_name("zig")),
@@ -82,7 +82,7 @@ def check_sources(project: Path) -> None:
     """Check that Zig's modules will be as fast as those of other compilers.
 
     Raises:
-        ReleaseError: a source would never use the processor's newer instructions.
+        ReleaseError: a source would never use the CPU's newer instructions.
     """
     for source in (project / "src").rglob("_*.c"):
         if "node_modules" in source.parts:
@@ -109,7 +109,7 @@ def check_contents(wheel: Path) -> None:
 
 
 def audit(python: Path, wheel: Path, machine: str) -> None:
-    """Check that the modules are for this processor, and need no more than the oldest glibc.
+    """Check that the modules are for this CPU, and need no more than the oldest glibc.
 
     Raises:
         ReleaseError: they need more.

@@ -21,7 +21,7 @@ from kilocam.analysis.models.manifest import cache_directory
 _PACKAGE = "liblivemedia==1.0.5"
 _SHA256 = "564f65501ea5e823e5c53b1847ce3f41bd7b71ee2e9f3ba154a7e955817dfb48"
 _PROGRAM = Path(__file__).with_suffix(".cpp")
-_ROOMS = ("liveMedia", "groupsock", "UsageEnvironment", "BasicUsageEnvironment")
+_LIBRARIES = ("liveMedia", "groupsock", "UsageEnvironment", "BasicUsageEnvironment")
 _FLAGS = ["-w", "-O0", "-DSOCKLEN_T=socklen_t", "-DNO_OPENSSL=1"]
 _JOINED = 13
 """The C++ files are joined to so many, as their headers take most of the time. With this number,
@@ -57,9 +57,9 @@ def _source(work: Path) -> Path:
 
 
 def _build(source: Path) -> Path:
-    include = [f"-I{source / room / 'include'}" for room in _ROOMS]
-    units = [_PROGRAM, *(file for room in _ROOMS for file in (source / room).glob("*.c"))]
-    files = sorted(file for room in _ROOMS for file in (source / room).glob("*.cpp"))
+    include = [f"-I{source / part / 'include'}" for part in _LIBRARIES]
+    units = [_PROGRAM, *(file for part in _LIBRARIES for file in (source / part).glob("*.c"))]
+    files = sorted(file for part in _LIBRARIES for file in (source / part).glob("*.cpp"))
     for number in range(_JOINED):
         units.append(source / f"joined{number}.cpp")
         units[-1].write_text("".join(f'#include "{file}"\n' for file in files[number::_JOINED]))
