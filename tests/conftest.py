@@ -51,6 +51,7 @@ def pytest_configure() -> None:
     os.environ["OPENBLAS_NUM_THREADS"] = "1"  # its idle threads spin in each process with NumPy
     time.tzset()
     os.umask(0o022)
+    gc.set_threshold(20_000, 20, 20)  # as in the roles: an application has 100,000 objects
     direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY", "")
     if direct != "*":
         own = ["localhost", "::1", ".test", *(f"127.0.0.{last}" for last in range(1, 10))]

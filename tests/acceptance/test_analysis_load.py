@@ -3,16 +3,9 @@
 import pytest
 from bench import capacity, nvr_comparison, overload
 
-
-@pytest.mark.timeout(900)
-def test_each_window_is_analysed_or_skipped_once_and_people_become_events() -> None:
-    result = capacity.prove(8, 15, settling_s=0)
-    assert result.faults == []
-    assert result.analysed + sum(result.skipped.values()) == result.windows
-    assert result.reported > 0
+pytestmark = pytest.mark.full
 
 
-@pytest.mark.full
 @pytest.mark.timeout(900)
 def test_overload_loses_no_window_and_all_cameras_are_analysed() -> None:
     result = overload.prove(12, 30, settling_s=10, patience_s=300)
@@ -23,7 +16,6 @@ def test_overload_loses_no_window_and_all_cameras_are_analysed() -> None:
     assert result.max_analyses <= overload.FAIR * result.min_analyses + 1
 
 
-@pytest.mark.full
 @pytest.mark.timeout(300)
 def test_nvr_comparison_detects_only_moving_cameras() -> None:
     result = nvr_comparison.measure_nvr(nvr_comparison.small_mix(5), 15, settling_s=0)
@@ -34,7 +26,6 @@ def test_nvr_comparison_detects_only_moving_cameras() -> None:
     assert result.events_per_minute > 0
 
 
-@pytest.mark.full
 @pytest.mark.timeout(900)
 def test_two_hundred_cameras_are_recorded_and_analysed() -> None:
     result = capacity.prove(200, 120)
@@ -43,7 +34,6 @@ def test_two_hundred_cameras_are_recorded_and_analysed() -> None:
     assert result.reported > 0
 
 
-@pytest.mark.full
 @pytest.mark.timeout(1500)
 def test_analysis_is_fair_during_three_minutes_of_overload() -> None:
     result = overload.prove(100, 180)

@@ -2,6 +2,7 @@
 
 import signal
 import time
+from typing import Any
 
 import pytest
 from bench import analysis_chaos, analysis_outage
@@ -58,7 +59,13 @@ def kill_and_freeze(frozen: AnalystMachine, other: AnalystMachine) -> None:
 
 
 @pytest.fixture(scope="module")
-def result() -> analysis_outage.Result:
+def people() -> list[dict[str, Any]]:
+    """Filled by `result` with the events of people."""
+    return []
+
+
+@pytest.fixture(scope="module")
+def result(people: list[dict[str, Any]]) -> analysis_outage.Result:
     """Two machines with analysts: first single faults, then an outage of both."""
     result = analysis_outage.Result(cameras=CAMERAS, seconds=OUTAGE_S)
     with recording_kilocam(groups=camera_groups(CAMERAS), roles=WITHOUT_ANALYSTS) as it:
@@ -69,6 +76,7 @@ def result() -> analysis_outage.Result:
             wait_live(it, back_us)
             to_us = now_us()
             report = check_consistency(it)
+            people += it.get_json("/v1/events?class=person&limit=500")["items"]
             _, errors = analysis_chaos.read_logs([it, *machines])
         result.stop(it, report, recorder)
     result.faults += errors
@@ -87,6 +95,11 @@ def test_windows_are_kept_once_while_analysts_are_killed_and_frozen(
 def test_waiting_windows_are_analysed_newest_first(result: analysis_outage.Result) -> None:
     assert result.outage_analysed > 0
     assert result.inverted <= analysis_outage.INVERTED
+
+
+@pytest.mark.usefixtures("result")
+def test_only_the_street_has_events_of_people(people: list[dict[str, Any]]) -> None:
+    assert {event["camera"] for event in people} == {"cam0"}
 
 
 def test_inversions_count_windows_out_of_order() -> None:

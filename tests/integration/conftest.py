@@ -1,7 +1,6 @@
 """What integration tests of several packages share: one real Postgres a session."""
 
 import asyncio
-import gc
 from collections.abc import AsyncIterator, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -37,13 +36,9 @@ def databases_of_the_test() -> Iterator[None]:
 
 
 @pytest.fixture(autouse=True)
-def little_garbage_collection() -> Iterator[None]:
-    """An application has a hundred thousand objects, which each collection would search."""
-    before = gc.get_threshold()
-    gc.set_threshold(20_000)
+def forgotten_applications() -> Iterator[None]:
+    """FastAPI remembers thousands of endpoints, and with them the applications of earlier tests."""
     yield
-    gc.set_threshold(*before)
-    # FastAPI remembers thousands of endpoints, and with them the applications of earlier tests.
     for each in vars(fastapi_models).values():
         if hasattr(each, "cache_clear"):
             each.cache_clear()
