@@ -256,7 +256,10 @@ async def test_slow_answer_times_out(tmp_path: Path) -> None:
     face = McpFixture(tmp_path, within_s=0.2)
     async with face.client() as client:
         message = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": "wait"}}
-        late = await client.post(PATH, json=message)
+        for _ in range(100):  # on a busy machine the time may be over before the tool begins
+            late = await client.post(PATH, json=message)
+            if face.begun.is_set():
+                break
     assert late.status_code == 503
     assert "0.2 s" in late.json()["detail"]
     assert face.ended.is_set()  # what was asked for does not go on
