@@ -5,7 +5,7 @@ import hashlib
 import ssl
 import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
@@ -191,14 +191,15 @@ async def test_redirect_leads_to_tls_but_never_away_from_it(certificate: Path) -
         connected.close()
         assert connected.transport == "tcp+tls"
 
-        def leave(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            writers.append(writer)
+        async def leave(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             writer.write(redirect(f"rtsp://127.0.0.1:{to}/a"))
+            try:
+                with suppress(OSError):
+                    await reader.read()
+            finally:
+                writer.transport.abort()  # also for a connection that outlives the server
 
-        writers: list[asyncio.StreamWriter] = []
         async with await asyncio.start_server(leave, "127.0.0.1", 0, ssl=context) as secure:
             address = f"rtsps://127.0.0.1:{secure.sockets[0].getsockname()[1]}/a"
             with pytest.raises(ConnectFailed, match="not encrypted"):
                 await connect(address, TcpDialler(), pins=pins, transport="auto")
-            for writer in writers:
-                writer.transport.abort()
