@@ -64,8 +64,7 @@ class SchedulerWithClock:
         is_new = self.scheduler.offer(
             ref, StreamPosition(1, self.positions), T0 + round(self.now * S)
         )
-        if self.positions < 200:  # a check reads all cameras; in long runs `take` is enough
-            self.scheduler.check_invariants()
+        self.scheduler.check_invariants()
         return is_new
 
     def take(self) -> ScheduledWindow | None:
