@@ -187,6 +187,9 @@ def watch_two_cameras(owner):
     apart = "Math.abs(v.dataset.now - document.querySelector('time').dataset.now)"
     together = f"{VIDEOS}.every(v => v.paused && !v.seeking && {apart} < 150)"
     owner.wait(together)
+    # A paused video that is ahead of the clock goes back to it.
+    ahead_s = owner.page.evaluate(f"{VIDEOS}[0].currentTime += 0.4")
+    owner.wait(f"{VIDEOS}[0].currentTime < {ahead_s - 0.2} && {together}")
     before = owner.page.evaluate(f"Number({VIDEOS}[0].dataset.now)")
     owner.click(*["Next frame"] * 3)
     owner.wait(f"{VIDEOS}[0].dataset.now > {before} && {together}")

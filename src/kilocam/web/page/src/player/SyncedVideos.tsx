@@ -8,6 +8,7 @@ import { useCameraName } from "../session";
 import { t } from "../i18n";
 
 const TICK_MS = 200;
+const PICTURE_MS = 40; // a paused video may be so far from the clock
 const JUMP_MS = 1500; // further from the clock, at normal speed: seek instead of catching up
 const WAIT_MS = 5000; // the clock waits so long for a video that loads
 
@@ -87,7 +88,7 @@ function SyncedVideo({
       if (loading && performance.now() - soughtAt < WAIT_MS) return false;
       const behind = now - player.now;
       // The newest footage may have been missing from the playlist at the last seek.
-      const missed = behind > TICK_MS / 2 && performance.now() - soughtAt > JUMP_MS;
+      const missed = Math.abs(behind) > PICTURE_MS && performance.now() - soughtAt > JUMP_MS;
       if (paused ? player.wanted !== now || missed : Math.abs(behind) > JUMP_MS * Math.max(1, speed)) {
         soughtAt = performance.now();
         player.seek(now);
@@ -98,8 +99,12 @@ function SyncedVideo({
       if (!paused && !element.ended) void element.play().catch(() => undefined);
       return !loading;
     };
+    // The player starts each new playlist, which would run ahead of the clock until the next tick.
+    const pause = () => element.pause();
+    element.addEventListener("loadedmetadata", pause);
     followers.add(follow);
     return () => {
+      element.removeEventListener("loadedmetadata", pause);
       followers.delete(follow);
       player?.close();
     };
