@@ -164,7 +164,10 @@ class Cluster:
         Keyring.open(self.key_file)
         if namespaces:
             stack.enter_context(own_network())
-            _ip("link add hub type bridge", f"addr add {self.engine_address}/24 dev hub",
+            # Without an address of its own, a bridge takes the lowest one of its ports. A new
+            # machine would then cut the others off until their ARP entries expire.
+            _ip("link add hub address 02:00:00:00:00:01 type bridge",
+                f"addr add {self.engine_address}/24 dev hub",
                 f"addr add {self.camera_address}/24 dev hub", "link set hub up")  # fmt: skip
 
     def start_postgres(self) -> None:
