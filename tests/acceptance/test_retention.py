@@ -72,7 +72,10 @@ def set_rule(page: Page, url: str) -> None:
     page.get_by_label("Seconds before an event").fill("2")
     page.get_by_label("Seconds after an event").fill("2")
     page.get_by_label("Days to store key frames").fill("90")
-    page.get_by_role("button", name="Save").click()
+    with page.expect_event("dialog") as asked:
+        page.once("dialog", lambda dialog: dialog.accept())
+        page.get_by_role("button", name="Save").click()
+    assert "only key frames of 40 s" in asked.value.message
     expect(page.get_by_test_id("retention-rules")).to_contain_text("Key frames: 90 days")
 
 

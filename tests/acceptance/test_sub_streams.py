@@ -80,4 +80,8 @@ def test_camera_with_a_squeezed_sub_stream(chromium: Browser, tmp_path: Path) ->
             f"{it.url}/v1/cameras/gate", headers=headers, trust_env=False
         ).raise_for_status()
         wait_until(lambda: not it.get_json("/v1/status")["items"], 60, "the camera is gone")
-        assert it.figure("recorder-0", "cameras") + it.figure("recorder-1", "cameras") == 0
+        wait_until(
+            lambda: it.figure("recorder-0", "cameras") + it.figure("recorder-1", "cameras") == 0,
+            60,
+            "both streams are released",
+        )
