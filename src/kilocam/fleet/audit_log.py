@@ -87,7 +87,8 @@ class AuditLog:
     async def close(self) -> None:
         """Store the waiting entries, or else write them to the process's log."""
         try:
-            await asyncio.wait_for(self.flush(), 1)
+            async with asyncio.timeout(1):
+                await self.flush()
         except (FleetError, TimeoutError):
             for entry in chain.from_iterable(self._waiting.values()):
                 _log.warning("the audit log cannot be stored: %r", entry)

@@ -68,7 +68,8 @@ class PtzDriver:
         if self._watchdog is not None and self.is_moving:
             self._stop_after(0)
             with suppress(TimeoutError):
-                await asyncio.wait_for(self._watchdog, _CLOSE_S)
+                async with asyncio.timeout(_CLOSE_S):
+                    await self._watchdog
 
     async def _send_newest(self, send: Callable[[], Awaitable[None]]) -> None:
         number = self._command_count = self._command_count + 1

@@ -88,7 +88,8 @@ async def _open_service(
         except OSError as error:
             child.report(f"{state_dir}: {error.strerror}; nothing is copied", ready=True)
             with suppress(TimeoutError):
-                await asyncio.wait_for(child.stopping.wait(), retry.failed(error))
+                async with asyncio.timeout(retry.failed(error)):
+                    await child.stopping.wait()
     return None
 
 

@@ -156,7 +156,8 @@ class Simulator:
         for connection in list(self._connections):
             connection.end("simulator stopped")
         with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(self._wait_until_empty(), _STOP_S)
+            async with asyncio.timeout(_STOP_S):
+                await self._wait_until_empty()
         for connection in list(self._connections):
             connection.finish("simulator stopped")
         self.wheel.close()

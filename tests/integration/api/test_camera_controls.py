@@ -138,3 +138,30 @@ async def test_talk_ends_with_the_access_and_at_its_limits(api, camera, talk, mo
             socket, _ = await talk(admin)
             assert json.loads(await socket.recv())["type"].endswith(kind)
     await until(lambda: camera.torn_down == 5)
+
+
+@pytest.mark.parametrize("turns", range(6))
+async def test_talk_ends_although_sound_arrives_as_the_access_ends(turns, monkeypatch):
+    class Talker:
+        is_refused = was_heard_later = False
+
+        async def receive(self):
+            await asyncio.sleep(0)
+            return {"type": "websocket.receive", "bytes": bytes(2)}
+
+        async def play(self, sound):
+            if self.is_refused:
+                self.was_heard_later = True
+                raise ConnectionError
+
+        async def check_access(self):
+            for _ in range(turns):
+                await asyncio.sleep(0)
+            self.is_refused = True
+            raise PermissionError
+
+    monkeypatch.setattr(talk_websocket, "RECHECK_S", 0)
+    talker = Talker()
+    with pytest.raises(PermissionError):
+        await talk_websocket._forward_while_allowed(talker, talker, talker.check_access)
+    assert not talker.was_heard_later

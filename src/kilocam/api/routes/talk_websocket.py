@@ -119,7 +119,8 @@ async def _forward_while_allowed(
 async def _forward(socket: WebSocket, speaker: CameraSpeaker) -> None:
     while True:
         try:
-            message = await asyncio.wait_for(socket.receive(), MAX_SILENCE_S)
+            async with asyncio.timeout(MAX_SILENCE_S):
+                message = await socket.receive()
         except TimeoutError:
             text = f"no sound arrived for {MAX_SILENCE_S:g} s; check microphone and network"
             raise Problem(408, "no-sound", text) from None

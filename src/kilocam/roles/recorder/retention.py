@@ -198,4 +198,5 @@ class RecorderRetention:
         finally:
             process.kill()
             with suppress(TimeoutError):  # a disk that hangs must not hold up the recorder
-                await asyncio.wait_for(process.wait(), _FOLLOW_EVERY_S)
+                async with asyncio.timeout(_FOLLOW_EVERY_S):
+                    await process.wait()
