@@ -14,6 +14,8 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
+from kilocam.core.stream_server import StreamServer
+
 _PIECE = 2048
 
 
@@ -33,11 +35,13 @@ class TcpRelay:
 
     async def run(self, ready: threading.Event, ended: asyncio.Event) -> None:
         """Relay until `ended`."""
-        server = await asyncio.start_server(self._accept, "127.0.0.1", 0)
-        self.port = server.sockets[0].getsockname()[1]
+        server = StreamServer(self._accept)
+        self.port = await server.listen("127.0.0.1")
         ready.set()
-        async with server:
+        try:
             await ended.wait()
+        finally:
+            await server.close()
 
     async def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         if self.down:

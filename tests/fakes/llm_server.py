@@ -9,6 +9,8 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
+from tests.fakes.listening import listening
+
 Act = Callable[[asyncio.StreamWriter], Awaitable[None]]
 
 
@@ -113,25 +115,11 @@ class ModelServer:
                     return
         except (asyncio.IncompleteReadError, ConnectionError):
             pass
-        finally:
-            writer.close()
 
 
 @asynccontextmanager
 async def model_server() -> AsyncIterator[ModelServer]:
     """One, and the end of all it was doing."""
     server = ModelServer()
-    tasks: set[asyncio.Task[None]] = set()
-
-    def met(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        tasks.add(asyncio.create_task(server.serve(reader, writer)))
-
-    listening = await asyncio.start_server(met, "127.0.0.1", 0)
-    server.port = listening.sockets[0].getsockname()[1]
-    try:
+    async with listening(server.serve) as server.port:
         yield server
-    finally:
-        listening.close()
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)

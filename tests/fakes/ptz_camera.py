@@ -8,6 +8,7 @@ import av
 import numpy as np
 import uvicorn
 
+from kilocam.core.stream_server import StreamServer
 from kilocam.rtsp import (
     Credentials,
     Description,
@@ -39,8 +40,8 @@ class PtzCamera:
         self.writers: set[asyncio.StreamWriter] = set()
 
     async def __aenter__(self):
-        self._server = await asyncio.start_server(self._serve, "127.0.0.1", 0)
-        self.origin = f"127.0.0.1:{self._server.sockets[0].getsockname()[1]}"
+        self._server = StreamServer(self._serve)
+        self.origin = f"127.0.0.1:{await self._server.listen('127.0.0.1')}"
         self.url = f"rtsp://admin:p%40ss@{self.origin}/main"
         self.device.profiles.append(DeviceProfile("main", f"rtsp://{self.origin}/main"))
         self.head = add_ptz(self.device)
@@ -48,9 +49,7 @@ class PtzCamera:
         return self
 
     async def __aexit__(self, *_):
-        self._server.close()
-        self.hang_up()
-        await until(lambda: not self.writers)
+        await self._server.close()
         await self.device.close()
 
     def hang_up(self) -> None:
@@ -86,7 +85,6 @@ class PtzCamera:
                         self.played += 1
                         server.play()
                 writer.write(server.data_to_send())
-        writer.close()
         self.writers.discard(writer)
 
 

@@ -4,7 +4,7 @@ import asyncio
 import base64
 import ssl
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from email import message_from_bytes, policy
@@ -15,6 +15,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
+from tests.fakes.listening import listening
 
 
 @dataclass
@@ -37,12 +38,8 @@ class SmtpServer:
     """By a client that waited in vain."""
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        try:
+        with suppress(ConnectionError, ssl.SSLError):  # a client that does not trust us
             await self._talk(reader, writer)
-        except (ConnectionError, ssl.SSLError):
-            pass  # a client that does not trust us
-        finally:
-            writer.close()
 
     async def _talk(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         def say(text: str) -> None:
@@ -98,11 +95,7 @@ async def running_smtp_server(
     server: SmtpServer, *, tls_at_once: bool = False
 ) -> AsyncIterator[SmtpServer]:
     """It listens, on a port of its own."""
-    listening = await asyncio.start_server(
-        server.serve, "127.0.0.1", 0, ssl=server.tls if tls_at_once else None
-    )
-    async with listening:
-        server.port = listening.sockets[0].getsockname()[1]
+    async with listening(server.serve, ssl=server.tls if tls_at_once else None) as server.port:
         yield server
 
 

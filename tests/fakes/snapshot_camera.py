@@ -10,6 +10,8 @@ from functools import cache
 from hashlib import md5
 from urllib.request import parse_http_list, parse_keqv_list
 
+from tests.fakes.listening import listening
+
 from kilocam.media import PatternSpec, draw_pattern, encode_jpeg
 
 LOGIN = "admin:p%40ss"
@@ -43,24 +45,17 @@ class SnapshotCamera:
 
     @asynccontextmanager
     async def serving(self, tls: ssl.SSLContext | None = None) -> AsyncIterator["SnapshotCamera"]:
-        server = await asyncio.start_server(self._serve, "127.0.0.1", 0, ssl=tls)
-        self.port = server.sockets[0].getsockname()[1]
-        try:
+        async with listening(self._serve, ssl=tls) as self.port:
             yield self
-        finally:
-            server.close()
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self.connections += 1
-        try:
-            with suppress(asyncio.IncompleteReadError, OSError):
-                while True:
-                    writer.write(self._answer((await reader.readuntil(b"\r\n\r\n")).decode()))
-                    await writer.drain()
-                    if not self.keeps_connections:
-                        break
-        finally:
-            writer.close()
+        with suppress(asyncio.IncompleteReadError, OSError):
+            while True:
+                writer.write(self._answer((await reader.readuntil(b"\r\n\r\n")).decode()))
+                await writer.drain()
+                if not self.keeps_connections:
+                    break
 
     def _answer(self, request: str) -> bytes:
         first, *lines = request.strip().split("\r\n")

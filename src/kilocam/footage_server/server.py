@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Protocol
 
 from kilocam.core import CameraKey, CameraSession, ConfigError, Piece
+from kilocam.core.stream_server import StreamServer
 from kilocam.footage_server import protocol
 from kilocam.footage_server.errors import FootageServerError, RequestRefusedError
 from kilocam.footage_server.live_follower import QUEUE_BYTES, LiveFollower
@@ -92,8 +93,7 @@ class FootageServer:
         self._watch_interval_s = hint_s
         self._followed: Counter[CameraKey] = Counter()
         self._watch_task: asyncio.Task[None] | None = None
-        self._server: asyncio.Server | None = None
-        self._tasks: set[asyncio.Task[None]] = set()
+        self._server = StreamServer(self._connected)
         self._lookup_thread = ThreadPoolExecutor(1, thread_name_prefix="ranges-where")
 
     async def start(self) -> None:
@@ -110,32 +110,23 @@ class FootageServer:
         self._socket.unlink(missing_ok=True)
         old_umask = os.umask(0o177)
         try:
-            self._server = await asyncio.start_unix_server(
-                self._connected, self._socket, limit=protocol.LINE_LIMIT
-            )
+            await self._server.listen_unix(self._socket, limit=protocol.LINE_LIMIT)
         finally:
             os.umask(old_umask)
         self._watch_task = asyncio.create_task(self._renew_watches())
 
     async def close(self) -> None:
         """Stop listening and close all connections."""
-        if self._server is not None:
-            self._server.close()
-        tasks = [*self._tasks, *filter(None, [self._watch_task])]
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
-        if self._server is not None:
-            await self._server.wait_closed()
+        await self._server.close()
+        if self._watch_task is not None:
+            self._watch_task.cancel()
+            await asyncio.gather(self._watch_task, return_exceptions=True)
         self._lookup_thread.shutdown(wait=False, cancel_futures=True)
         self._socket.unlink(missing_ok=True)
 
     async def _connected(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        task = asyncio.current_task()
-        assert task is not None
-        self._tasks.add(task)
         try:
-            if len(self._tasks) > _MAX_CONNECTIONS:
+            if self._server.connections > _MAX_CONNECTIONS:
                 raise RequestRefusedError(f"{_MAX_CONNECTIONS} connections are open; close some")
             timeout_s = _REQUEST_S
             while await self._answer(reader, writer, timeout_s):
@@ -143,18 +134,12 @@ class FootageServer:
         except FootageServerError as error:
             with contextlib.suppress(OSError):
                 writer.write(protocol.encode_line({"ok": False, "error": str(error)}))
-                await asyncio.wait_for(writer.drain(), _SEND_S)
+                async with asyncio.timeout(_SEND_S):
+                    await writer.drain()
         except (OSError, TimeoutError, asyncio.IncompleteReadError):
             pass  # the client disconnected or does not read
-        except asyncio.CancelledError:
-            pass  # `close` ended this connection, and nothing awaits its result
         except Exception:  # noqa: BLE001 - an error must not end the server
             _log.exception("footage server: internal error while answering a request")
-        finally:
-            self._tasks.discard(task)
-            writer.close()
-            with contextlib.suppress(OSError, asyncio.CancelledError):
-                await writer.wait_closed()
 
     async def _answer(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, timeout_s: float

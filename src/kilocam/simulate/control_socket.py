@@ -19,6 +19,7 @@ import json
 from pathlib import Path
 from typing import Any, Protocol
 
+from kilocam.core.stream_server import StreamServer
 from kilocam.simulate.camera import SimulatorCamera
 from kilocam.simulate.errors import SimulateError
 
@@ -52,7 +53,7 @@ class ControlSocket:
         self._simulator = simulator
         self._path = path
         self._ledger = ledger
-        self._server: asyncio.Server | None = None
+        self._server = StreamServer(self._serve)
 
     async def __aenter__(self) -> None:
         """Start to listen.
@@ -64,9 +65,7 @@ class ControlSocket:
             return
         try:
             self._path.unlink(missing_ok=True)
-            self._server = await asyncio.start_unix_server(
-                self._serve, str(self._path), limit=_MAX_LINE
-            )
+            await self._server.listen_unix(self._path, limit=_MAX_LINE)
         except OSError as error:
             raise SimulateError(
                 f"simulator: control socket {self._path} cannot be made ({error.strerror}); "
@@ -75,8 +74,7 @@ class ControlSocket:
 
     async def __aexit__(self, *_: object) -> None:
         """Stop listening."""
-        if self._server is not None:
-            self._server.close()
+        await self._server.close()
         if self._path is not None:
             self._path.unlink(missing_ok=True)
 
@@ -87,8 +85,6 @@ class ControlSocket:
                 await writer.drain()
         except (ConnectionError, ValueError):  # ValueError: the line is too long
             pass
-        finally:
-            writer.close()
 
     async def execute(self, line: bytes) -> dict[str, object]:
         """Execute one line and return the answer."""

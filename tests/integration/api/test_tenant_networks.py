@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 import pytest_asyncio
+from tests.fakes.listening import listening
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.snapshot_camera import SnapshotCamera, answer
 from tests.fakes.whole_api import ok, refused_field, whole_api
@@ -52,14 +53,13 @@ async def test_a_test_follows_no_redirect_to_a_closed_address(api):
     async def redirect(reader, writer):
         await reader.read(4096)
         writer.write(answer(302, b"", f"Location: {camera.url()}"))
-        writer.close()
 
     ok(await api.admin("other").delete("/v1/cameras/vault"))
     async with (
         SnapshotCamera().serving() as camera,
-        await asyncio.start_server(redirect, "127.0.0.2", 0) as server,
+        listening(redirect, "127.0.0.2") as port,
     ):
-        url = f"http://127.0.0.2:{server.sockets[0].getsockname()[1]}/video"
+        url = f"http://127.0.0.2:{port}/video"
         refusal = await api.admin("other").post("/v1/probe", json={"url": url})
     assert "not open" in refusal.json()["detail"]
     assert not camera.connections
@@ -102,12 +102,11 @@ async def test_a_service_that_hangs_holds_up_no_other_tenant_and_is_ended(monkey
         began.set()
         await reader.read()
         ended.set()
-        writer.close()
 
     monkeypatch.setattr(apprise_services, "_PROCESSES_PER_TENANT", 1)
     sender, began, ended = ServiceSender(rule_of), asyncio.Event(), asyncio.Event()
-    async with await asyncio.start_server(hang, "127.0.0.1", 0) as server, asyncio.timeout(40):
-        url = f"json://127.0.0.1:{server.sockets[0].getsockname()[1]}/?rto=9999"
+    async with listening(hang) as port, asyncio.timeout(40):
+        url = f"json://127.0.0.1:{port}/?rto=9999"
         slow = [asyncio.create_task(sender.send("acme", url, "a", "b", b"")) for _ in range(9)]
         await began.wait()
         with push_receiver() as receiver:

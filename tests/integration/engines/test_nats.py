@@ -16,6 +16,7 @@ import nats.errors
 import pytest
 from bench.harness.small_disk import filled, small_disk
 from nats.js import JetStreamContext
+from tests.fakes.listening import listening
 
 from kilocam.core import KilocamError
 from kilocam.engines.nats import NatsEngine, find_server
@@ -180,9 +181,7 @@ def test_damaged_access_file_is_replaced(engine: NatsEngine, tmp_path: Path) -> 
 async def test_probe_refuses_another_program_on_the_port(engine: NatsEngine) -> None:
     async def answer(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.write(b"SSH-2.0-OpenSSH\r\n")
-        writer.close()
 
-    server = await asyncio.start_server(answer, "127.0.0.1", engine.access.port)
-    async with server:
+    async with listening(answer, port=engine.access.port):
         with pytest.raises(KilocamError, match="NATS"):
             await engine.probe()

@@ -324,7 +324,7 @@ async def test_slow_search_does_not_delay_the_event_loop(tmp_path: Path) -> None
 
 
 def _connections(recorder: ServedRecorder) -> int:
-    return len(recorder.server._tasks)
+    return recorder.server._server.connections
 
 
 async def test_connection_is_reused_until_the_recorder_restarts(

@@ -2,11 +2,12 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from random import Random
 
 import pytest
 from bench.harness.ports import free_port
+from tests.fakes.listening import listening
 from tests.fakes.memory_sink import MemoryPieceSink
 from tests.unit.ingest.rtp_frames import RtpSender
 
@@ -38,19 +39,11 @@ async def server(handler: Handler) -> AsyncIterator[int]:
     """Serve on a loopback port; handlers end when their client disconnects."""
 
     async def guarded(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        try:
+        with suppress(ConnectionError, asyncio.IncompleteReadError):
             await handler(reader, writer)
-        except (ConnectionError, asyncio.IncompleteReadError):
-            pass
-        finally:
-            writer.close()
 
-    listening = await asyncio.start_server(guarded, "127.0.0.1", 0)
-    try:
-        yield listening.sockets[0].getsockname()[1]
-    finally:
-        listening.close()
-        await asyncio.sleep(0.05)
+    async with listening(guarded) as port:
+        yield port
 
 
 def answers(data: bytes) -> Handler:

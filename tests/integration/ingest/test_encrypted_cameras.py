@@ -9,6 +9,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
+from tests.fakes.listening import listening
 from tests.integration.ingest.test_bad_cameras import answers, server
 from tests.integration.ingest.test_transports import (
     CountingDialler,
@@ -193,13 +194,10 @@ async def test_redirect_leads_to_tls_but_never_away_from_it(certificate: Path) -
 
         async def leave(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             writer.write(redirect(f"rtsp://127.0.0.1:{to}/a"))
-            try:
-                with suppress(OSError):
-                    await reader.read()
-            finally:
-                writer.transport.abort()  # also for a connection that outlives the server
+            with suppress(OSError):
+                await reader.read()
 
-        async with await asyncio.start_server(leave, "127.0.0.1", 0, ssl=context) as secure:
-            address = f"rtsps://127.0.0.1:{secure.sockets[0].getsockname()[1]}/a"
+        async with listening(leave, ssl=context) as secure:
+            address = f"rtsps://127.0.0.1:{secure}/a"
             with pytest.raises(ConnectFailed, match="not encrypted"):
                 await connect(address, TcpDialler(), pins=pins, transport="auto")

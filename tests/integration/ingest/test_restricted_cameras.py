@@ -7,6 +7,7 @@ from itertools import cycle
 from random import Random
 
 import pytest
+from tests.fakes.listening import listening
 from tests.fakes.memory_sink import MemoryPieceSink
 from tests.fakes.snapshot_camera import SnapshotCamera, answer, numbered_pictures
 
@@ -34,12 +35,12 @@ async def listener(host, reply=None):
 
     async def serve(reader, writer):
         requests.append(b"")
-        with closing(writer), suppress(OSError):
+        with suppress(OSError):
             while reply is not None and (request := await reader.read(4096)):
                 writer.write(reply(request))
 
-    async with await asyncio.start_server(serve, host, 0) as server:
-        yield server.sockets[0].getsockname()[1], requests
+    async with listening(serve, host) as port:
+        yield port, requests
 
 
 def limited():
@@ -139,8 +140,8 @@ async def test_a_pipeline_plays_from_an_open_address(tmp_path):
                 await asyncio.sleep(0.1)
 
     pipelines = GStreamerPipelines(tmp_path)
-    async with await asyncio.start_server(serve, OPEN, 0) as server:
-        url = f"http://{OPEN}:{server.sockets[0].getsockname()[1]}/video"
+    async with listening(serve, OPEN) as port:
+        url = f"http://{OPEN}:{port}/video"
         try:
             with limited():
                 connected = await connect_camera(url, TcpDialler(), pipelines)

@@ -8,6 +8,7 @@ import subprocess
 import sys
 
 import pytest
+from tests.fakes.listening import listening
 from tests.fakes.onvif_schema import check_answers
 
 from kilocam.ingest import CertificatePins
@@ -50,19 +51,13 @@ def simulated(**options) -> SimulatedDevice:
 @contextlib.asynccontextmanager
 async def answering(answer: bytes):
     """The address of a server that sends these bytes and waits."""
-    writers = []
 
-    def accept(_, writer):
-        writers.append(writer)
+    async def serve(_, writer):
         writer.write(answer)
+        await asyncio.Event().wait()
 
-    server = await asyncio.start_server(accept, "127.0.0.1", 0)
-    try:
-        yield f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
-    finally:
-        server.close()
-        for writer in writers:
-            writer.transport.abort()
+    async with listening(serve) as port:
+        yield f"http://127.0.0.1:{port}"
 
 
 def http(body: bytes, status: str = "200 OK") -> bytes:

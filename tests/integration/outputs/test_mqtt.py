@@ -13,6 +13,7 @@ import aiomqtt
 import pytest
 from bench.harness.clock import FakeClock
 from bench.harness.ports import free_ports
+from tests.fakes.listening import listening
 from tests.fakes.memory_output import outgoing
 from tests.integration.outputs.conftest import OutputsFixture, caught_up, running, until
 
@@ -88,7 +89,7 @@ Heard = list[tuple[str, bytes]]
 
 
 @asynccontextmanager
-async def listening(broker: Broker, pattern: str, name: str = "ear") -> AsyncIterator[Heard]:
+async def subscribed(broker: Broker, pattern: str, name: str = "ear") -> AsyncIterator[Heard]:
     """The messages that a subscriber receives in the block."""
     heard: Heard = []
 
@@ -118,8 +119,8 @@ async def test_home_assistant_discovers_cameras_and_presence(broker: Broker) -> 
     await broker.serves()
     clock = FakeClock()
     async with (
-        listening(broker, "homeassistant/#") as found,
-        listening(broker, "kilocam/#", "other-ear") as heard,
+        subscribed(broker, "homeassistant/#") as found,
+        subscribed(broker, "kilocam/#", "other-ear") as heard,
     ):
         async with MqttOutput(broker.stream(), clock) as receiver:
             old = at(clock, 2, ago_s=RECENT_S + 1)
@@ -148,7 +149,7 @@ async def test_home_assistant_discovers_cameras_and_presence(broker: Broker) -> 
 
 async def retained(broker: Broker) -> dict[str, bytes]:
     """The retained sensor messages that a new subscriber gets, up to a marker."""
-    async with listening(broker, "#", "late") as heard, broker.client("marker") as client:
+    async with subscribed(broker, "#", "late") as heard, broker.client("marker") as client:
         await client.publish("marker", b"", qos=1)
         await until(lambda: any(topic == "marker" for topic, _ in heard))
     return {
@@ -225,12 +226,10 @@ async def _hangs_up_on_subscribers(
                     writer.write(b"\x40\x02" + body[topic : topic + 2])
                 case 8:  # SUBSCRIBE
                     break
-    writer.close()
 
 
 async def test_broker_without_subscribe_permission_gets_events() -> None:
-    async with await asyncio.start_server(_hangs_up_on_subscribers, "127.0.0.1", 0) as server:
-        port = server.sockets[0].getsockname()[1]
+    async with listening(_hangs_up_on_subscribers) as port:
         stream = StreamSettings(name="home", kind="mqtt", url=f"mqtt://127.0.0.1:{port}")
         clock = FakeClock()
         async with MqttOutput(stream, clock, acknowledged_s=5) as receiver:
@@ -252,7 +251,7 @@ async def test_a_whole_batch_is_published_without_warnings(
 async def test_killed_process_is_shown_as_offline(broker: Broker) -> None:
     await broker.serves()
     clock = FakeClock()
-    async with listening(broker, "kilocam/default/home/status") as heard:
+    async with subscribed(broker, "kilocam/default/home/status") as heard:
         receiver = MqttOutput(broker.stream(), clock)
         await receiver.idle()
         await until(lambda: heard != [])
@@ -283,7 +282,7 @@ async def test_unavailable_broker_does_not_move_the_cursor(
         assert PASSWORD not in delivery.problem
         broker.start()
         await broker.serves()
-        async with listening(broker, "kilocam/+/+/event") as heard:
+        async with subscribed(broker, "kilocam/+/+/event") as heard:
             await caught_up(env, delivery)
             await env.happens(20, 2)
             await caught_up(env, delivery)

@@ -8,6 +8,7 @@ from contextlib import asynccontextmanager
 from typing import cast
 
 import pytest
+from tests.fakes.listening import listening
 from typing_extensions import override
 
 from kilocam.bus import (
@@ -67,9 +68,7 @@ class MalformedAnswerServer:
 
     @asynccontextmanager
     async def serving(self) -> AsyncIterator["MalformedAnswerServer"]:
-        server = await asyncio.start_server(self._serve, "127.0.0.1", 0)
-        self.port = server.sockets[0].getsockname()[1]
-        async with server:
+        async with listening(self._serve) as self.port:
             yield self
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -7,6 +7,7 @@ import time
 from collections.abc import Awaitable, Callable
 
 import pytest
+from tests.fakes.listening import listening
 
 from kilocam.core import SystemClock
 from kilocam.core.settings import EdgeSettings
@@ -56,8 +57,7 @@ Answer = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]
 
 async def tell(answer: Answer, times: int = 1) -> None:
     """Send requests to a server with the given answer."""
-    async with await asyncio.start_server(answer, "127.0.0.1", 0) as server:
-        port = server.sockets[0].getsockname()[1]
+    async with listening(answer) as port:
         settings = EdgeSettings(centre=f"http://127.0.0.1:{port}", token="kct.secret")
         async with CentralClient(settings, SystemClock()) as centre:
             for left in reversed(range(times)):

@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from kilocam.core import CameraKey, now_us
+from kilocam.core.stream_server import StreamServer
 from kilocam.footage_server import protocol
 from kilocam.footage_server.camera_follower import FollowPieces
 from kilocam.footage_server.errors import FootageServerError, RequestRefusedError
@@ -64,14 +65,13 @@ class MachineServer:
         self._follow = follow
         self._map_of = map_of
         self._run_dir = run_dir
-        self._server: asyncio.Server | None = None
-        self._tasks: set[asyncio.Task[None]] = set()
+        self._server = StreamServer(self._connected)
         self._threads = ThreadPoolExecutor(_THREADS, thread_name_prefix="footage-read")
 
     @property
     def connections(self) -> int:
         """Open connections of other processes."""
-        return len(self._tasks)
+        return self._server.connections
 
     async def start(self, host: str, port: int, tls: ssl.SSLContext) -> int:
         """Start listening; returns the port.
@@ -79,35 +79,23 @@ class MachineServer:
         Raises:
             OSError: the address cannot be used.
         """
-        self._server = await asyncio.start_server(
-            self._connected, host, port, ssl=tls, ssl_handshake_timeout=_HANDSHAKE_S, backlog=1024
+        return await self._server.listen(
+            host, port, ssl=tls, ssl_handshake_timeout=_HANDSHAKE_S, backlog=1024
         )
-        return int(self._server.sockets[0].getsockname()[1])
 
     async def close(self) -> None:
         """Stop listening and close all connections."""
-        if self._server is not None:
-            self._server.close()
-        tasks = list(self._tasks)
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await self._server.close()
         self._threads.shutdown(wait=False, cancel_futures=True)
 
     async def _connected(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        task = asyncio.current_task()
-        assert task is not None
-        self._tasks.add(task)
         try:
             await self._serve(reader, writer)
         except (OSError, EOFError):
             pass  # the client disconnected, does not read, or has no further request
-        except asyncio.CancelledError:
-            pass  # `close` ended this connection, and nothing awaits its result
         except Exception:  # noqa: BLE001 - an error must not end the server
             _log.exception("footage server: internal error while answering another machine")
         finally:
-            self._tasks.discard(task)
             writer.transport.abort()
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -134,7 +122,7 @@ class MachineServer:
             raise RequestRefusedError(
                 f"machine {self._name} answers at its address; check machine.listen on both"
             )
-        if len(self._tasks) > _MAX_CONNECTIONS:
+        if self.connections > _MAX_CONNECTIONS:
             raise RequestRefusedError(f"it has {_MAX_CONNECTIONS} connections; close live views")
 
     async def _answer(self, request: Frame) -> Frame:

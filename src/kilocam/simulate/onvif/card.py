@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator
 from datetime import UTC, datetime
 from typing import Self
 
+from kilocam.core.stream_server import StreamServer
 from kilocam.rtsp import (
     Credentials,
     Description,
@@ -68,8 +69,7 @@ class SimulatedCard:
         self.host, self.port = host, 0
         self._clock_offset_s = clock_offset_s
         self._credentials = credentials
-        self._server: asyncio.Server | None = None
-        self._connections: set[asyncio.Task[None]] = set()
+        self._server = StreamServer(self._serve)
 
     @property
     def url(self) -> str:
@@ -88,18 +88,12 @@ class SimulatedCard:
 
     async def __aenter__(self) -> Self:
         """Listen on any free port."""
-        self._server = await asyncio.start_server(self._accept, self.host, 0)
-        self.port = self._server.sockets[0].getsockname()[1]
+        self.port = await self._server.listen(self.host)
         return self
 
     async def __aexit__(self, *_: object) -> None:
         """End all replays."""
-        assert self._server is not None
-        self._server.close()
-        await asyncio.sleep(0)  # a task that has not started would not close its connection
-        for task in self._connections:
-            task.cancel()
-        await asyncio.gather(*self._connections, return_exceptions=True)
+        await self._server.close()
 
     def blocks(self, from_us: int, until_us: int) -> Iterator[int]:
         """The recorded blocks of a range in the camera's time, from the key frame before it."""
@@ -122,11 +116,6 @@ class SimulatedCard:
         block = self.camera.content.blocks[index]
         return block.key and self.camera.content.loop_us(loop) + block.shown_us <= at_us
 
-    def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        task = asyncio.create_task(self._serve(reader, writer))
-        self._connections.add(task)
-        task.add_done_callback(self._connections.discard)
-
     def _describe(self, path: str) -> Description | None:
         return self.camera.description if path == PATH else None
 
@@ -138,7 +127,7 @@ class SimulatedCard:
         sending: asyncio.Task[None] | None = None
         try:
             with contextlib.suppress(OSError, RemoteProtocolError):
-                while data := await asyncio.wait_for(reader.read(1 << 16), _IDLE_S):
+                while data := await _receive(reader):
                     rtsp.receive_data(data)
                     while isinstance(event := rtsp.next_event(), PlayRequested):
                         sending = self._play(rtsp, event, writer)
@@ -146,7 +135,6 @@ class SimulatedCard:
                     if isinstance(event, TornDown):
                         break
         finally:
-            writer.close()
             if sending is not None:
                 sending.cancel()
                 await asyncio.wait([sending])
@@ -232,6 +220,11 @@ class _ReplayPacker:
             words += 1 + int.from_bytes(payload[2:4], "big")
         extension = _EXTENSION.pack(0xABAC, words, ntp, flags, self._cseq)
         return bytes([packet[0] | 0x10]) + packet[1:RTP_HEADER] + extension + payload
+
+
+async def _receive(reader: asyncio.StreamReader) -> bytes:
+    async with asyncio.timeout(_IDLE_S):
+        return await reader.read(1 << 16)
 
 
 def _parse_range(text: str) -> tuple[int, int | None] | None:

@@ -11,6 +11,7 @@ from urllib.parse import parse_qsl, urlsplit
 
 import h11
 
+from kilocam.core.stream_server import StreamServer
 from kilocam.simulate.errors import ListenError
 from kilocam.simulate.onvif.device_service import (
     write_capabilities,
@@ -100,8 +101,7 @@ class SimulatedDevice:
         self._uses_digest = authentication == "digest"
         self._named_host = named_host or host
         self._tls = tls
-        self._server: asyncio.Server | None = None
-        self._connections: set[asyncio.Task[None]] = set()
+        self._server = StreamServer(self._serve)
 
     @property
     def url(self) -> str:
@@ -127,24 +127,16 @@ class SimulatedDevice:
             ListenError: the port is not available.
         """
         try:
-            self._server = await asyncio.start_server(
-                self._accept, self.host, self.port, ssl=self._tls
-            )
+            self.port = await self._server.listen(self.host, self.port, ssl=self._tls)
         except OSError as error:
             raise ListenError(
                 f"simulator: cannot listen on {self.host}:{self.port} for ONVIF "
                 f"({error.strerror}); choose another port"
             ) from error
-        self.port = self._server.sockets[0].getsockname()[1]
 
     async def close(self) -> None:
         """Stop listening, break all connections and lose the subscriptions."""
-        if self._server is not None:
-            self._server.close()
-        await asyncio.sleep(0)  # a task that has not started would not close its connection
-        for task in self._connections:
-            task.cancel()
-        await asyncio.gather(*self._connections, return_exceptions=True)
+        await self._server.close()
         self.events.forget_subscriptions()
 
     async def __aenter__(self) -> Self:
@@ -173,13 +165,8 @@ class SimulatedDevice:
             HardwareId="1",
         )
 
-    def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        task = asyncio.create_task(self._serve(reader, writer))
-        self._connections.add(task)
-        task.add_done_callback(self._connections.discard)
-
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        with contextlib.closing(writer), contextlib.suppress(OSError, h11.ProtocolError):
+        with contextlib.suppress(OSError, h11.ProtocolError):
             async with asyncio.timeout(_REQUEST_S):
                 target, authorization, content = await _read_request(reader)
             status, body = await self._answer(target, authorization, content)
