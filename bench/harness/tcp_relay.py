@@ -14,7 +14,7 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
-from kilocam.core.stream_server import StreamServer
+from kilocam.core.network.stream_server import StreamServer
 
 _PIECE = 2048
 

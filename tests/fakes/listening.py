@@ -3,7 +3,7 @@
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from kilocam.core.stream_server import Serve, StreamServer
+from kilocam.core.network.stream_server import Serve, StreamServer
 
 
 @asynccontextmanager

@@ -8,7 +8,7 @@ import av
 import numpy as np
 import uvicorn
 
-from kilocam.core.stream_server import StreamServer
+from kilocam.core.network.stream_server import StreamServer
 from kilocam.rtsp import (
     Credentials,
     Description,

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Protocol
 
 from kilocam.api.catalogue import Caller
-from kilocam.core.network_rule import AddressClosed
+from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.types.camera_address import connected_host
 from kilocam.fleet import InvalidField
 from kilocam.fleet.fleet import AddressCheck

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Protocol
 
 from kilocam.core import CameraKey, CameraSession, ConfigError, Piece
-from kilocam.core.stream_server import StreamServer
+from kilocam.core.network.stream_server import StreamServer
 from kilocam.footage_server import protocol
 from kilocam.footage_server.errors import FootageServerError, RequestRefusedError
 from kilocam.footage_server.live_follower import QUEUE_BYTES, LiveFollower

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Protocol
 
 from kilocam.core import GapCause, SystemClock, Track
-from kilocam.core.network_rule import AddressClosed, NetworkRule
+from kilocam.core.network.network_rule import AddressClosed, NetworkRule
 from kilocam.core.types.camera_options import Transport
 from kilocam.ingest.errors import ConnectFailed, NotRtsp, TransportRefused
 from kilocam.ingest.transport.certificate_pins import CertificatePins

@@ -24,7 +24,7 @@ from kilocam.core import (
     url_login,
     url_scheme,
 )
-from kilocam.core.network_rule import AddressClosed, NetworkRule
+from kilocam.core.network.network_rule import AddressClosed, NetworkRule
 from kilocam.core.types.camera_options import Transport
 from kilocam.ingest.connect import (
     HANDSHAKE_S,

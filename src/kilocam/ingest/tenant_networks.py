@@ -13,7 +13,7 @@ from typing import TypeAlias
 import psutil
 
 from kilocam.core import CameraKey
-from kilocam.core.network_rule import DEFAULT_NETWORKS, NetworkRule, plain_address
+from kilocam.core.network.network_rule import DEFAULT_NETWORKS, NetworkRule, plain_address
 from kilocam.core.types.camera_address import CameraHosts
 from kilocam.core.types.sub_streams import camera_of
 from kilocam.ingest.connect import TcpDialler, limit_connections

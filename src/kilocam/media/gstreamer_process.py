@@ -16,7 +16,7 @@ from typing import Any
 
 from kilocam.core import GStreamerPipeline
 from kilocam.core.child_process import ChildProcess, start_process
-from kilocam.core.network_rule import AddressClosed
+from kilocam.core.network.network_rule import AddressClosed
 from kilocam.media.errors import PipelineError
 
 SYSTEM_PYTHON = "/usr/bin/python3"

@@ -11,7 +11,7 @@ import signal
 import sys
 from typing import Any
 
-from kilocam.core.network_rule import NetworkRule
+from kilocam.core.network.network_rule import NetworkRule
 
 TIMEOUT_S = 60
 """Time for a whole message."""

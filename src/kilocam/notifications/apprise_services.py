@@ -14,7 +14,7 @@ from typing import Any
 from urllib.parse import unquote
 
 from kilocam.core.child_process import start_process
-from kilocam.core.network_rule import AddressClosed, NetworkRule
+from kilocam.core.network.network_rule import AddressClosed, NetworkRule
 from kilocam.fleet import DEFAULT_TENANT, InvalidField
 from kilocam.notifications import apprise_delivery
 from kilocam.notifications.apprise_delivery import EXIT_CLOSED, TIMEOUT_S, deliver, load_apprise

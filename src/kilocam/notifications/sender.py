@@ -8,7 +8,7 @@ from functools import partial
 
 from kilocam.accounts import UserDirectory
 from kilocam.core import KilocamError
-from kilocam.core.network_rule import AddressClosed
+from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.retry import backoff
 from kilocam.fleet import AddressCipher, DecryptionFailed, DocumentStore, Principal, hash_secret
 from kilocam.ingest.tenant_networks import TenantNetworks

@@ -19,7 +19,7 @@ import json
 from pathlib import Path
 from typing import Any, Protocol
 
-from kilocam.core.stream_server import StreamServer
+from kilocam.core.network.stream_server import StreamServer
 from kilocam.simulate.camera import SimulatorCamera
 from kilocam.simulate.errors import SimulateError
 

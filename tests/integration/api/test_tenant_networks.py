@@ -9,7 +9,7 @@ from tests.fakes.push_receiver import push_receiver
 from tests.fakes.snapshot_camera import SnapshotCamera, answer
 from tests.fakes.whole_api import ok, refused_field, whole_api
 
-from kilocam.core.network_rule import NetworkRule
+from kilocam.core.network.network_rule import NetworkRule
 from kilocam.ingest import tenant_networks
 from kilocam.notifications import apprise_services
 from kilocam.notifications.apprise_services import ServiceSender

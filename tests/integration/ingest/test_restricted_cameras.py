@@ -12,7 +12,7 @@ from tests.fakes.memory_sink import MemoryPieceSink
 from tests.fakes.snapshot_camera import SnapshotCamera, answer, numbered_pictures
 
 from kilocam.core import CameraKey, SystemClock
-from kilocam.core.network_rule import AddressClosed
+from kilocam.core.network.network_rule import AddressClosed
 from kilocam.fleet import AddressCipher, Keyring
 from kilocam.ingest import CameraState, ConnectFailed, ConnectionManager, TcpDialler
 from kilocam.ingest.gstreamer_source import connect_camera

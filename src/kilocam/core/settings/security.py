@@ -7,7 +7,7 @@ from pydantic import (
     Field,
 )
 
-from kilocam.core.network_rule import check_network
+from kilocam.core.network.network_rule import check_network
 from kilocam.core.settings.fields import DurationUs, Section, checked_id, written_as
 from kilocam.core.units import parse_duration
 

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from kilocam.core.network_rule import NetworkRule
+from kilocam.core.network.network_rule import NetworkRule
 
 URL_PLACEHOLDER = "{address}"
 """Placeholder for the camera's address in a property; the address may contain a password."""

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from kilocam.core import CameraKey, now_us
-from kilocam.core.stream_server import StreamServer
+from kilocam.core.network.stream_server import StreamServer
 from kilocam.footage_server import protocol
 from kilocam.footage_server.camera_follower import FollowPieces
 from kilocam.footage_server.errors import FootageServerError, RequestRefusedError

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 from datetime import UTC, datetime
 from typing import Self
 
-from kilocam.core.stream_server import StreamServer
+from kilocam.core.network.stream_server import StreamServer
 from kilocam.rtsp import (
     Credentials,
     Description,

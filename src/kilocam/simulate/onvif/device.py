@@ -11,7 +11,7 @@ from urllib.parse import parse_qsl, urlsplit
 
 import h11
 
-from kilocam.core.stream_server import StreamServer
+from kilocam.core.network.stream_server import StreamServer
 from kilocam.simulate.errors import ListenError
 from kilocam.simulate.onvif.device_service import (
     write_capabilities,

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kilocam.core.network_rule import NetworkRule, check_network
+from kilocam.core.network.network_rule import NetworkRule, check_network
 
 MACHINE = [
     "127.0.0.1", "127.9.9.9", "0.0.0.0", "0.1.2.3", "::", "::1", "::ffff:127.0.0.1", "::127.0.0.1",
