@@ -187,8 +187,10 @@ def read_logs(trees: Sequence[ProcessTree]) -> tuple[dict[str, int], list[str]]:
         for line in lines:
             _, level, text = (*line.split(" ", 2), "", "")[:3]
             if "Traceback" in line:
-                error = next((each for each in lines if not each.startswith(" ")), "")
-                errors.append(f"{line}: {error[:500]}")
+                frames = []
+                while (error := next(lines, "")).startswith(" "):
+                    frames.append(error.strip())
+                errors.append(f"{line} {' '.join(frames[-4:])}: {error[:500]}")
             elif level in ("ERROR", "CRITICAL"):
                 errors.append(line[:500])
             elif level == "WARNING" and not any(each in text for each in _EXPECTED):

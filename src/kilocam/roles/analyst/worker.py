@@ -10,11 +10,11 @@ import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
-from kilocam.analysis.errors import FootageAwayError, FootageError
+from kilocam.analysis.errors import AnalysisError, FootageAwayError, FootageError
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.analysis.retry import TEMPORARY_ERRORS
@@ -98,8 +98,10 @@ def read_ahead(archive: Archive, task: AnalysisTask) -> AnalysisTask:
     return task
 
 
-def _read_each_ahead(archive: Archive, tasks: Sequence[AnalysisTask]) -> list[AnalysisTask]:
-    return [read_ahead(archive, task) for task in tasks]
+def _read_each_ahead(
+    archive: Callable[[], Archive], tasks: Sequence[AnalysisTask]
+) -> list[AnalysisTask]:
+    return [read_ahead(archive(), task) for task in tasks]
 
 
 def _read(
@@ -122,8 +124,12 @@ def _open_installation(file: Path) -> Archive:
     from kilocam.installation.archives import open_archive
     from kilocam.installation.installation import Installation
 
+    try:
+        text = file.read_text()
+    except OSError as error:  # the file ends with the parent
+        raise AnalysisError(f"the worker cannot read its settings: {error}") from None
     logging.disable(logging.WARNING)  # the parent reports machines that are away
-    return open_archive(Installation.from_json(json.loads(file.read_text())))
+    return open_archive(Installation.from_json(json.loads(text)))
 
 
 def main() -> None:
@@ -134,15 +140,16 @@ def main() -> None:
     accelerator, (_, kind, detector, *paths) = split_accelerator(sys.argv)
     models, ranges, *log = map(Path, paths)
     pipes = prepare_process(kind, accelerator)
+    archive: Callable[[], Archive]
     if log:
         recorder = UnsealedFileClient([ranges])
-        archive = Archive(log, recorder)
+        archive = partial(Archive, log, recorder)
         first_step = partial(read_batch, BatchReader(log, recorder.where_many))
     else:
-        archive = _open_installation(ranges)
+        archive = cache(partial(_open_installation, ranges))
         first_step = partial(_read_each_ahead, archive)
     load = partial(load_analyser, models, detector, accelerator=accelerator)
-    serve_tasks(lambda: with_footage(archive, load().analyse), *pipes, first_step)
+    serve_tasks(lambda: with_footage(archive(), load().analyse), *pipes, first_step)
 
 
 if __name__ == "__main__":
