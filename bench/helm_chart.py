@@ -156,6 +156,8 @@ def stall_analysis(prometheus: Prometheus, query: str, analyst: Pod) -> Check:
         time.sleep(1)
         return float(prometheus.query(query)[0]["value"][1])
 
+    # Workers that start after the signal would not stand still.
+    wait_until(lambda: analyst.machine.figure("analyst-0", "looked") >= CAMERAS, 120, "analysis")
     before, pid = backlog(), analyst.machine.pid("analyst-0")
     workers = process_family(pid) - {pid}
     signal_processes(workers, signal.SIGSTOP)
