@@ -75,9 +75,17 @@ def _number(value: Any) -> float:
     return float(_is(value, int, float))
 
 
+def _truth(value: Any) -> bool:
+    if not isinstance(value, bool):
+        raise TypeError
+    return value
+
+
 _KINDS: Mapping[object, tuple[str, Callable[[Any], object]]] = {
     str: ("text, in quotes", _text),
     int: ("a whole number, without quotes", _whole),
+    float: ("a number, without quotes", _number),
+    bool: ("true or false, without quotes", _truth),
     tuple[int, ...]: (
         "whole numbers in brackets, such as [1, 300, 300, 3]",
         lambda value: tuple(map(_whole, _is(value, list))),

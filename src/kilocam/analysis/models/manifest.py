@@ -24,6 +24,14 @@ SOUND_MODEL = "yamnet-sounds"
 """Optional; without it only speech is recognised in audio."""
 EMBEDDING_MODEL = "likeness-mobilenet-v2"
 """Makes embeddings of objects; part of the 32-bit detector."""
+YOLOX_MODEL = "yolox-nano"
+"""The default detector wherever it is installed."""
+STRONG_MODEL = "detr-resnet-50"
+"""Optional; a slow detector for motion in which the default detector finds no object."""
+DESCRIPTION_MODEL = "siglip2-base"
+"""Optional; embeds pictures and texts in one space, for search by description."""
+YOLOX_RUNTIME = "yolox"
+DETR_RUNTIME = "detr"
 BUILT_IN_RUNTIME = "ssdlite"
 """Runtime of detectors whose network has the outputs of `analysis/models/setup/tfjs_to_onnx.py`."""
 EMBEDDING_RUNTIME = "embedding"
@@ -32,6 +40,8 @@ DOWNLOADED_MODELS = frozenset(
     {DETECTOR_MODEL, FLOAT_DETECTOR_MODEL, OCR_MODEL, SPEECH_MODEL, SOUND_MODEL, EMBEDDING_MODEL}
 )
 """Models that `kilocam setup` downloads; all others were added by the user."""
+CATALOGUE_MODELS = frozenset({YOLOX_MODEL, STRONG_MODEL, DESCRIPTION_MODEL})
+"""Models that `kilocam models add` downloads."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,6 +62,14 @@ class EmbeddingFormat:
     tokens: int = 77
     """Length of the text input; shorter texts are padded with `pad`."""
     pad: int = 0
+    lower_case: bool = False
+    """The text encoder was trained on texts in lower case, and its tokenizer keeps capitals."""
+    surroundings: bool = False
+    """The picture is a square around the object, with its surroundings, not the object's box."""
+    logit_scale: float = 0.0
+    logit_bias: float = 0.0
+    """A text fits a picture with the probability sigmoid(cosine * scale + bias). Scale 0: the
+    model gives no probability."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -159,9 +177,17 @@ def load_model(reference: str, directory: Path) -> Model:
     return Model(manifest=manifest, directory=directory, network=network)
 
 
+def is_installed(name: str, directory: Path) -> bool:
+    """Whether a model is installed, intact or not; it costs one system call.
+
+    The manifest is the last file that is added and the first that is removed.
+    """
+    return os.path.exists(directory / f"{name}.json")  # noqa: PTH110 - never raises
+
+
 def has_sound_model(directory: Path) -> bool:
     """Whether the optional model for sounds is installed, intact or not."""
-    return (directory / f"{SOUND_MODEL}.json").exists()
+    return is_installed(SOUND_MODEL, directory)
 
 
 def list_manifests(directory: Path) -> Iterator[ModelManifest | ModelError]:
@@ -178,6 +204,8 @@ def list_manifests(directory: Path) -> Iterator[ModelManifest | ModelError]:
 def repair_hint(reference: str, own_advice: str) -> str:
     """How to repair a model: download it, or for a user's own model the advice in `own`."""
     name = reference.partition("@")[0]
+    if name in CATALOGUE_MODELS:
+        return f"run kilocam models add {name} to fetch it"
     if name not in DOWNLOADED_MODELS:
         return own_advice
     return f"run kilocam setup{' --sounds' if name == SOUND_MODEL else ''} to fetch it"
