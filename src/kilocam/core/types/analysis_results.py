@@ -57,6 +57,9 @@ class TimedBox:
     at_us: int
     box: Box
     score: float
+    quality: float = 0.0
+    """How well this picture shows the object: large, whole and sharp. From 0 to 1, and comparable
+    within one event; 0 if it was not measured."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
