@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from kilocam.analysis.detection.plugins import ObjectDetector
+from kilocam.analysis.detection.plugins import Detector, detector_pixels
 from kilocam.analysis.pictures import Picture, PictureSource, StoredPieces, picture_at
 from kilocam.core import CameraKey, Detection, Window
 
@@ -49,8 +49,8 @@ class DetectorComparer:
 
     def __init__(
         self,
-        current: ObjectDetector,
-        candidate: ObjectDetector,
+        current: Detector,
+        candidate: Detector,
         pictures: PictureSource,
         stopwatch_ns: Callable[[], int] = time.process_time_ns,
     ) -> None:
@@ -71,8 +71,8 @@ class DetectorComparer:
             candidate=self._run(self._candidate, picture),
         )
 
-    def _run(self, detector: ObjectDetector, picture: Picture) -> DetectorOutput:
-        pixels = picture.rgb(detector.width, detector.height)
+    def _run(self, detector: Detector, picture: Picture) -> DetectorOutput:
+        pixels = detector_pixels(detector, picture)
         started_ns = self._stopwatch_ns()
         detections = detector.detect(pixels, picture.width / picture.height, picture.at_us)
         cost_us = (self._stopwatch_ns() - started_ns) // 1000

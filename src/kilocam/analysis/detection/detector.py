@@ -134,7 +134,7 @@ def select_detections(
     by_kind = defaultdict[str, list[Box]](list)
     for corners, score, column in zip(*candidates, strict=True):
         box, label = _as_box(corners), labels[column]
-        if box is None or (label == "person" and is_oversized_person(box, aspect)):
+        if box is None or (label == "person" and _is_false_person(box, score, aspect)):
             continue
         others = by_kind[KIND_OF[label]]
         if all(iou(other, box) <= MAX_OVERLAP for other in others):
@@ -149,6 +149,12 @@ def _as_box(corners: Sequence[float]) -> Box | None:
     if not (right - left > 1e-4 and bottom - top > 1e-4):
         return None
     return (left, top, right - left, bottom - top)
+
+
+def _is_false_person(box: Box, score: float, aspect: float) -> bool:
+    """A crowd looks like one person who fills a wide picture; a real one has a higher score."""
+    fills_picture = box[2] > 0.9 and box[2] * aspect > 1.2 * box[3]
+    return is_oversized_person(box, aspect) or (fills_picture and score < 0.7)
 
 
 def is_oversized_person(box: Box, aspect: float) -> bool:

@@ -32,7 +32,7 @@ from kilocam.analysis.detection.motion_detection import (
 from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks, sample_blocks
 from kilocam.analysis.detection.places import Scene
-from kilocam.analysis.detection.plugins import ObjectDetector
+from kilocam.analysis.detection.plugins import Detector, detector_pixels, has_fixed_size
 from kilocam.analysis.detection.tiling import (
     MIN_PICTURE_HEIGHT,
     cut_tiles,
@@ -166,7 +166,7 @@ class WindowAnalyser:
 
     def __init__(
         self,
-        detector: ObjectDetector,
+        detector: Detector,
         pictures: PictureSource,
         stopwatch_ns: Callable[[], int] = time.process_time_ns,
         *,
@@ -246,7 +246,7 @@ class _Analysis:
     """State of a running analysis."""
 
     def __init__(
-        self, task: AnalysisTask, detector: ObjectDetector, stopwatch_ns: Callable[[], int]
+        self, task: AnalysisTask, detector: Detector, stopwatch_ns: Callable[[], int]
     ) -> None:
         self._task = task
         self._detector = detector
@@ -375,7 +375,7 @@ class _Analysis:
         """Run object detection on a picture and its tiles; `change` is None if not known yet."""
         tile_detections = self._detect_parts(picture, change) if self._task.use_tiles else []
         started_ns = self._stopwatch_ns()
-        pixels = picture.rgb(self._detector.width, self._detector.height)
+        pixels = detector_pixels(self._detector, picture)
         aspect = picture.width / picture.height
         found = _add_colours(self._detector.detect(pixels, aspect, picture.at_us), pixels)
         if tile_detections:
@@ -388,7 +388,7 @@ class _Analysis:
 
     def _detect_parts(self, picture: Picture, change: SceneChange | None) -> list[Detection]:
         """Run object detection on enlarged tiles around the changes of a large picture."""
-        if picture.height < MIN_PICTURE_HEIGHT:
+        if picture.height < MIN_PICTURE_HEIGHT or not has_fixed_size(self._detector):
             return []
         started_ns = self._stopwatch_ns()
         if change is None:

@@ -1,4 +1,4 @@
-"""Creates the detector of a model: the built-in one, or a plug-in from an installed package.
+"""Creates the detector of a model: a built-in one, or a plug-in from an installed package.
 
 A plug-in is a function that takes a `Model` and returns an `ObjectDetector`. Its entry point is in
 the group `kilocam.detectors`, under the name that manifests give as their `runtime`; see
@@ -8,13 +8,19 @@ detections are checked.
 
 from collections.abc import Callable
 from importlib.metadata import EntryPoint, entry_points
-from typing import Protocol
+from typing import Protocol, TypeGuard, cast
 
 import numpy as np
 
 from kilocam.analysis.detection.detector import MIN_SCORE, Pixels, SsdliteDetector
 from kilocam.analysis.errors import ModelError, format_error
-from kilocam.analysis.models.manifest import BUILT_IN_RUNTIME, Model, ModelManifest
+from kilocam.analysis.models.manifest import (
+    BUILT_IN_RUNTIME,
+    YOLOX_RUNTIME,
+    Model,
+    ModelManifest,
+)
+from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
 from kilocam.core.types.accelerators import Accelerator
 from kilocam.core.types.geometry import Box
@@ -47,7 +53,32 @@ class ObjectDetector(Protocol):
         ...
 
 
+class ScalingDetector(Protocol):
+    """A detector whose input follows the size of each picture. It gets no tiles."""
+
+    def input_size(self, width: int, height: int) -> tuple[int, int]:
+        """Width and height to which a picture of this size is scaled."""
+        ...
+
+    def detect(self, pixels: Pixels, aspect: float, at_us: int) -> list[Detection]:
+        """As `ObjectDetector.detect`, with pixels of the picture's `input_size`."""
+        ...
+
+
+Detector = ObjectDetector | ScalingDetector
 DetectorFactory = Callable[[Model], ObjectDetector]
+
+
+def has_fixed_size(detector: Detector) -> TypeGuard[ObjectDetector]:
+    """Whether all pictures are scaled to one size for a detector."""
+    return not hasattr(detector, "input_size")
+
+
+def detector_pixels(detector: Detector, picture: Picture) -> Pixels:
+    """A picture as the input of a detector."""
+    if has_fixed_size(detector):
+        return picture.rgb(detector.width, detector.height)
+    return picture.rgb(*cast("ScalingDetector", detector).input_size(picture.width, picture.height))
 
 
 def check_detector(manifest: ModelManifest) -> None:
@@ -61,19 +92,26 @@ def check_detector(manifest: ModelManifest) -> None:
             f"model {manifest.reference} is not a detector: its manifest has none of the classes "
             f"that Kilocam reports ({', '.join(KIND_OF)}); choose another model"
         )
-    if manifest.runtime != BUILT_IN_RUNTIME:
+    if manifest.runtime == BUILT_IN_RUNTIME:
+        _check_input(manifest, 3, "[1, height, width, 3]")
+    elif manifest.runtime == YOLOX_RUNTIME:
+        _check_input(manifest, 1, "[1, 3, height, width]")
+    else:
         _plugin(manifest)
-    elif len(manifest.input) != 4 or manifest.input[3] != 3 or min(manifest.input) < 1:
+
+
+def _check_input(manifest: ModelManifest, colour_axis: int, wanted: str) -> None:
+    if len(manifest.input) != 4 or manifest.input[colour_axis] != 3 or min(manifest.input) < 1:
         raise ModelError(
             f"model {manifest.reference}: its manifest gives the input {list(manifest.input)}, "
-            "not [1, height, width, 3]; correct it"
+            f"not {wanted}; correct it"
         )
 
 
-def make_detector(model: Model, accelerator: Accelerator = "cpu") -> ObjectDetector:
+def make_detector(model: Model, accelerator: Accelerator = "cpu") -> Detector:
     """Create a detector and run it on a black picture, because the first run takes longest.
 
-    The accelerator is that of the built-in detector; a plug-in chooses its own device.
+    The accelerator is that of SSDLite and YOLOX; a plug-in chooses its own device.
 
     Raises:
         ModelError: the detector cannot be created or does not run.
@@ -81,6 +119,11 @@ def make_detector(model: Model, accelerator: Accelerator = "cpu") -> ObjectDetec
     check_detector(model.manifest)
     if model.manifest.runtime == BUILT_IN_RUNTIME:
         return SsdliteDetector(model, accelerator)
+    if model.manifest.runtime == YOLOX_RUNTIME:
+        # Processes that run no detector save the import of `onnx`.
+        from kilocam.analysis.detection.yolox.detector import YoloxDetector
+
+        return YoloxDetector(model, accelerator)
     try:
         factory: DetectorFactory = _plugin(model.manifest).load()
         return _CheckedDetector(factory(model))
@@ -96,7 +139,7 @@ def make_detector(model: Model, accelerator: Accelerator = "cpu") -> ObjectDetec
 def _plugin(manifest: ModelManifest) -> EntryPoint:
     found = entry_points(group=ENTRY_POINT_GROUP)
     if manifest.runtime not in found.names:
-        available = ", ".join(sorted({BUILT_IN_RUNTIME, *found.names}))
+        available = ", ".join(sorted({BUILT_IN_RUNTIME, YOLOX_RUNTIME, *found.names}))
         raise ModelError(
             f"model {manifest.reference}: its runtime {manifest.runtime!r} is not installed "
             f"(available: {available}); install its plug-in"

@@ -1,0 +1,151 @@
+"""Runs a YOLOX network in the proportions of each picture, and decodes its boxes.
+
+The format is that of the makers' ONNX demo (`demo/ONNXRuntime/onnx_inference.py`). The input is BGR
+from 0 to 255. Each cell of the output has a box, the score for any object and one for each class.
+"""
+
+import logging
+import math
+from collections import OrderedDict
+from dataclasses import replace
+
+import numpy as np
+
+from kilocam.analysis.detection.detector import MIN_SCORE, Floats, Pixels, select_detections
+from kilocam.analysis.detection.yolox.network_reshape import STRIDES, reshape_network
+from kilocam.analysis.errors import ModelError, format_error
+from kilocam.analysis.models.manifest import Model
+from kilocam.analysis.models.onnx_session import OnnxSession
+from kilocam.core import Detection
+from kilocam.core.types.accelerators import Accelerator
+from kilocam.core.types.object_classes import KIND_OF
+
+_log = logging.getLogger(__name__)
+
+SMALL_INPUT_PIXELS, LARGE_INPUT_PIXELS = 384 * 224, 512 * 288
+LARGE_PICTURE_PIXELS = 1280 * 720
+"""Pictures of this size and more get the large input."""
+MAX_ASPECT = 4.0
+"""Wider and higher pictures are squeezed to this."""
+MAX_SESSIONS = 6
+"""Each input size has a session of some 15 MB. The one that was not used for longest is closed."""
+_STEP = STRIDES[-1]
+_PADDING = 114
+"""The grey with which the makers fill the input."""
+_BOX_COLUMNS = 5
+"""Middle and size of the box, and the score for any object."""
+
+
+class YoloxDetector:
+    """One model at several input sizes; not thread-safe.
+
+    A network that cannot be reshaped gets each picture in a corner of its own input.
+
+    Raises:
+        ModelError: the network does not match its manifest or run on the accelerator; one line.
+    """
+
+    def __init__(self, model: Model, accelerator: Accelerator = "cpu") -> None:
+        self._model, self._accelerator = model, accelerator
+        _, _, self.height, self.width = model.manifest.input
+        classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in KIND_OF}
+        self._columns, self._labels = np.array(list(classes)), tuple(classes.values())
+        self._sessions: OrderedDict[tuple[int, int], OnnxSession] = OrderedDict()
+        self._fixed: OnnxSession | None = None
+        width, height = self.input_size(1920, 1080)
+        try:
+            self._check(width, height)
+        except Exception as error:  # noqa: BLE001 - those of ONNX have no narrower common type
+            self._use_fixed_size(error)
+
+    def input_size(self, width: int, height: int) -> tuple[int, int]:
+        """Width and height to which a picture of this size is scaled for `detect`."""
+        if self._fixed is not None:
+            scale = min(self.width / width, self.height / height)
+            return max(1, round(width * scale)), max(1, round(height * scale))
+        is_large = width * height >= LARGE_PICTURE_PIXELS
+        pixels = LARGE_INPUT_PIXELS if is_large else SMALL_INPUT_PIXELS
+        aspect = min(max(width / height, 1 / MAX_ASPECT), MAX_ASPECT)
+        wide, high = math.sqrt(pixels * aspect), math.sqrt(pixels / aspect)
+        return _STEP * round(wide / _STEP), _STEP * round(high / _STEP)
+
+    def detect(self, pixels: Pixels, aspect: float, at_us: int) -> list[Detection]:
+        """Detect objects with a score of at least `MIN_SCORE`, best first.
+
+        Args:
+            pixels: RGB, the whole picture scaled to its `input_size`.
+            aspect: width by height of the original picture.
+            at_us: time of the picture.
+        """
+        height, width, _ = pixels.shape
+        heads = zip(self._run(pixels), STRIDES, strict=True)
+        cells = np.concatenate([_decode(head, stride) for head, stride in heads])
+        middles, sizes = cells[:, 1::-1], cells[:, 3:1:-1]
+        corners = np.hstack((middles - sizes / 2, middles + sizes / 2))
+        corners /= np.array((height, width) * 2, np.float32)
+        classes = cells[:, _BOX_COLUMNS:]
+        # A cell shows one object. If that is a bench, it is not also a less likely person.
+        is_best = classes[:, self._columns] >= classes.max(axis=1, keepdims=True)
+        scores = classes[:, self._columns] * cells[:, 4:_BOX_COLUMNS] * is_best
+        return select_detections(corners, scores, self._labels, aspect, at_us)
+
+    def _run(self, pixels: Pixels) -> list[Floats]:
+        """The heads, each columns x rows of cells x cells in a row."""
+        rows, columns, _ = pixels.shape
+        if self._fixed is None:
+            width, height = (_STEP * math.ceil(side / _STEP) for side in (columns, rows))
+        else:
+            width, height = self.width, self.height
+        planes = np.full((1, 3, height, width), _PADDING, np.float32)
+        planes[0, :, :rows, :columns] = pixels.transpose(2, 0, 1)[::-1]
+        if self._fixed is None:
+            return [head[0] for head in self._session(width, height).run(planes)]
+        grids = [(height // stride, width // stride) for stride in STRIDES]
+        ends = np.cumsum([down * across for down, across in grids])[:-1]
+        parts = np.split(self._fixed.run(planes)[0][0], ends)
+        return [part.T.reshape(-1, *grid) for part, grid in zip(parts, grids, strict=True)]
+
+    def _session(self, width: int, height: int) -> OnnxSession:
+        if (width, height) not in self._sessions:
+            model = replace(self._model, network=reshape_network(self._model.network, width, height))
+            self._sessions[width, height] = OnnxSession(model, accelerator=self._accelerator)
+            if len(self._sessions) > MAX_SESSIONS:
+                self._sessions.popitem(last=False)
+        self._sessions.move_to_end((width, height))
+        return self._sessions[width, height]
+
+    def _check(self, width: int, height: int) -> None:
+        """Run the network on a black picture."""
+        heads = self._run(np.zeros((height, width, 3), np.uint8))
+        for head, stride in zip(heads, STRIDES, strict=True):
+            if head.shape[1:] != (height // stride, width // stride):
+                raise ValueError(f"a head has the shape {list(head.shape)}")
+            if (count := len(head) - _BOX_COLUMNS) <= self._columns[-1] or self._columns[0] < 0:
+                raise ValueError(f"it has the classes 0 to {count - 1}")
+
+    def _use_fixed_size(self, cause: Exception) -> None:
+        reference = self._model.manifest.reference
+        self._sessions.clear()
+        self._fixed = OnnxSession(self._model, accelerator=self._accelerator)
+        try:
+            self._check(self.width, self.height)
+        except Exception as error:
+            raise ModelError(
+                f"model {reference}: its network does not fit its manifest "
+                f"({format_error(error)}); correct the manifest or replace the network"
+            ) from error
+        _log.warning(
+            "model %s runs at %d x %d for all cameras, because it cannot be reshaped: %s",
+            reference, self.width, self.height, format_error(cause),
+        )  # fmt: skip
+
+
+def _decode(head: Floats, stride: int) -> Floats:
+    """A row for each cell that may show an object, with the box's middle and size in pixels."""
+    rows, columns = np.nonzero(head[4] >= MIN_SCORE)
+    cells = head[:, rows, columns].T
+    cells[:, 0] += columns
+    cells[:, 1] += rows
+    cells[:, 2:4] = np.exp(cells[:, 2:4].clip(max=10))
+    cells[:, :4] *= stride
+    return cells
