@@ -506,7 +506,8 @@ class AnalysisService:
         outcome = await self._workers.do(task)
         if outcome.sub_stream is not None:
             self._sub_streams[job.key] = outcome.sub_stream
-        detector, tiles = outcome.stages.get("detector"), outcome.stages.get("tiles")
+        detector = outcome.stages.get("detector")
+        tiles = outcome.stages.get("tiles") or outcome.stages.get("detail")
         if detector is not None and not outcome.changed and not task.audit:
             self._detection_budget.spend(detector.cost_us)
         if tiles is not None:

@@ -15,9 +15,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum, auto
-from functools import partial
 
-from kilocam.analysis.detection.colours import Pixels, is_monochrome, measure_colours
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.motion_detection import (
     HEIGHT,
@@ -30,15 +28,17 @@ from kilocam.analysis.detection.motion_detection import (
     detect_motion,
 )
 from kilocam.analysis.detection.object_tracker import Tracker
+from kilocam.analysis.detection.picture_detection import (
+    DISTANT_HEIGHT,
+    add_appearances,
+    add_closer,
+    closer_stage,
+    detect_closer,
+    detect_whole,
+)
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks, sample_blocks
 from kilocam.analysis.detection.places import Scene
-from kilocam.analysis.detection.plugins import Detector, detector_pixels, has_fixed_size
-from kilocam.analysis.detection.tiling import (
-    MIN_PICTURE_HEIGHT,
-    cut_tiles,
-    merge_detections,
-    to_picture_boxes,
-)
+from kilocam.analysis.detection.plugins import Detector, has_fixed_size
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.pictures import TOLERANCE_US, Picture, PictureSource, StoredPieces
 from kilocam.analysis.streams.measurement import StreamMeasurement
@@ -101,7 +101,7 @@ class AnalysisTask:
     detect_unchanged: bool = True
     """Run object detection at intervals in unchanged pictures, too."""
     use_tiles: bool = True
-    """Run object detection on tiles of large pictures, too."""
+    """Run object detection on the enlarged motion of large pictures, too."""
     labels: frozenset[str] | None = None
     """Labels to detect; None: all."""
     is_backfill: bool = False
@@ -286,10 +286,16 @@ class _Analysis:
         return is_due or self._task.audit or self._task.is_backfill
 
     def analyse_rest(self, picture: Picture) -> None:
-        """Analyse a picture after the key frame; it goes straight to object detection."""
-        if self._task.detects_objects:
-            scene = Scene(partial(picture.grey, WIDTH, HEIGHT), self._background)
-            self._detect(picture, "whole", None, scene)
+        """Analyse a picture after the key frame; object detection runs without a change, too."""
+        if not self._task.detects_objects:
+            return
+        grey = picture.grey(WIDTH, HEIGHT)
+        change, _ = detect_motion(self._background, grey, picture.at_us)  # only key frames teach
+        # The larger input finds new distant objects in key frames, and follows them in between.
+        closer = has_fixed_size(self._detector) or any(
+            track.box[3] < DISTANT_HEIGHT and not track.is_at_rest for track in self.tracker.tracks
+        )
+        self._detect(picture, "whole", change, Scene(lambda: grey, self._background), closer=closer)
 
     def analyse_key_frame(self, picture: Picture) -> None:
         """Analyse the key frame; motion detection comes first."""
@@ -302,7 +308,8 @@ class _Analysis:
         change, grey = self._compare(picture)
         is_wanted = change.changed or self._must_detect(picture.at_us)
         if is_wanted and self._task.detects_objects:
-            found = self._detect(picture, "detector", change, Scene(lambda: grey, usual))
+            scene = Scene(lambda: grey, usual)
+            found = self._detect(picture, "detector", change, scene, closer=True)
             self._detected_us = max(self._detected_us, picture.at_us)
             if change.changed_cells is not None and change.changed:
                 self._learn_background(picture.at_us, change.changed_cells, found)
@@ -370,44 +377,32 @@ class _Analysis:
             self._background = absorb_change(background, self._grey, at_us, differs, objects)
 
     def _detect(
-        self, picture: Picture, stage: str, change: SceneChange | None, scene: Scene
+        self, picture: Picture, stage: str, change: SceneChange, scene: Scene, *, closer: bool
     ) -> list[Detection]:
-        """Run object detection on a picture and its tiles; `change` is None if not known yet."""
-        tile_detections = self._detect_parts(picture, change) if self._task.use_tiles else []
+        """Run object detection on a picture, and with `closer` on its enlarged motion too."""
         started_ns = self._stopwatch_ns()
-        pixels = detector_pixels(self._detector, picture)
-        aspect = picture.width / picture.height
-        found = _add_colours(self._detector.detect(pixels, aspect, picture.at_us), pixels)
-        if tile_detections:
-            found = merge_detections([*found, *tile_detections])
-        labels = self._task.labels
+        changed = change.changed_cells if change.changed else None
+        found, pixels = detect_whole(self._detector, picture, changed)
+        if closer and changed is not None and self._task.use_tiles:
+            paused_ns = self._stopwatch_ns()
+            found = self._detect_closer(picture, changed, found)
+            started_ns += self._stopwatch_ns() - paused_ns
+        found, labels = add_appearances(found, pixels), self._task.labels
         selected = found if labels is None else [each for each in found if each.label in labels]
-        self.tracker.update(selected, picture.at_us, aspect, scene)
+        self.tracker.update(selected, picture.at_us, picture.width / picture.height, scene)
         self.count(stage, started_ns, seen=1, passed=int(_any_above_threshold(selected)))
         return found  # objects of other labels are not background either
 
-    def _detect_parts(self, picture: Picture, change: SceneChange | None) -> list[Detection]:
-        """Run object detection on enlarged tiles around the changes of a large picture."""
-        if picture.height < MIN_PICTURE_HEIGHT or not has_fixed_size(self._detector):
-            return []
-        started_ns = self._stopwatch_ns()
-        if change is None:
-            grey = picture.grey(WIDTH, HEIGHT)
-            # Only the key frame updates the background.
-            change, _ = detect_motion(self._background, grey, picture.at_us)
-        if change.changed_cells is None or not change.changed:
-            return []
-        width, height = self._detector.width, self._detector.height
-        tile_detections: list[Detection] = []
-        for pixels, tile in cut_tiles(picture, change.changed_cells, width, height):
-            aspect = picture.width * tile[2] / (picture.height * tile[3])
-            found = to_picture_boxes(
-                _add_colours(self._detector.detect(pixels, aspect, picture.at_us), pixels), tile
-            )
-            self.count("tiles", started_ns, seen=1, passed=int(_any_above_threshold(found)))
-            tile_detections += found
+    def _detect_closer(
+        self, picture: Picture, changed: Mask, found: list[Detection]
+    ) -> list[Detection]:
+        stage, started_ns = closer_stage(self._detector), self._stopwatch_ns()
+        closer: list[Detection] = []
+        for run in detect_closer(self._detector, picture, changed, found):
+            self.count(stage, started_ns, seen=1, passed=int(_any_above_threshold(run)))
+            closer += run
             started_ns = self._stopwatch_ns()
-        return tile_detections
+        return add_closer(self._detector, found, closer)
 
 
 def _event_kind(task: AnalysisTask) -> str:
@@ -417,15 +412,3 @@ def _event_kind(task: AnalysisTask) -> str:
 
 def _any_above_threshold(found: list[Detection]) -> bool:
     return any(each.score >= THRESHOLD for each in found)
-
-
-def _add_colours(found: list[Detection], pixels: Pixels) -> list[Detection]:
-    """Add colours to certain detections, except in infra-red pictures."""
-    if not _any_above_threshold(found) or is_monochrome(pixels):
-        return found
-    return [
-        replace(each, colours=measure_colours(pixels, each.box))
-        if each.score >= THRESHOLD
-        else each
-        for each in found
-    ]

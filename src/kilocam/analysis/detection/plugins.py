@@ -74,11 +74,12 @@ def has_fixed_size(detector: Detector) -> TypeGuard[ObjectDetector]:
     return not hasattr(detector, "input_size")
 
 
-def detector_pixels(detector: Detector, picture: Picture) -> Pixels:
-    """A picture as the input of a detector."""
+def detector_pixels(detector: Detector, picture: Picture, zoom: float = 1.0) -> Pixels:
+    """A picture as the input of a detector; `zoom` enlarges it for one that scales."""
     if has_fixed_size(detector):
         return picture.rgb(detector.width, detector.height)
-    return picture.rgb(*cast("ScalingDetector", detector).input_size(picture.width, picture.height))
+    width, height = cast("ScalingDetector", detector).input_size(picture.width, picture.height)
+    return picture.rgb(round(width * zoom), round(height * zoom))
 
 
 def check_detector(manifest: ModelManifest) -> None:

@@ -81,12 +81,13 @@ def merge_detections(found: Sequence[Detection]) -> list[Detection]:
     """Merge detections of one picture from several runs, without duplicates, best first."""
     merged: list[Detection] = []
     for each in sorted(found, key=lambda one: -one.score):
-        if not any(_is_same_object(each, other) for other in merged):
+        if not any(is_same_object(each, other) for other in merged):
             merged.append(each)
     return merged
 
 
-def _is_same_object(one: Detection, other: Detection) -> bool:
+def is_same_object(one: Detection, other: Detection) -> bool:
+    """Whether two runs of a detector on one picture have found the same object."""
     if KIND_OF[one.label] != KIND_OF[other.label]:
         return False
     smaller = min(one.box[2] * one.box[3], other.box[2] * other.box[3])

@@ -7,8 +7,13 @@ from dataclasses import dataclass
 from kilocam.analysis.detection.detector import MIN_SCORE, THRESHOLD
 from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Background, detect_motion
 from kilocam.analysis.detection.object_tracker import Tracker
-from kilocam.analysis.detection.plugins import ObjectDetector
-from kilocam.analysis.detection.tiling import cut_tiles, merge_detections, to_picture_boxes
+from kilocam.analysis.detection.picture_detection import (
+    add_appearances,
+    add_closer,
+    detect_closer,
+    detect_whole,
+)
+from kilocam.analysis.detection.plugins import Detector
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.picture_reader import StoredPicture
 from kilocam.bench.quality.detection_metrics import (
@@ -66,13 +71,13 @@ class DetectedSpan:
 def detect_labelled_pictures(
     labels: Labels,
     shown: Iterable[DecodedPicture],
-    detector: ObjectDetector,
+    detector: Detector,
     *,
     enlarge: bool = False,
 ) -> list[DetectedSpan]:
     """Run the detector on the labelled pictures of a film, as in the analysis.
 
-    `enlarge` also runs it on enlarged tiles around changes. The background for these is updated
+    `enlarge` also runs it on the enlarged changes. The background for these is updated
     every 2 s.
     """
     wanted = {each.number for span in labels.spans for each in span.pictures}
@@ -84,10 +89,7 @@ def detect_labelled_pictures(
             background = detect_motion(background, picture.grey(WIDTH, HEIGHT), picture.at_us)[1]
         if number in wanted:
             aspect = picture.width / picture.height
-            pixels = picture.rgb(detector.width, detector.height)
-            found[number] = detector.detect(pixels, aspect, picture.at_us)
-            if enlarge:
-                found[number] = _enlarged(picture, background, detector, found[number])
+            found[number] = _detect(picture, background, detector, enlarge=enlarge)
         if number >= max(wanted):
             break
     return [
@@ -101,21 +103,17 @@ def detect_labelled_pictures(
     ]
 
 
-def _enlarged(
-    picture: StoredPicture,
-    background: Background | None,
-    detector: ObjectDetector,
-    found: Sequence[Detection],
+def _detect(
+    picture: StoredPicture, background: Background | None, detector: Detector, *, enlarge: bool
 ) -> Sequence[Detection]:
     change, _ = detect_motion(background, picture.grey(WIDTH, HEIGHT), picture.at_us)
-    parts: list[Detection] = []
-    if change.changed and change.changed_cells is not None:
-        for pixels, tile in cut_tiles(
-            picture, change.changed_cells, detector.width, detector.height
-        ):
-            aspect = picture.width * tile[2] / (picture.height * tile[3])
-            parts += to_picture_boxes(detector.detect(pixels, aspect, picture.at_us), tile)
-    return merge_detections([*found, *parts]) if parts else found
+    changed = change.changed_cells if change.changed else None
+    found, pixels = detect_whole(detector, picture, changed)
+    runs = (
+        detect_closer(detector, picture, changed, found) if enlarge and changed is not None else ()
+    )
+    found = add_closer(detector, found, [each for run in runs for each in run])
+    return add_appearances(found, pixels)
 
 
 def detector_section(model: Model, spans: Sequence[DetectedSpan]) -> MeasureSection:

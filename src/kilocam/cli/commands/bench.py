@@ -151,6 +151,25 @@ def search(
     _show(dataclasses.asdict(figures), as_json=as_json)
 
 
+@bench.command(epilog="\b\nExample:\n  kilocam bench sight pictures")
+@click.argument("folder", type=click.Path(exists=True, file_okay=False, path_type=Path))
+@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+def sight(*, folder: Path, as_json: bool) -> None:
+    """Score the installed models on labelled pictures.
+
+    FOLDER has a folder for each set, with its pictures and their labels.json.
+    """
+    from kilocam.analysis import models_directory
+    from kilocam.bench.sight.run import format_figures, measure_sight
+
+    results = measure_sight(folder, models_directory())
+    if as_json:
+        click.echo(json.dumps(dict(results)))
+        return
+    for name, figures in results:
+        click.echo(format_figures(name, figures))
+
+
 def _show(figures: Mapping[str, object], *, as_json: bool) -> None:
     if as_json:
         click.echo(json.dumps(figures))

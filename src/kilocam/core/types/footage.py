@@ -242,6 +242,10 @@ class Detection:
     colours: Mapping[str, float] = field(default_factory=dict)
     """The share of each colour in the object's picture; empty if it is unknown."""
     track: int = 0
+    appearance: bytes = b""
+    """What the object looks like, for the tracker; empty if it is unknown."""
+    quality: float = 0.0
+    """See `TimedBox.quality`."""
 
 
 NOT_STORED = "footage is in memory only"

@@ -18,13 +18,16 @@ from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core import Detection
 from kilocam.core.types.accelerators import Accelerator
+from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import KIND_OF
 
 _log = logging.getLogger(__name__)
 
 SMALL_INPUT_PIXELS, LARGE_INPUT_PIXELS = 384 * 224, 512 * 288
-LARGE_PICTURE_PIXELS = 1280 * 720
-"""Pictures of this size and more get the large input."""
+LARGE_PICTURE_PIXELS = 2560 * 1440
+"""Pictures of this size and more get the large input; they cost far more to decode anyway."""
+VOTE_OVERLAP = 0.6
+"""Several cells find each object. Its box is the weighted mean of those that overlap so much."""
 MAX_ASPECT = 4.0
 """Wider and higher pictures are squeezed to this."""
 MAX_SESSIONS = 6
@@ -73,21 +76,29 @@ class YoloxDetector:
         """Detect objects with a score of at least `MIN_SCORE`, best first.
 
         Args:
-            pixels: RGB, the whole picture scaled to its `input_size`.
+            pixels: RGB, the whole picture scaled to its `input_size` or a multiple of it.
             aspect: width by height of the original picture.
             at_us: time of the picture.
         """
+        if self._fixed is not None:  # a picture that is too large for it loses every second pixel
+            step = math.ceil(max(pixels.shape[0] / self.height, pixels.shape[1] / self.width))
+            pixels = pixels[::step, ::step]
         height, width, _ = pixels.shape
         heads = zip(self._run(pixels), STRIDES, strict=True)
         cells = np.concatenate([_decode(head, stride) for head, stride in heads])
         middles, sizes = cells[:, 1::-1], cells[:, 3:1:-1]
-        corners = np.hstack((middles - sizes / 2, middles + sizes / 2))
-        corners /= np.array((height, width) * 2, np.float32)
+        in_pixels = np.hstack((middles - sizes / 2, middles + sizes / 2))
+        corners = (in_pixels / ((height, width) * 2)).astype(np.float32)
         classes = cells[:, _BOX_COLUMNS:]
         # A cell shows one object. If that is a bench, it is not also a less likely person.
         is_best = classes[:, self._columns] >= classes.max(axis=1, keepdims=True)
         scores = classes[:, self._columns] * cells[:, 4:_BOX_COLUMNS] * is_best
-        return select_detections(corners, scores, self._labels, aspect, at_us)
+        found = select_detections(corners, scores, self._labels, aspect, at_us)
+        corners = corners.clip(0, 1)
+        return [
+            replace(each, box=_vote(each.box, corners, scores[:, self._labels.index(each.label)]))
+            for each in found
+        ]
 
     def _run(self, pixels: Pixels) -> list[Floats]:
         """The heads, each columns x rows of cells x cells in a row."""
@@ -107,7 +118,9 @@ class YoloxDetector:
 
     def _session(self, width: int, height: int) -> OnnxSession:
         if (width, height) not in self._sessions:
-            model = replace(self._model, network=reshape_network(self._model.network, width, height))
+            model = replace(
+                self._model, network=reshape_network(self._model.network, width, height)
+            )
             self._sessions[width, height] = OnnxSession(model, accelerator=self._accelerator)
             if len(self._sessions) > MAX_SESSIONS:
                 self._sessions.popitem(last=False)
@@ -138,6 +151,17 @@ class YoloxDetector:
             "model %s runs at %d x %d for all cameras, because it cannot be reshaped: %s",
             reference, self.width, self.height, format_error(cause),
         )  # fmt: skip
+
+
+def _vote(box: Box, corners: Floats, scores: Floats) -> Box:
+    """The mean of the boxes (ymin, xmin, ymax, xmax) around a selected one, weighted by score."""
+    x, y, w, h = box
+    sides = np.minimum(corners[:, 2:], (y + h, x + w)) - np.maximum(corners[:, :2], (y, x))
+    shared = sides.clip(min=0).prod(axis=1)
+    union = (corners[:, 2:] - corners[:, :2]).prod(axis=1) + w * h - shared
+    voters = shared >= VOTE_OVERLAP * union
+    top, left, bottom, right = np.average(corners[voters], axis=0, weights=scores[voters]).tolist()
+    return left, top, right - left, bottom - top
 
 
 def _decode(head: Floats, stride: int) -> Floats:

@@ -1,0 +1,39 @@
+"""The default detector: YOLOX where it is installed and works, and SSDLite everywhere else."""
+
+from pathlib import Path
+
+from kilocam.analysis.detection.plugins import Detector, make_detector
+from kilocam.analysis.errors import ModelError
+from kilocam.analysis.models.install_state import install_problem
+from kilocam.analysis.models.manifest import (
+    DETECTOR_MODEL,
+    YOLOX_MODEL,
+    is_installed,
+    load_model,
+    repair_hint,
+)
+
+
+def missing_reason(directory: Path) -> str:
+    """Why the default detector is not installed, and how to get it; empty if it is."""
+    if is_installed(YOLOX_MODEL, directory):
+        return ""
+    problem = install_problem(YOLOX_MODEL, directory)
+    return problem or f"it is not installed; {repair_hint(YOLOX_MODEL, '')}"
+
+
+def fallback_notice(reason: object) -> str:
+    """The line that tells users of the fall-back."""
+    return f"{DETECTOR_MODEL} detects objects in place of {YOLOX_MODEL}: {reason}"
+
+
+def make_default_detector(directory: Path) -> tuple[str, Detector]:
+    """The name of the detector that an analyst uses by default, and the detector.
+
+    Raises:
+        ModelError: neither model works.
+    """
+    try:
+        return YOLOX_MODEL, make_detector(load_model(YOLOX_MODEL, directory))
+    except ModelError:
+        return DETECTOR_MODEL, make_detector(load_model(DETECTOR_MODEL, directory))

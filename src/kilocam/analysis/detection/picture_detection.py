@@ -1,0 +1,151 @@
+"""Finds the objects in one picture: the whole picture first, then a closer look at its motion.
+
+A detector with a fixed input gets tiles for the closer look. One that scales gets the whole picture
+again at a larger size, and only if some motion has no object yet.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from kilocam.analysis.detection.appearance import measure_appearance, measure_quality
+from kilocam.analysis.detection.colours import Pixels, is_monochrome, measure_colours
+from kilocam.analysis.detection.detector import THRESHOLD
+from kilocam.analysis.detection.motion_detection import HEIGHT, MIN_CELLS, WIDTH, Mask, cells_under
+from kilocam.analysis.detection.plugins import Detector, detector_pixels, has_fixed_size
+from kilocam.analysis.detection.tiling import (
+    MIN_PICTURE_HEIGHT,
+    cut_tiles,
+    is_same_object,
+    merge_detections,
+    to_picture_boxes,
+)
+from kilocam.analysis.pictures import Picture, box_slices
+from kilocam.core import Detection
+from kilocam.core.types.geometry import Box
+
+MOVING_SCORE, MOVING_SHARE = 0.3, 0.5
+"""A person from this score on counts as found if this share of the box has changed. False alarms
+with low scores are mostly things that stand still."""
+DETAIL_ZOOM = 5 / 3
+"""Enlargement of the input for distant objects."""
+DISTANT_HEIGHT = 0.15
+"""Share of the picture's height below which an object needs the larger input."""
+MIN_DISTANT_MOTION = 0.25
+"""Share of a distant object's box that must have changed."""
+_MARGIN = 0.25
+"""An object also explains the motion beside its box, as a share of the box's width: its shadow,
+its arms and what it carries."""
+
+
+def detect_whole(
+    detector: Detector, picture: Picture, changed: Mask | None
+) -> tuple[list[Detection], Pixels]:
+    """The objects in a picture, best first, and the pixels that the detector got.
+
+    `changed` are the cells that differ from the background; None if that is not known.
+    """
+    pixels = detector_pixels(detector, picture)
+    found = detector.detect(pixels, picture.width / picture.height, picture.at_us)
+    if changed is not None and not has_fixed_size(detector):
+        found = [_confirm_by_motion(each, changed) for each in found]
+        found.sort(key=lambda each: -each.score)
+    return add_colours(found, pixels), pixels
+
+
+def closer_stage(detector: Detector) -> str:
+    """The name under which the runs of `detect_closer` are counted."""
+    return "tiles" if has_fixed_size(detector) else "detail"
+
+
+def detect_closer(
+    detector: Detector, picture: Picture, changed: Mask, found: Sequence[Detection]
+) -> Iterator[list[Detection]]:
+    """Search the motion of a large picture for small objects; yields those of each run.
+
+    `found` are the objects of `detect_whole`. Join both with `add_closer`.
+    """
+    if picture.height < MIN_PICTURE_HEIGHT:
+        return
+    aspect = picture.width / picture.height
+    if has_fixed_size(detector):
+        for pixels, tile in cut_tiles(picture, changed, detector.width, detector.height):
+            inside = detector.detect(pixels, aspect * tile[2] / tile[3], picture.at_us)
+            yield to_picture_boxes(add_colours(inside, pixels), tile)
+        return
+    remaining = unexplained_motion(changed, found)
+    if np.count_nonzero(remaining) >= MIN_CELLS:
+        pixels = detector_pixels(detector, picture, DETAIL_ZOOM)
+        distant = [
+            each
+            for each in detector.detect(pixels, aspect, picture.at_us)
+            if each.box[3] < DISTANT_HEIGHT
+            and changed_share(changed, each.box) >= MIN_DISTANT_MOTION
+        ]
+        yield add_colours(distant, pixels)
+
+
+def add_closer(
+    detector: Detector, found: Sequence[Detection], closer: Sequence[Detection]
+) -> list[Detection]:
+    """The objects of the whole picture and of the closer look, without duplicates, best first."""
+    if closer and has_fixed_size(detector):
+        return merge_detections([*found, *closer])
+    return add_new_objects(found, closer)
+
+
+def add_new_objects(found: Sequence[Detection], more: Sequence[Detection]) -> list[Detection]:
+    """Add the objects of a second run that the first one missed or doubted, best first."""
+    certain = [each for each in found if each.score >= THRESHOLD]
+    new = [each for each in more if not any(is_same_object(each, other) for other in certain)]
+    doubtful = merge_detections([*new, *(each for each in found if each.score < THRESHOLD)])
+    return sorted([*certain, *doubtful], key=lambda each: -each.score) if new else list(found)
+
+
+def unexplained_motion(changed: Mask, found: Sequence[Detection]) -> Mask:
+    """The changed cells that are not under or beside a certain object."""
+    boxes = (each.box for each in found if each.score >= THRESHOLD)
+    widened = (
+        (x - w * _MARGIN, y - 1 / HEIGHT, w * (1 + 2 * _MARGIN), h + 2 / HEIGHT)
+        for x, y, w, h in boxes
+    )
+    return changed & ~cells_under(widened)
+
+
+def changed_share(changed: Mask, box: Box) -> float:
+    """The share of the cells under a box that have changed."""
+    cells = changed[box_slices(box, WIDTH, HEIGHT)]
+    return np.count_nonzero(cells) / max(1, cells.size)
+
+
+def add_colours(found: list[Detection], pixels: Pixels) -> list[Detection]:
+    """Add colours to certain detections, except in infra-red pictures."""
+    if not any(each.score >= THRESHOLD for each in found) or is_monochrome(pixels):
+        return found
+    return [
+        replace(each, colours=measure_colours(pixels, each.box))
+        if each.score >= THRESHOLD
+        else each
+        for each in found
+    ]
+
+
+def add_appearances(found: Sequence[Detection], pixels: Pixels) -> list[Detection]:
+    """Add what the tracker needs of each object's pixels: its appearance and their quality."""
+    certain = [each.box for each in found if each.score >= THRESHOLD]
+    return [
+        replace(
+            each,
+            appearance=measure_appearance(pixels, each.box),
+            quality=measure_quality(pixels, each, certain),
+        )
+        for each in found
+    ]
+
+
+def _confirm_by_motion(found: Detection, changed: Mask) -> Detection:
+    is_doubtful = found.label == "person" and MOVING_SCORE <= found.score < THRESHOLD
+    if is_doubtful and changed_share(changed, found.box) >= MOVING_SHARE:
+        return replace(found, score=THRESHOLD)
+    return found

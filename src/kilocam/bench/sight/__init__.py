@@ -1,0 +1,1 @@
+"""`kilocam bench sight`: how well the installed models see, on pictures that people labelled."""
