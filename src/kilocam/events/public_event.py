@@ -11,6 +11,7 @@ from kilocam.core import format_time
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
 from kilocam.core.types.event_attributes import attributes_of
+from kilocam.core.types.plates import PLATE_PATTERN
 from kilocam.events.types import Event
 
 CLIP_MARGIN_US = 2_000_000
@@ -33,6 +34,10 @@ Description = Annotated[
     ),
 ]
 DescribedBy = Annotated[str, Field(description="Model that wrote `description`.")]
+Plate = Annotated[
+    str,
+    Field(description="Number plate of a vehicle. Empty: none was read, or you may not see it."),
+]
 Share = Annotated[float, Field(ge=-1, le=2)]
 
 
@@ -52,6 +57,7 @@ class EventOut(ApiModel):
             "clothes."
         ),
     ]
+    plate: Plate = ""
     title: str
     score: float
     start: str
@@ -86,6 +92,7 @@ class SiteEventIn(ApiModel):
         Field(max_length=100, description="Time, score, [x, y, width, height]."),
     ] = ()
     colours: Annotated[tuple[str, ...], Field(max_length=10)] = ()
+    plate: Annotated[str, Field(pattern=PLATE_PATTERN)] = ""
     text: Annotated[str, Field(max_length=10_000)] = ""
     description: Annotated[str, Field(max_length=10_000)] = ""
     described_by: Annotated[str, Field(max_length=200)] = ""

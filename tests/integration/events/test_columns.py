@@ -7,7 +7,7 @@ from bench.harness.sample_windows import make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
 from kilocam.api.operations.sites import _site_event
-from kilocam.core.types.event_attributes import ATTRIBUTES, attributes_of
+from kilocam.core.types.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES, attributes_of
 from kilocam.events import Event, EventFilter, SiteEventStore
 from kilocam.events.columns import load_event_queries
 from kilocam.events.public_event import SiteEventIn, event_out, site_event_body
@@ -15,7 +15,7 @@ from kilocam.events.public_event import SiteEventIn, event_out, site_event_body
 pytestmark = pytest.mark.asyncio
 
 RENAMED = {"class": "label", "start": "start_us", "ends": "end_us", "best": "best_us"}
-ONLY_IN_TABLE = {"tenant", "words", "document"}
+ONLY_IN_TABLE = {"tenant", "words", "document", "plate_key"}
 COLUMNS = """select attname from pg_attribute
 where attrelid = $1::text::regclass and attnum > 0 and not attisdropped"""
 
@@ -41,13 +41,17 @@ async def test_each_attribute_reaches_search_api_and_central_server(
     env: EventsFixture, window_count: int
 ) -> None:
     values = {
-        name: f"{name}one" if kind is str else (f"{name}one", f"{name}two")
+        name: f"{name}one".upper() if kind is str else (f"{name}one", f"{name}two")
         for name, kind in ATTRIBUTES.items()
     }
     await env.windows.write(make_result(0, replace(make_contribution(0, 0), **values)))
     for n in range(1, window_count):  # a window that knows no value changes none
         await env.windows.write(make_result(n, make_contribution(0, n)))
-    words = EventFilter(text=" ".join(f"{name}one" for name in ATTRIBUTES))
+    words = EventFilter(
+        text=" ".join(f"{name}one" for name in ATTRIBUTES.keys() - UNSEARCHED_ATTRIBUTES)
+    )
+    for name in UNSEARCHED_ATTRIBUTES:
+        assert not (await env.queries.events("default", EventFilter(text=f"{name}one"))).items
     [event] = (await env.queries.events("default", words)).items
     assert attributes_of(event) == values
 

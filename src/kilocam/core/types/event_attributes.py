@@ -18,10 +18,14 @@ class EventAttributes:
 
     colours: tuple[str, ...] = ()
     """The object's main colours, the largest area first."""
+    plate: str = ""
+    """The number plate of a vehicle, as `normalise_plate` writes it."""
 
 
 ATTRIBUTES: Mapping[str, type] = {each.name: type(each.default) for each in fields(EventAttributes)}
 """`str` or `tuple`, by name."""
+UNSEARCHED_ATTRIBUTES = frozenset({"plate"})
+"""These are no search words: a match would tell them to callers who may not see them."""
 
 
 def attributes_of(source: object) -> dict[str, Any]:

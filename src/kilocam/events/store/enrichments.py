@@ -1,9 +1,10 @@
-"""Stores OCR text, transcripts and captions.
+"""Stores OCR text, transcripts, plates and captions.
 
 OCR text of a window replaces its earlier text. Audio has no windows: a camera's sound is
 transcribed in ranges. A transcript and the progress of its range are saved in one transaction, so
 two analysts cannot save it twice. An event gets one caption. Captions are counted before the model
-is called, so a tenant's daily budget holds even if an analyst crashes.
+is called, so a tenant's daily budget holds even if an analyst crashes. An event gets one
+plate, which never changes.
 """
 
 from collections import defaultdict
@@ -21,6 +22,7 @@ from kilocam.core.types.analysis_results import (
 from kilocam.database import DatabaseError, TenantDatabase
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_storage_errors
+from kilocam.events.partitions import earliest_row_us
 from kilocam.events.store.contributions import (
     ContributionKind,
     compare_events,
@@ -29,10 +31,11 @@ from kilocam.events.store.contributions import (
 )
 
 _SQL = load_event_queries()
+_PLATE_SQL = load_event_queries("kilocam.events.store", "plates.sql")
 
 
 class EnrichmentStore:
-    """Stores OCR text, transcripts and captions.
+    """Stores OCR text, transcripts, plates and captions.
 
     Every call may raise `DatabaseError` and can be repeated.
     """
@@ -209,5 +212,34 @@ class EnrichmentStore:
                 )
                 if row is not None:
                     changes = compare_events(key.tenant, [{**row, "description": ""}], [row])
+                    await publish_changes(transaction, key.camera, changes)
+        return row is not None
+
+    async def needs_plate(self, key: CameraKey, event_id: str) -> bool:
+        """Whether an event exists and has no plate.
+
+        Raises:
+            ResultRejected: the tenant does not exist.
+        """
+        at = (key.tenant, event_id, earliest_row_us([event_id]))
+        with map_storage_errors():
+            async with self._database.for_tenant(key.tenant) as transaction:
+                return bool(await transaction.fetchval(_PLATE_SQL["needs_plate"], *at))
+
+    async def save_plate(self, key: CameraKey, event_id: str, plate: str) -> bool:
+        """Save the plate of an event and publish the change.
+
+        Returns False if the event no longer exists, or has a plate already.
+
+        Raises:
+            ResultRejected: the plate can never be stored.
+        """
+        at = (key.tenant, event_id, earliest_row_us([event_id]))
+        with map_storage_errors():
+            async with self._database.for_tenant(key.tenant) as transaction:
+                await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
+                row = await transaction.fetchrow(_PLATE_SQL["save_plate"], *at, plate)
+                if row is not None:
+                    changes = compare_events(key.tenant, [{**row, "plate": ""}], [row])
                     await publish_changes(transaction, key.camera, changes)
         return row is not None

@@ -1,7 +1,7 @@
 """Deletes the enrichments of a camera when its retention ends before their day is dropped.
 
 Partitions hold all cameras, so they stay as long as the longest retention. Transcripts, OCR text,
-captions and embeddings repeat what the footage showed, and must go with it.
+plates, captions and embeddings repeat what the footage showed, and must go with it.
 """
 
 from collections import defaultdict
@@ -94,4 +94,5 @@ class EnrichmentExpiry:
                 await transaction.execute(_SQL["delete_texts"], *where, before_us, label)
                 if not is_sound:
                     await transaction.execute(_SQL["delete_captions"], *where)
+                    await transaction.execute(_SQL["delete_plates"], *where)
                     await transaction.execute(_SQL["delete_embeddings"], *where)

@@ -19,6 +19,19 @@ from unnest($1::text[], $2::text[]) each (tenant, camera)
 where event.tenant = each.tenant and event.camera = each.camera and start >= $3 and start < $4
   and description <> '';
 
+-- name: delete_plates
+-- Takes the plates from the events of some cameras that began in [$3, $4), and from their
+-- contributions.
+with cleared as (
+  update event set plate = '' from unnest($1::text[], $2::text[]) each (tenant, camera)
+  where event.tenant = each.tenant and event.camera = each.camera and start >= $3 and start < $4
+    and plate_key <> ''
+  returning event.tenant, event.id
+)
+update contribution set plate = '' from cleared
+where contribution.tenant = cleared.tenant and event = cleared.id
+  and start >= $3::timestamptz - interval '1 hour';
+
 -- name: delete_embeddings
 -- Deletes the embeddings of some cameras' pictures of [$3, $4).
 delete from likeness using unnest($1::text[], $2::text[]) each (tenant, camera)
