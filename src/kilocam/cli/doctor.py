@@ -11,6 +11,11 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Never
 
+from kilocam.analysis.detection.default_detector import (
+    configured_detector,
+    fallback_notice,
+    missing_reason,
+)
 from kilocam.analysis.detection.plugins import check_detector
 from kilocam.analysis.detection.ssdlite.compiled_layers import load_layers
 from kilocam.analysis.embeddings.image_model import check_embedding_model
@@ -61,9 +66,13 @@ def run_checks(installation: Installation, http: str | None = None) -> Iterator[
         yield examine_store(installation.settings.storage)
     yield examine_port(http or own_address(installation), installation.data)
     analysis = installation.settings.analysis
+    detector = configured_detector(analysis.detector, models_directory())
+    if detector != analysis.detector:
+        text = fallback_notice(missing_reason(models_directory()))
+        yield CheckResult(name="default detector", ok=True, text=text)
     yield from examine_models(
         models_directory(),
-        analysis.detector,
+        detector,
         analysis.canary,
         analysis.likeness,
         analysis.accelerator,

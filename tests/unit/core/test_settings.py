@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kilocam.analysis import DETECTOR_MODEL
+from kilocam.analysis.models.manifest import YOLOX_MODEL
 from kilocam.core import ConfigError
 from kilocam.core.settings import MAX_RETENTION_US, Settings, StorageSettings, load_settings
 
@@ -25,7 +25,7 @@ def test_defaults_need_no_file() -> None:
     settings = load_settings()
     assert settings.http.listen == "127.0.0.1:8000"
     assert settings.storage.keep == 7 * 86_400_000_000
-    assert settings.analysis.detector == DETECTOR_MODEL  # the one that the set-up step fetches
+    assert settings.analysis.detector == YOLOX_MODEL
 
 
 def test_environment_overrides_the_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -58,7 +58,7 @@ def record(*, cameras: int, seconds: float, rounds: int, as_json: bool) -> None:
     help="Folder of labels for --quality; default: those of the repository.",
 )
 @click.option(
-    "--detector", metavar="MODEL", help="Model that detects objects; default: the built-in one."
+    "--detector", metavar="MODEL", help="Model that detects objects; default: that of the analyst."
 )
 @click.option(
     "--accelerator",
@@ -78,12 +78,15 @@ def analyse(
     as_json: bool,
 ) -> None:
     """Measure each stage of the analysis, on a still scene and on a street."""
-    from kilocam.analysis import DETECTOR_MODEL, cache_directory, models_directory
+    from kilocam.analysis import cache_directory, models_directory
+    from kilocam.analysis.detection.default_detector import configured_detector
+    from kilocam.analysis.models.manifest import YOLOX_MODEL
     from kilocam.bench.analyse import measure_analyse, scenes
 
     if labels and not quality:
         raise click.UsageError("--labels says what --quality is judged by; give both")
-    models, detector = models_directory(), detector or DETECTOR_MODEL
+    models = models_directory()
+    detector = detector or configured_detector(YOLOX_MODEL, models)
     if quality:
         from kilocam.bench.quality.result_table import as_json as as_object
         from kilocam.bench.quality.result_table import table

@@ -35,8 +35,9 @@ class AnalysisSettings(Section):
     Write a model as `NAME` or `NAME@VERSION`, as in the models directory.
     """
 
-    detector: Annotated[ModelReference, Field(min_length=1)] = "ssdlite-mobilenet-v2-int8"
-    """Model that detects objects."""
+    detector: Annotated[ModelReference, Field(min_length=1)] = "yolox-nano"
+    """Model that detects objects. While `yolox-nano` is not installed or does not start,
+    `ssdlite-mobilenet-v2-int8` runs in its place."""
     accelerator: Accelerator = "cpu"
     """Device that detects objects. All but `cpu` need another package of ONNX Runtime."""
     canary: ModelReference = ""

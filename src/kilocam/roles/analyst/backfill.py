@@ -27,6 +27,8 @@ async def backfill_service(
     clock: Clock,
     partitions: Callable[[], Collection[int]],
     on_saved: Callable[[Window, Sequence[Contribution]], None],
+    *,
+    on_created: Callable[[AnalysisPool], None] = lambda _: None,
 ) -> AsyncIterator[BackfillService]:
     """Create the back-fill service and stop its worker afterwards.
 
@@ -36,8 +38,10 @@ async def backfill_service(
         clock: Tells which ranges are over.
         partitions: Returns the partitions that this process owns.
         on_saved: Called with each window whose objects are stored.
+        on_created: Called with the pool of the worker, whose detector may change later.
     """
     workers = AnalysisPool(command, _OPTIONS)
+    on_created(workers)
     queue = BackfillQueue(database, clock, load_camera_rules)
     try:
         yield BackfillService(workers=workers, sink=queue, partitions=partitions, on_saved=on_saved)

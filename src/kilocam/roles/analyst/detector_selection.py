@@ -1,18 +1,21 @@
 """Selects the detector of the analysis process, and runs the canary beside it.
 
 The settings name both models. After a decided trial, the verdict selects the detector. Problems
-with the canary never stop the configured detector.
+with the canary never stop the configured detector. While the default detector is missing or does
+not start, SSDLite takes its place; both changes need no restart.
 """
 
 import asyncio
 import logging
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from pathlib import Path
 
 from kilocam.analysis import (
+    DETECTOR_MODEL,
     TRIAL_BUCKET,
-    AnalysisObserver,
     AnalysisPool,
+    AnalysisSummary,
     BusTrialStore,
     CanaryCounts,
     CanaryLimits,
@@ -32,7 +35,16 @@ from kilocam.analysis import (
     load_model,
     worker_command,
 )
-from kilocam.bus import Bus
+from kilocam.analysis.detection.default_detector import (
+    fallback_notice,
+    missing_reason,
+    model_files_state,
+)
+from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
+from kilocam.analysis.errors import WorkerStartError
+from kilocam.analysis.interfaces import TaskWorkers
+from kilocam.analysis.models.manifest import YOLOX_MODEL
+from kilocam.bus import Bus, BusError
 from kilocam.core import Clock
 from kilocam.core.metrics import counts_by_label
 from kilocam.core.settings import AnalysisSettings
@@ -42,12 +54,17 @@ from kilocam.supervisor.role_process import RoleProcess
 
 _log = logging.getLogger(__name__)
 _STATUS_INTERVAL_S = 5.0
+_RETRY_US = 300_000_000
+"""A default detector whose worker crashed or timed out is tried again after this time."""
 _COMPARISON_OPTIONS = PoolOptions(workers=1, start_s=180.0)
 """Long timeout, because a busy machine starts slowly and three failures end a trial."""
 
 
 class DetectorSelection:
-    """The detection models of one analysis process. Create it before the bus is connected."""
+    """The detection models of one analysis process. Create it before the bus is connected.
+
+    It is an `AnalysisObserver` for the canary.
+    """
 
     def __init__(
         self,
@@ -73,7 +90,16 @@ class DetectorSelection:
         self._problem = ""
         self.start_error = ""
         """Why no detector could be started, for the user; empty if one was."""
-        self._pool: AnalysisPool | None = None
+        self._pools: list[tuple[AnalysisPool, Callable[[str], tuple[str, ...]]]] = []
+        """The pools that run the detector in use, with their commands."""
+        self._fallback = ""
+        """Why the default detector does not run; empty if it does, or another one is configured."""
+        self._files: object = None
+        """The state of its files when it was last tried."""
+        self._retry_us: int | None = None
+        self._switching = asyncio.Lock()
+        self._switched = asyncio.Event()
+        self._footage: PieceSource | None = None
         self._active: ModelManifest | None = None
         self._canary: CanaryService | None = None
         self._canary_pool: ComparisonPool | None = None
@@ -95,7 +121,22 @@ class DetectorSelection:
         return pool
 
     async def _start(self, options: PoolOptions) -> AnalysisPool:
-        current = self._current = load_manifest(self._settings.detector, self._directory)
+        self._fallback = ""
+        if self._settings.detector != YOLOX_MODEL:
+            return await self._start_model(self._settings.detector, options)
+        self._files = await asyncio.to_thread(model_files_state, self._directory)
+        reason = await asyncio.to_thread(missing_reason, self._directory)
+        if not reason:
+            try:
+                return await self._start_model(YOLOX_MODEL, options)
+            except (ModelError, WorkerError) as error:
+                reason = self._failed(error)
+        pool = await self._start_model(DETECTOR_MODEL, options)
+        self._note_fallback(reason)
+        return pool
+
+    async def _start_model(self, reference: str, options: PoolOptions) -> AnalysisPool:
+        current = self._current = load_manifest(reference, self._directory)
         check_detector(current)
         await self._load_canary(current)
         if self._promoted is not None:
@@ -105,11 +146,12 @@ class DetectorSelection:
                 self._disable_canary(f"{current.reference} runs instead: {error}")
         return await self._start_pool(current, options)
 
-    def follow(self, footage: PieceSource) -> Sequence[AnalysisObserver]:
-        """Return the canary service as an observer, or nothing without a trial."""
+    def follow(self, footage: PieceSource) -> None:
+        """Begin the canary's trial on this footage, if there is an undecided one."""
+        self._footage, self._canary, self._canary_pool = footage, None, None
         undecided = self._trial is not None and self._trial.verdict is CanaryVerdict.UNDECIDED
         if not undecided or not (self._current and self._candidate and self._trials):
-            return ()
+            return
         names = (self._current.reference, self._candidate.reference)
         command = worker_command(self._directory, "compare", *names)
         self._canary_pool = ComparisonPool(
@@ -123,21 +165,103 @@ class DetectorSelection:
             options=CanaryOptions(camera_share=self._settings.canary_share),
             on_decision=self._apply_verdict,
         )
-        return (self._canary,)
+
+    @property
+    def is_comparing(self) -> bool:
+        """Whether `follow` has begun a trial."""
+        return self._canary is not None
+
+    def looked(self, summary: AnalysisSummary) -> None:
+        """Pass an analysed window to the canary."""
+        if self._canary is not None:
+            self._canary.looked(summary)
+
+    def dropped(self, partition: int) -> None:
+        """Tell the canary that the lease of a partition has ended."""
+        if self._canary is not None:
+            self._canary.dropped(partition)
+
+    def add_pool(self, pool: AnalysisPool, command: Callable[[str], tuple[str, ...]]) -> None:
+        """Make a further pool run the detector in use, now and after each change."""
+        self._pools.append((pool, command))
+        if self._active is not None:
+            self._use(self._active)
+
+    def guard(self, workers: "_Workers") -> "_Workers":
+        """Wrap workers, so that a window waits for the fall-back if their model has just gone."""
+        return _GuardedWorkers(workers, self)
 
     async def run(self, likeness_problem: Callable[[], str] = str) -> None:
-        """Run the canary until it is decided, and write the model status until cancelled.
+        """Run the canary, follow the default detector's files and write the status until cancelled.
 
         Args:
             likeness_problem: Returns why no embeddings are stored; empty if they are.
         """
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._write_status_regularly(likeness_problem))
-            if self._canary is not None and self._canary_pool is not None:
-                try:
-                    await self._canary.run()
-                finally:
-                    await self._canary_pool.__aexit__()
+            while True:
+                trial = tasks.create_task(self._run_canary())
+                await self._switched.wait()
+                self._switched.clear()
+                trial.cancel()
+                await asyncio.wait([trial])
+                if self._footage is not None:
+                    self.follow(self._footage)
+
+    async def _run_canary(self) -> None:
+        if (canary := self._canary) is not None and (pool := self._canary_pool) is not None:
+            try:
+                await canary.run()
+            finally:
+                await pool.__aexit__()
+
+    async def check_default(self) -> None:
+        """Change to or from the fall-back if the files of the default detector have changed."""
+        if self._settings.detector != YOLOX_MODEL:
+            return
+        async with self._switching:
+            files = await asyncio.to_thread(model_files_state, self._directory)
+            is_due = self._retry_us is not None and self._clock.monotonic_us() >= self._retry_us
+            if files == self._files and not is_due:
+                return
+            self._retry_us = None
+            reason = await asyncio.to_thread(missing_reason, self._directory) or await self._try()
+            try:
+                await self._switch(DETECTOR_MODEL if reason else YOLOX_MODEL)
+            except (ModelError, BusError) as error:  # tried again at the next check
+                self._note_fallback(f"{reason}; {error}" if reason else str(error))
+            else:
+                self._files = files
+                self._note_fallback(reason)
+
+    async def _try(self) -> str:
+        """Start a worker with the default detector; returns why it does not start."""
+        command = with_accelerator(self._look_command(YOLOX_MODEL), self._settings.accelerator)
+        try:
+            async with AnalysisPool(command, _COMPARISON_OPTIONS):
+                return ""
+        except (ModelError, WorkerError) as error:
+            return self._failed(error)
+
+    def _failed(self, error: Exception) -> str:
+        if isinstance(error, WorkerError):
+            self._retry_us = self._clock.monotonic_us() + _RETRY_US
+        return str(error)
+
+    async def _switch(self, reference: str) -> None:
+        """Use another detector; the canary is then compared with that one."""
+        current = load_manifest(reference, self._directory)
+        if current != self._current:
+            await self._load_canary(current)
+            self._current = current
+            self._use(self._promoted or current)
+            self._switched.set()
+            _log.info("%s detects objects from now on", self.looking)
+
+    def _note_fallback(self, reason: str) -> None:
+        if reason and reason != self._fallback:
+            _log.info("%s", fallback_notice(reason))
+        self._fallback = reason
 
     @property
     def looking(self) -> str:
@@ -146,8 +270,14 @@ class DetectorSelection:
 
     @property
     def problem(self) -> str:
-        """Why the canary does not run; empty if it does, or if there is none."""
-        return self._problem or (self._canary.problem if self._canary is not None else "")
+        """Why the default detector or the canary does not run; analysis works all the same."""
+        canary = self._problem or (self._canary.problem if self._canary is not None else "")
+        return "; ".join(filter(None, [self.fallback, canary]))
+
+    @property
+    def fallback(self) -> str:
+        """The notice that SSDLite runs in place of the default detector; empty if it does not."""
+        return fallback_notice(self._fallback) if self._fallback and not self._promoted else ""
 
     def show_metrics(self, child: RoleProcess) -> None:
         """Publish the counters of the canary and its trial."""
@@ -227,20 +357,22 @@ class DetectorSelection:
         return self._candidate if promoted else None
 
     async def _start_pool(self, manifest: ModelManifest, options: PoolOptions) -> AnalysisPool:
-        self._pool = await AnalysisPool(
-            self._worker_command(manifest.reference), options
-        ).__aenter__()
+        command = self._look_command(manifest.reference)
+        pool = AnalysisPool(with_accelerator(command, self._settings.accelerator), options)
+        self._pools = [(await pool.__aenter__(), self._look_command)]
         self._active = manifest
-        return self._pool
+        return pool
 
-    def _worker_command(self, detector: str) -> tuple[str, ...]:
-        return with_accelerator(self._look_command(detector), self._settings.accelerator)
+    def _use(self, manifest: ModelManifest) -> None:
+        self._active = manifest
+        for pool, command in self._pools:
+            accelerator = self._settings.accelerator
+            pool.change_command(with_accelerator(command(manifest.reference), accelerator))
 
     def _apply_verdict(self, trial: CanaryTrial) -> None:
         self._trial = trial
-        if self._promoted is not None and self._pool is not None:
-            self._pool.change_command(self._worker_command(self._promoted.reference))
-            self._active = self._promoted
+        if self._promoted is not None:
+            self._use(self._promoted)
 
     def _trial_now(self) -> CanaryTrial | None:
         return (self._canary and self._canary.trial) or self._trial
@@ -249,6 +381,7 @@ class DetectorSelection:
         while True:
             await self._write_status(likeness_problem())
             await asyncio.sleep(_STATUS_INTERVAL_S)
+            await self.check_default()
 
     async def _write_status(self, likeness_problem: str) -> None:
         known, likeness = await asyncio.to_thread(self._installed)
@@ -282,3 +415,22 @@ class DetectorSelection:
             return load_manifest(self._settings.likeness, self._directory)
         except ModelError:
             return None  # the embedding service reports it
+
+
+_Workers = TaskWorkers[AnalysisTask, AnalysisOutcome]
+
+
+@dataclass(frozen=True, slots=True)
+class _GuardedWorkers:
+    workers: _Workers
+    selection: DetectorSelection
+
+    async def do(self, task: AnalysisTask) -> AnalysisOutcome:
+        before = self.selection.looking
+        try:
+            return await self.workers.do(task)
+        except ModelError as error:
+            await self.selection.check_default()
+            if self.selection.looking == before:
+                raise
+            raise WorkerStartError(str(error)) from error

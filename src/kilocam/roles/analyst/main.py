@@ -212,17 +212,18 @@ class _AnalystProcess:
         devices = DeviceReports(self._clock)
         health = picture_health_service(database)
         batcher = TaskBatcher(pool)
+        self._models.follow(footage)
         scheduler = SchedulerOptions(
             workers=self._workers, weight=by_camera.weight_of, duty=devices.duty_at
         )
         analyst = AnalysisService(
             source=BusWindowSource(self._bus, leases),
             sink=storage,
-            workers=batcher,
+            workers=self._models.guard(batcher),
             options=AnalysisOptions(scheduler=scheduler, labels=by_camera.labels_of),
             clock=self._clock,
             learnt=await asyncio.to_thread(load_thresholds, threshold_file),
-            companions=[by_camera, health, *enrichments.companions, *self._models.follow(footage)],
+            companions=[by_camera, health, *enrichments.companions, self._models],
         )
         show_analysis_metrics(self._child, analyst, pool, storage)
         return analyst, [
@@ -237,13 +238,14 @@ class _AnalystProcess:
     def _backfill(
         self, analyst: AnalysisService, enrichments: Enrichments
     ) -> AbstractAsyncContextManager[BackfillService]:
-        command = self._command(self._models.looking, "seek")
+        command = partial(self._command, kind="seek")
         return backfill_service(
-            with_accelerator(command, self._settings.analysis.accelerator),
+            with_accelerator(command(self._models.looking), self._settings.analysis.accelerator),
             self._database,
             self._clock,
             partitions=lambda: analyst.partitions,
             on_saved=enrichments.add_objects,
+            on_created=lambda pool: self._models.add_pool(pool, command),
         )
 
 

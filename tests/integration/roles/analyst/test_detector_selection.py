@@ -14,6 +14,7 @@ from av.video.frame import VideoFrame
 from bench.harness.nats import Server
 from tests.fakes.candidates import install, install_current, lose_scores
 from tests.fakes.encoded_footage import T0, Recording, encode, pictures_of, record
+from tests.fakes.yolox import install_yolox
 
 from kilocam.analysis import (
     DETECTOR_MODEL,
@@ -34,6 +35,9 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.canary.verdict import DetectorAgreement
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask, DetectionState
+from kilocam.analysis.errors import WorkerStartError
+from kilocam.analysis.interfaces import TaskWorkers
+from kilocam.analysis.models.manifest import YOLOX_MODEL
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.api.operations.models import ModelList
 from kilocam.bus import Bus, BusUnavailable
@@ -141,7 +145,7 @@ async def _until(condition: Callable[[], bool]) -> None:
             await asyncio.sleep(0.05)
 
 
-async def _people(pool: AnalysisPool, street: Recording) -> int:
+async def _people(pool: TaskWorkers[AnalysisTask, AnalysisOutcome], street: Recording) -> int:
     """Return how many people the active detector finds."""
     outcome: AnalysisOutcome = await pool.do(
         AnalysisTask(
@@ -168,7 +172,7 @@ async def test_bad_canary_is_rolled_back_while_the_detector_runs(
     bad = install(tmp_path / "models", "bad-eye", damage=lose_scores)
     async with _started(server, tmp_path, canary="bad-eye@2", canary_share=1) as stage:
         assert stage.pool is not None
-        [companion] = stage.models.follow(RecordedFootage(street))
+        stage.models.follow(RecordedFootage(street))
         async with _running(stage):
             await _until(stage.status_file.exists)
             assert stage.shown() == {current.reference: "current", bad.reference: "canary"}
@@ -177,7 +181,7 @@ async def test_bad_canary_is_rolled_back_while_the_detector_runs(
                 window = Window(
                     tenant="default", camera=key.camera, start_us=T0, end_us=T0 + 2_000_000
                 )
-                companion.looked(
+                stage.models.looked(
                     AnalysisSummary(
                         key=key,
                         window=window,
@@ -197,7 +201,8 @@ async def test_bad_canary_is_rolled_back_while_the_detector_runs(
         assert await _people(stage.pool, street) >= 5
 
     async with _started(server, tmp_path, canary="bad-eye@2", canary_share=1) as again:
-        assert again.models.follow(RecordedFootage(street)) == ()  # the trial is decided
+        again.models.follow(RecordedFootage(street))
+        assert not again.models.is_comparing  # the trial is decided
         again.status_file.unlink()
         async with _running(again):
             await _until(again.status_file.exists)
@@ -265,7 +270,8 @@ async def test_invalid_canary_is_reported_and_the_detector_runs(
     install(tmp_path / "models", "strange-eye", runtime="strange")
     async with _started(server, tmp_path, canary=canary) as stage:
         assert stage.pool is not None
-        assert stage.models.follow(RecordedFootage(street)) == ()
+        stage.models.follow(RecordedFootage(street))
+        assert not stage.models.is_comparing
         assert problem in stage.models.problem
         assert await _people(stage.pool, street) >= 5
 
@@ -293,7 +299,7 @@ async def test_invalid_detector_is_reported(
 async def test_embedding_problem_is_in_the_model_status(
     server: Server, tmp_path: Path, current: ModelManifest
 ) -> None:
-    async with _started(server, tmp_path) as stage:
+    async with _started(server, tmp_path, detector=DETECTOR_MODEL) as stage:
         running = asyncio.create_task(stage.models.run(lambda: "model glass: it is broken"))
         await _until(stage.status_file.exists)
         running.cancel()
@@ -319,3 +325,52 @@ async def test_missing_detector_error_lists_installed_models(
     with pytest.raises(ModelError, match=f"lost.*{DETECTOR_MODEL}"):
         async with _started(server, tmp_path, detector="lost"):
             raise AssertionError
+
+
+async def test_default_detector_is_used_whenever_it_is_installed_and_intact(
+    server: Server, tmp_path: Path, street: Recording, current: ModelManifest
+) -> None:
+    folder = tmp_path / "models"
+    async with _started(server, tmp_path) as stage, _running(stage):
+        assert stage.pool is not None
+        models, other = stage.models, AnalysisPool(["unused"], ONE)
+        models.add_pool(other, partial(worker_command, folder, "look"))
+        await _until(stage.status_file.exists)
+        assert models.looking == current.reference
+        assert "kilocam models add yolox-nano" in stage.status_file.read_text()
+
+        yolox = install_yolox(folder)
+        await _until(lambda: stage.shown().get(yolox.reference) == "current")
+        assert (models.looking, models.problem) == (yolox.reference, "")
+        try:
+            assert await _people(stage.pool, street) == await _people(other, street) == 0
+        finally:
+            await other.__aexit__()
+
+        (folder / yolox.file).write_bytes(b"junk")
+        await _until(lambda: "SHA-256" in models.problem)
+        assert models.looking == current.reference
+        assert await _people(stage.pool, street) >= 5
+
+
+async def test_window_waits_for_the_fallback_if_the_model_has_just_gone(
+    server: Server, tmp_path: Path, street: Recording, current: ModelManifest
+) -> None:
+    install_yolox(tmp_path / "models")
+    async with _started(server, tmp_path) as stage:
+        assert stage.pool is not None
+        workers = stage.models.guard(stage.pool)
+        await stage.pool.stop_idle()
+        (tmp_path / "models" / f"{YOLOX_MODEL}.json").unlink()
+        with pytest.raises(WorkerStartError, match=YOLOX_MODEL):
+            await _people(workers, street)
+        assert await _people(workers, street) >= 5
+
+
+async def test_named_detector_stays_when_the_default_is_installed(
+    server: Server, tmp_path: Path, current: ModelManifest
+) -> None:
+    async with _started(server, tmp_path, detector=DETECTOR_MODEL) as stage:
+        install_yolox(tmp_path / "models")
+        await stage.models.check_default()
+        assert (stage.models.looking, stage.models.problem) == (current.reference, "")

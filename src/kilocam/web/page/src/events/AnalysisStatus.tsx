@@ -1,7 +1,8 @@
 // How much was analysed, what was not and why: stage by stage, and what the gate misses by its audit.
 import { useEffect, useState } from "preact/hooks";
-import { Analysis, ApiError, Stage, analysis } from "../api";
+import { Analysis, ApiError, Stage, analysis, api } from "../api";
 import { useCameraName } from "../session";
+import { useLoad } from "../ui/useLoad";
 import { language, t } from "../i18n";
 
 const AGAIN_MS = 60_000;
@@ -12,6 +13,7 @@ const STAGES: Record<string, string> = {
   detector: t("Detector"),
   whole: t("Detector, rest of the window"),
   tiles: t("Detector, enlarged parts"),
+  detail: t("Detector, enlarged picture"),
   audit: t("Audit of what the gate passed over"),
 };
 
@@ -74,6 +76,8 @@ export function AnalysisStatus() {
   const nameOf = useCameraName();
   const [cameras, setCameras] = useState<string[]>([]);
   const [shown, trouble] = useAnalysis(camera);
+  // Such as that another detector runs in place of the default one.
+  const notice = useLoad(async () => (await api("list_models", {})).problem, [shown]).data;
   useEffect(() => {
     if (shown && !camera) setCameras(shown.cameras.map((each) => each.camera));
   }, [shown]);
@@ -86,6 +90,7 @@ export function AnalysisStatus() {
       <section class="account" data-testid="analysis">
         <p>{analysedWords(shown)}</p>
         {trouble && <p class="trouble">{trouble}</p>}
+        {notice && <p data-testid="model-notice">{notice}</p>}
         <p data-testid="missed">{missedWords(shown)}</p>
         <label>
           {t("Of")}{" "}
