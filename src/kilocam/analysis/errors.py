@@ -3,6 +3,7 @@
 KilocamError
 └── AnalysisError
     ├── ModelError            a model is missing, damaged or does not match its manifest
+    ├── SetupError            a model or the demo's footage cannot be downloaded or installed
     ├── FootageError          the footage of a window cannot be read or decoded
     │   └── FootageAwayError  the machine with the footage does not answer
     └── WorkerError           a worker process crashed, hung or sent an invalid answer
@@ -29,6 +30,10 @@ class AnalysisError(KilocamError):
 
 class ModelError(AnalysisError):
     """A model is missing, damaged or does not match its manifest."""
+
+
+class SetupError(AnalysisError):
+    """A download, a conversion or the trial of a new model failed."""
 
 
 class FootageError(AnalysisError):

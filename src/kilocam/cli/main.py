@@ -23,6 +23,7 @@ COMMANDS = {
     "keys": "kilocam.cli.commands.keys",
     "link": "kilocam.cli.commands.link",
     "machine": "kilocam.cli.commands.machine",
+    "models": "kilocam.cli.commands.models",
     "move-database": "kilocam.cli.commands.move_database",
     "plan": "kilocam.cli.commands.plan",
     "probe": "kilocam.cli.commands.probe",

@@ -1,16 +1,17 @@
 """Model files and their manifests; a model is loaded only if its files match the manifest.
 
-`kilocam setup` puts `NAME.json` (the manifest) and `NAME.onnx` into a folder; nothing is downloaded
-at run time. Further models and versions are stored beside them as `NAME@VERSION.json`. Settings
-name a model by its *reference*, `NAME` or `NAME@VERSION`.
+`kilocam setup` and `kilocam models add` put `NAME.json` (the manifest) and the model's files into a
+folder; nothing is downloaded unasked. Further models and versions are stored beside them as
+`NAME@VERSION.json`. Settings name a model by its *reference*, `NAME` or `NAME@VERSION`.
 """
 
 import hashlib
 import json
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
+from typing import TypeVar
 
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.json_fields import parse_fields
@@ -42,6 +43,7 @@ DOWNLOADED_MODELS = frozenset(
 """Models that `kilocam setup` downloads; all others were added by the user."""
 CATALOGUE_MODELS = frozenset({YOLOX_MODEL, STRONG_MODEL, DESCRIPTION_MODEL})
 """Models that `kilocam models add` downloads."""
+_T = TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -165,15 +167,18 @@ def load_manifest(reference: str, directory: Path) -> ModelManifest:
 
 
 def load_model(reference: str, directory: Path) -> Model:
-    """Load a model from `directory`.
+    """Load a model from `directory`; only its main network is kept in memory.
 
     Raises:
         ModelError: a file is missing or does not match the manifest; one line.
     """
     manifest = load_manifest(reference, directory)
-    network = _read_checked(reference, directory / manifest.file, manifest.sha256)
+    file = directory / manifest.file
+    network = _read(reference, file, Path.read_bytes)
+    _check_hash(reference, file, hashlib.sha256(network).hexdigest(), manifest.sha256)
     for other, sha256 in manifest.others.items():
-        _read_checked(reference, directory / other, sha256)
+        file = directory / other
+        _check_hash(reference, file, _read(reference, file, file_digest), sha256)
     return Model(manifest=manifest, directory=directory, network=network)
 
 
@@ -211,20 +216,28 @@ def repair_hint(reference: str, own_advice: str) -> str:
     return f"run kilocam setup{' --sounds' if name == SOUND_MODEL else ''} to fetch it"
 
 
-def _read_checked(reference: str, file: Path, sha256: str) -> bytes:
+def file_digest(file: Path) -> str:
+    """The SHA-256 of a file of any size, in hexadecimal."""
+    with file.open("rb") as content:
+        return hashlib.file_digest(content, "sha256").hexdigest()
+
+
+def _read(reference: str, file: Path, read: Callable[[Path], _T]) -> _T:
     try:
-        content = file.read_bytes()
+        return read(file)
     except (OSError, ValueError) as error:  # ValueError: the name has a null character
         reason = error.strerror if isinstance(error, OSError) else error
         advice = repair_hint(reference, "add the file or correct its name in the manifest")
         raise ModelError(f"model {reference}: {str(file)!r}: {reason}; {advice}") from None
-    if (found := hashlib.sha256(content).hexdigest()) != sha256:
+
+
+def _check_hash(reference: str, file: Path, found: str, sha256: str) -> None:
+    if found != sha256:
         advice = repair_hint(reference, f"if the file is right, write {found} into the manifest")
         raise ModelError(
             f"model {reference}: {file} is not the file its manifest names (SHA-256 differs); "
             f"{advice}"
         )
-    return content
 
 
 def _read_manifest(reference: str, file: Path) -> ModelManifest:

@@ -12,6 +12,10 @@ from kilocam.analysis.models.manifest import Model
 from kilocam.core.types.accelerators import Accelerator
 
 _ERRORS_ONLY = 3
+_WEIGHTS_FOLDER = "session.model_external_initializers_file_folder_path"
+_NO_OVERFLOW = "session.x64quantprecision"
+"""On x86 without VNNI, sums of 8-bit products can overflow; this chooses slower, exact code there.
+The 8-bit detector avoids the overflow by its weights."""
 
 
 class OnnxSession:
@@ -56,7 +60,8 @@ def _open_session(
             f"{provider.names[0]}; install {provider.package} in its place, or remove the setting"
         )
     try:
-        session = _load(model.path(file).read_bytes() if file else model.network, provider)
+        network = model.path(file).read_bytes() if file else model.network
+        session = _load(network, _options(model, file), provider)
     except Exception as error:  # ONNX Runtime's errors have no narrower common type
         if accelerator != "cpu":
             raise _start_error(model, accelerator, format_error(error)) from error
@@ -71,11 +76,22 @@ def _open_session(
     return session
 
 
-def _load(network: bytes, provider: ExecutionProvider) -> onnxruntime.InferenceSession:
+def _options(model: Model, file: str) -> onnxruntime.SessionOptions:
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads = 1
     options.inter_op_num_threads = 1
     options.log_severity_level = _ERRORS_ONLY
+    # A large network keeps its weights in a file beside it.
+    folder = model.path(file or model.manifest.file).parent.resolve()
+    options.add_session_config_entry(_WEIGHTS_FOLDER, str(folder))
+    if model.manifest.vectors is not None:
+        options.add_session_config_entry(_NO_OVERFLOW, "1")
+    return options
+
+
+def _load(
+    network: bytes, options: onnxruntime.SessionOptions, provider: ExecutionProvider
+) -> onnxruntime.InferenceSession:
     if provider.optimises_itself:
         options.graph_optimization_level = onnxruntime.GraphOptimizationLevel.ORT_DISABLE_ALL
     if provider.is_nvidia and hasattr(onnxruntime, "preload_dlls"):  # since version 1.21

@@ -1,0 +1,68 @@
+"""Tries a new model on a known picture, through the code that will use it.
+
+The picture shows one man with a camera on a tripod (see `NOTICE`). Each function raises
+`ModelError` if the model does not run, or sees something else.
+"""
+
+from importlib import resources
+
+import numpy as np
+from PIL import Image
+
+from kilocam.analysis.detection.detector import THRESHOLD, Pixels
+from kilocam.analysis.detection.detr import DetrDetector
+from kilocam.analysis.detection.plugins import make_detector
+from kilocam.analysis.embeddings.image_model import ObjectEmbedder
+from kilocam.analysis.embeddings.text_model import TextEmbedder
+from kilocam.analysis.embeddings.types import TextEmbeddingTask
+from kilocam.analysis.errors import ModelError
+from kilocam.analysis.models.manifest import Model
+from kilocam.analysis.picture_reader import PictureReader
+from kilocam.core import Detection
+from kilocam.core.types.geometry import iou
+
+_MAN = (0.0, 0.12, 0.64, 0.87)
+_MIN_OVERLAP = 0.5
+_RIGHT_TEXT = "a man with a camera on a tripod"
+_WRONG_TEXTS = ("a red delivery van", "a woman with a stroller", "a cat")
+_MIN_LEAD = 0.05
+"""By which the cosine of the right text exceeds those of the wrong ones."""
+
+
+def try_detector(model: Model) -> None:
+    """The detector finds the man."""
+    detector = make_detector(model)
+    _expect_man(detector.detect(known_picture(detector.width, detector.height), 1.0, 0))
+
+
+def try_strong_detector(model: Model) -> None:
+    """DETR finds the man."""
+    detector = DetrDetector(model)
+    _expect_man(detector.detect(known_picture(*detector.input_size(1, 1)), 1.0, 0))
+
+
+def try_joint_model(model: Model) -> None:
+    """The picture is clearly nearer to its description than to other texts."""
+    pictures = ObjectEmbedder(model, PictureReader())
+    picture = pictures.vector(known_picture(pictures.width, pictures.height))
+    del pictures  # no worker holds both networks either
+    texts = TextEmbedder(model)
+    right, *wrong = (
+        float(picture @ texts.embed(TextEmbeddingTask(text=text)).vector)
+        for text in (_RIGHT_TEXT, *_WRONG_TEXTS)
+    )
+    if not all(right >= each + _MIN_LEAD for each in wrong):
+        raise ModelError("it does not match a known picture with its description")
+
+
+def known_picture(width: int, height: int) -> Pixels:
+    """The picture in this size, RGB."""
+    with (resources.files(__package__) / "known_picture.jpg").open("rb") as file:
+        picture = Image.open(file).convert("RGB")
+    return np.array(picture.resize((width, height), Image.Resampling.BILINEAR))
+
+
+def _expect_man(found: list[Detection]) -> None:
+    people = [each for each in found if each.label == "person" and each.score >= THRESHOLD]
+    if not any(iou(each.box, _MAN) >= _MIN_OVERLAP for each in people):
+        raise ModelError("it does not find the person in a known picture")
