@@ -8,7 +8,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from kilocam.core.types.event_attributes import ATTRIBUTES, EventAttributes
+from kilocam.core.types.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES, EventAttributes
 from kilocam.database import Row
 from kilocam.database.named_queries import load_queries
 
@@ -27,16 +27,17 @@ def load_event_queries(
 def _fragments() -> dict[str, str]:
     fragments = load_queries("kilocam.events", "columns.sql")
     repeated = {
-        name: _for_each_attribute(sql) if _PLACEHOLDER.search(sql) else sql
+        name: _for_each_attribute(name, sql) if _PLACEHOLDER.search(sql) else sql
         for name, sql in fragments.items()
     }
     return {**repeated, "parameter_after_attributes": f"${_FIRST_PARAMETER + len(ATTRIBUTES)}"}
 
 
-def _for_each_attribute(sql: str) -> str:
+def _for_each_attribute(fragment: str, sql: str) -> str:
     return ", ".join(
         sql.replace("@name", name).replace("@parameter", str(number))
         for number, name in enumerate(ATTRIBUTES, _FIRST_PARAMETER)
+        if not (fragment.endswith("_words") and name in UNSEARCHED_ATTRIBUTES)
     )
 
 

@@ -6,7 +6,7 @@ whatever order and however often they are written.
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import fields
+from dataclasses import fields, replace
 from enum import StrEnum
 
 from kilocam.core import Window
@@ -68,6 +68,7 @@ async def add_contributions(
     since_us = earliest_row_us(touched, *{window.start_us for window, _ in added})
     before = await transaction.fetch(_SQL["drop_events"], tenant, touched, since_us)
     known = {row["id"] for row in before}
+    added = _with_plates(added, before)
     whole: list[tuple[Window, Contribution]] = []
     others: list[tuple[Window, Contribution]] = []
     for window, contribution in added:
@@ -82,6 +83,19 @@ async def add_contributions(
     if bodies := _bodies(compare_events(tenant, before, after)):
         await transaction.execute(_SQL["add_changes_to_outbox"], tenant, EVENTS_TOPIC, bodies)
     return touched
+
+
+def _with_plates(
+    added: Sequence[tuple[Window, Contribution]], events: Sequence[Row]
+) -> list[tuple[Window, Contribution]]:
+    """Copy the plates of events into new contributions, which may replace all that had them."""
+    plates = {row["id"]: row["plate"] for row in events if row["plate"]}
+    return [
+        (window, replace(each, plate=each.plate or plates[each.event_id]))
+        if each.event_id in plates
+        else (window, each)
+        for window, each in added
+    ]
 
 
 async def _rebuild_events(
