@@ -280,6 +280,8 @@ class AnalysisService:
     async def _read_partition(self, partition: int) -> None:
         resume = await self._resume(partition)
         lease = self._partitions[partition]
+        for key, objects in resume.objects.items():
+            self._states.add_objects(key, objects)
         checkpoint = lease.checkpoint = CheckpointTracker(resume.position)
         backlog = await self._find_backlog(partition, resume.position)
         async with asyncio.TaskGroup() as readers:

@@ -13,7 +13,7 @@ from kilocam.database import Row
 from kilocam.database.named_queries import load_queries
 
 _PLACEHOLDER = re.compile("@name|@parameter")
-_FIRST_PARAMETER = 15
+_FIRST_PARAMETER = 17
 """Attributes follow the other parameters of `insert_contributions`."""
 
 

@@ -12,14 +12,15 @@ id::text as id, start as start_us, ends as end_us, camera, class as label, score
 -- name: insert_contributions
 -- Adds contributions of one kind ($2) from many windows of a tenant.
 insert into contribution (tenant, camera, start, sense, event, label, still, first, last, best, score,
-  box, sights, text, {{attributes}})
+  box, sights, text, quality, appearance, {{attributes}})
 select $1, camera, start, $2, event, label, still, first, last, best, score, box, sights, text,
-  {{attributes}}
+  quality, appearance, {{attributes}}
 from rows from (unnest($3::text[], $4::timestamptz[], $5::text[]::uuid[], $6::text[], $7::bool[],
   $8::timestamptz[], $9::timestamptz[], $10::timestamptz[], $11::float8[]),
   jsonb_array_elements($12::jsonb), jsonb_array_elements($13::jsonb),
-  unnest($14::text[], {{attribute_arrays}}))
-  each (camera, start, event, label, still, first, last, best, score, box, sights, text, {{attributes}})
+  unnest($14::text[], $15::float4[], $16::bytea[], {{attribute_arrays}}))
+  each (camera, start, event, label, still, first, last, best, score, box, sights, text, quality,
+    appearance, {{attributes}})
 
 -- name: attributes
 -- The column of an attribute, in `event` and in `contribution`.

@@ -130,7 +130,8 @@ insert into event (tenant, id, start, ends, camera, class, still, score, box, be
   text, description, described_by, words, zones)
 select tenant, event, min(first), max(last), camera, (array_agg(label order by start desc))[1],
   (array_agg(still order by start desc))[1], max(score),
-  (array_agg(box order by score desc, best))[1], (array_agg(best order by score desc, best))[1],
+  (array_agg(box order by quality desc, score desc, best))[1],
+  (array_agg(best order by quality desc, score desc, best))[1],
   {{newest_attributes}},
   (array_agg(text order by score desc, best))[1], coalesce(said, ''), coalesce(by, ''),
   concat_ws(' ', {{newest_attribute_words}}, (array_agg(label order by start desc))[1], camera,
@@ -182,6 +183,22 @@ select camera, start as start_us, queue_epoch, queue_sequence from window_state
 where tenant = $1 and version = $3 and start >= $4 and camera in (
   select camera from window_count where tenant = $1 and partition = $2
     and hour >= date_trunc('hour', $4::timestamptz, 'UTC'));
+
+-- name: last_objects
+-- The contributions of objects in the last seconds ($4) in which each camera of a partition showed
+-- any since a time; of each event the last two.
+select camera, id, label, still, sights, appearance from (
+  select c.camera, c.start, event::text as id, label, still, sights, appearance,
+    row_number() over (partition by event order by c.start desc) as age
+  from (select distinct camera from window_count where tenant = $1 and partition = $2
+    and hour >= date_trunc('hour', $3::timestamptz, 'UTC')) cameras
+  cross join lateral (
+    select start from contribution
+    where tenant = $1 and camera = cameras.camera and start >= $3 and sense = 'seen'
+    order by start desc limit 1) newest
+  join contribution c on c.tenant = $1 and c.camera = cameras.camera and c.start >= $3
+    and c.start >= newest.start - $4 * interval '1 second' and c.sense = 'seen'
+) recent where age <= 2 order by start, id;
 
 -- name: events
 -- A page of events, newest first, after the last one of the page before: events that began since

@@ -39,7 +39,7 @@ def measure_appearance(pixels: Pixels, box: Box) -> bytes:
 
 
 def appearance_distance(one: bytes, other: bytes) -> float:
-    """How much two appearances differ: about 0.1 for one person, and 0.4 for two.
+    """How much two appearances differ: about 0.35 for one person, and 0.75 for two.
 
     It compares ratios, so it means the same in the dark. A hue counts more than brightness, which
     shadows change.

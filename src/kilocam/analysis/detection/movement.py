@@ -49,7 +49,10 @@ class Movement:
         """Continue with another detection."""
         self.gone_count = 0
         overlap = iou(self.place.box, found.box)
-        if overlap >= IN_PLACE_OVERLAP:
+        if scene and not self.place.cells:  # it is known from a stored event, as a moving thing
+            self.place, self.since_us = scene.place(found.box), found.at_us
+            self.moved_us = found.at_us if overlap < LEFT_OVERLAP else self.moved_us
+        elif overlap >= IN_PLACE_OVERLAP:
             self.place = _place(self.place.box, scene)
         elif overlap < LEFT_OVERLAP and (not scene or scene.compare(self.place, covers).differs):
             self.place, self.is_usual = _place(found.box, scene), False

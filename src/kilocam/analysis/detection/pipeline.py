@@ -80,6 +80,8 @@ class DetectionState:
     """The pickled tracker; only worker processes unpickle it."""
     last_findings: WindowFindings | None = None
     """Results of the last window."""
+    known: tuple[Contribution, ...] = ()
+    """Events near the window that other analyses have seen, and that the tracker may lack."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -283,7 +285,9 @@ class _Analysis:
     def _must_detect(self, at_us: int) -> bool:
         """Whether object detection runs on a key frame even without a change."""
         is_due = self._task.detect_unchanged and at_us - self._detected_us >= DETECT_EVERY_US
-        return is_due or self._task.audit or self._task.is_backfill
+        # Without a background, as after a restart, motion detection misses those who are in view.
+        is_blind = self._background is None and any(not e.still for e in self._task.state.known)
+        return is_due or is_blind or self._task.audit or self._task.is_backfill
 
     def analyse_rest(self, picture: Picture) -> None:
         """Analyse a picture after the key frame; object detection runs without a change, too."""
@@ -305,9 +309,10 @@ class _Analysis:
             self._stages = {}
         self.tracker.begin_window(self._task.window.start_us)
         usual = self._background
+        self.tracker.adopt(self._task.state.known, picture.at_us)
+        must_detect = self._must_detect(picture.at_us)
         change, grey = self._compare(picture)
-        is_wanted = change.changed or self._must_detect(picture.at_us)
-        if is_wanted and self._task.detects_objects:
+        if (change.changed or must_detect) and self._task.detects_objects:
             scene = Scene(lambda: grey, usual)
             found = self._detect(picture, "detector", change, scene, closer=True)
             self._detected_us = max(self._detected_us, picture.at_us)

@@ -2,17 +2,26 @@
 
 Each camera has one background and the trackers of its last analyses. An analysis continues from the
 nearest earlier window, so that a window from the backlog joins the events of its neighbours.
+It also gets the events that this tracker cannot know: those of later windows, of windows that were
+analysed out of order, of the analyst before a restart, and of the strong look.
 """
 
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field, replace
 
 from kilocam.analysis.detection.motion_detection import Background
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, DetectionState, WindowFindings
+from kilocam.analysis.detection.tracked_object import LOST_STILL_US, REJOIN_US
 from kilocam.core import CameraKey
+from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.object_classes import KIND_OF
 
 MAX_STATES = 16
 """Half a minute of analyses; an older window does not join the events of its neighbours."""
+_KEEP_OTHERS_US = 2 * LOST_STILL_US
+MAX_OTHERS = 256
+"""Contributions of a camera from outside its chain of analyses."""
 
 
 @dataclass(slots=True)
@@ -26,6 +35,27 @@ class _CameraStates:
     """The windows of the last analyses ..."""
     recent: list[tuple[bytes, WindowFindings | None]] = field(default_factory=list)
     """... and their trackers and findings."""
+    others: list[Contribution] = field(default_factory=list)
+    """Contributions that the tracker of the newest window has not seen."""
+
+    def add_others(self, objects: Iterable[Contribution]) -> None:
+        self.others += (each for each in objects if each.label in KIND_OF)
+        del self.others[:-MAX_OTHERS]
+
+    def objects_near(self, at_us: int, *, unless_tracked: bool) -> tuple[Contribution, ...]:
+        """Each event near a time, with the boxes of its two nearest contributions."""
+        by_event: dict[str, list[Contribution]] = {}
+        own = [each for _, found in self.recent if found for each in found.objects]
+        for each in (*self.others, *own):
+            if _distance_us(each, at_us) <= (LOST_STILL_US if each.still else REJOIN_US):
+                by_event.setdefault(each.event_id, []).append(each)
+        others, near = set(map(id, self.others)), []
+        for parts in by_event.values():
+            nearest, *more = sorted(parts, key=lambda each: _distance_us(each, at_us))
+            if not unless_tracked or id(nearest) in others or nearest.first_us > at_us:
+                boxes = {b.at_us: b for each in (nearest, *more[:1]) for b in each.boxes}
+                near.append(replace(nearest, boxes=[boxes[at] for at in sorted(boxes)]))
+        return tuple(near)
 
     def nearest_before(self, window_us: int) -> tuple[bytes, WindowFindings | None]:
         earlier = [start_us for start_us in self.starts_us if start_us < window_us]
@@ -54,13 +84,26 @@ class DetectionStateStore:
         if stored is None:
             return DetectionState()
         tracker, findings = stored.nearest_before(window_us)
+        if newest and stored.others:
+            stored.others = [e for e in stored.others if window_us - e.last_us <= _KEEP_OTHERS_US]
+        is_in_order = stored.newest_us < window_us and not stored.others
         return DetectionState(
             background=stored.background,
             sub_stream_area=stored.sub_stream_area,
             detected_us=stored.detected_us,
             tracker=tracker,
             last_findings=findings,
+            known=() if is_in_order else stored.objects_near(window_us, unless_tracked=True),
         )
+
+    def objects_near(self, key: CameraKey, at_us: int) -> Sequence[Contribution]:
+        """All events of a camera that were seen shortly before or after a time."""
+        stored = self._cameras.get(key)
+        return stored.objects_near(at_us, unless_tracked=False) if stored else ()
+
+    def add_objects(self, key: CameraKey, objects: Iterable[Contribution]) -> None:
+        """Add stored contributions that come from no analysis of this store."""
+        self._cameras.setdefault(key, _CameraStates(0)).add_others(objects)
 
     def save(self, key: CameraKey, outcome: AnalysisOutcome) -> None:
         """Save the state after an analysis."""
@@ -74,6 +117,8 @@ class DetectionStateStore:
             stored.background, stored.sub_stream_area = state.background, state.sub_stream_area
         if findings is None:
             return
+        if window_us < stored.newest_us:
+            stored.add_others(findings.objects)
         if not outcome.has_moving_object:
             # Only the analysis of the window's rest would need the counts, and none follows.
             findings = WindowFindings(
@@ -90,3 +135,7 @@ class DetectionStateStore:
         """Remove the cameras of a partition."""
         for key in [key for key in self._cameras if key.partition == partition]:
             del self._cameras[key]
+
+
+def _distance_us(known: Contribution, at_us: int) -> int:
+    return max(0, known.first_us - at_us, at_us - known.last_us)

@@ -77,6 +77,8 @@ class Contribution(EventAttributes):
     """In order of time; at least one."""
     text: str = ""
     """OCR text or transcript; empty for an object."""
+    appearance: bytes = b""
+    """What the object looks like, for a tracker that continues the event; empty if unknown."""
 
     @property
     def first_us(self) -> int:
@@ -90,8 +92,13 @@ class Contribution(EventAttributes):
 
     @property
     def best(self) -> TimedBox:
-        """The box with the highest score, used for the event's picture."""
-        return max(self.boxes, key=lambda box: box.score)
+        """The box for the event's picture: that of the highest quality, or else score."""
+        return max(self.boxes, key=lambda box: (box.quality, box.score))
+
+    @property
+    def score(self) -> float:
+        """The highest score of its boxes."""
+        return max(box.score for box in self.boxes)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -155,6 +162,8 @@ class ResumePoint:
     """All windows up to here are analysed or skipped. None: nothing is stored yet."""
     windows: frozenset[tuple[CameraKey, int]] = frozenset()
     """Camera and start of the windows after `position` that are analysed or skipped too."""
+    objects: Mapping[CameraKey, Sequence[Contribution]] = field(default_factory=dict)
+    """The last stored contributions of objects, whose events may continue; oldest first."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -9,8 +9,8 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import fields, replace
 from enum import StrEnum
 
-from kilocam.core import Window
-from kilocam.core.types.analysis_results import Contribution
+from kilocam.core import CameraKey, Window
+from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.database import Row, Transaction
 from kilocam.events.columns import encode_attributes, load_event_queries
 from kilocam.events.partitions import earliest_row_us
@@ -20,6 +20,8 @@ _SQL = load_event_queries()
 
 EVENTS_TOPIC = "insights"
 """Outbox topics are `insights.<camera>`."""
+_LAST_S = 60
+"""A still object adds a contribution in this time, even if some pictures miss it."""
 
 
 class ContributionKind(StrEnum):
@@ -98,6 +100,23 @@ def _with_plates(
     ]
 
 
+async def load_last_objects(
+    transaction: Transaction, tenant: str, partition: int, since_us: int
+) -> dict[CameraKey, list[Contribution]]:
+    """The last contributions of the objects that a partition's cameras showed; oldest first."""
+    rows = await transaction.fetch(_SQL["last_objects"], tenant, partition, since_us, _LAST_S)
+    objects: dict[CameraKey, list[Contribution]] = {}
+    for row in rows:
+        boxes = [TimedBox(at_us=at, score=s, box=tuple(box)) for at, s, box in row["sights"]]
+        objects.setdefault(CameraKey(tenant, row["camera"]), []).append(
+            Contribution(
+                event_id=row["id"], opens=False, label=row["label"], still=row["still"],
+                boxes=boxes, appearance=row["appearance"],
+            )
+        )  # fmt: skip
+    return objects
+
+
 async def _rebuild_events(
     transaction: Transaction,
     tenant: str,
@@ -150,9 +169,9 @@ def _values(contribution: Contribution) -> tuple[object, ...]:
     best, boxes = contribution.best, contribution.boxes
     return (
         contribution.event_id, contribution.label, contribution.still, boxes[0].at_us,
-        boxes[-1].at_us, best.at_us, best.score, best.box,
+        boxes[-1].at_us, best.at_us, contribution.score, best.box,
         [[each.at_us, each.score, each.box] for each in boxes], contribution.text,
-        *encode_attributes(contribution),
+        best.quality, contribution.appearance, *encode_attributes(contribution),
     )  # fmt: skip
 
 

@@ -5,8 +5,9 @@ which is replaced. Search, rules, saved searches and listeners treat it like any
 site's windows arrive as hourly counts.
 """
 
+from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from kilocam.core import CameraKey, Clock, SystemClock, Window
 from kilocam.core.ids import EventSource, source_of_event
@@ -68,17 +69,28 @@ class HourlyWindowCount:
 
 
 def thin_positions(
-    positions: Sequence[TimedBox], most: int = MAX_POSITIONS
+    positions: Sequence[TimedBox], most: int = MAX_POSITIONS, *, best_us: int | None = None
 ) -> tuple[TimedBox, ...]:
-    """Reduce positions to `most` (at least 3), spread evenly.
+    """Reduce positions to `most` (at least 4), spread evenly.
 
-    The first, the last and the best are always included.
+    The first, the last and that with the highest score are always included. If the best picture is
+    another one, its position is included twice. Servers of earlier releases accept that, but would
+    refuse a new field.
     """
-    if len(positions) <= most:
-        return tuple(positions)
-    best = max(range(len(positions)), key=lambda at: positions[at].score)
-    even = {round(n * (len(positions) - 1) / (most - 2)) for n in range(most - 1)}
-    return tuple(positions[at] for at in sorted({best, *even}))
+    highest = max(range(len(positions)), key=lambda at: positions[at].score, default=0)
+    best = [at for at, each in enumerate(positions) if each.at_us == best_us and at != highest][:1]
+    chosen = set(range(len(positions)))
+    if len(positions) + len(best) > most:
+        even = max(2, most - 1 - 2 * len(best))
+        chosen = {highest, *best, *(round(n * max(chosen) / (even - 1)) for n in range(even))}
+    return tuple(positions[at] for at in sorted([*chosen, *best]))
+
+
+def _mark_best(copy: SiteEvent) -> SiteEvent:
+    """Turn a position that was sent twice into the best picture."""
+    counts = Counter(copy.boxes)
+    boxes = [replace(box, quality=1.0) if count > 1 else box for box, count in counts.items()]
+    return replace(copy, boxes=boxes)
 
 
 class SiteEventStore:
@@ -113,7 +125,7 @@ class SiteEventStore:
     async def _save(
         self, transaction: Transaction, tenant: str, copies: Sequence[SiteEvent]
     ) -> None:
-        newest = {copy.event_id: copy for copy in copies}
+        newest = {copy.event_id: _mark_best(copy) for copy in copies}
         ids = sorted(newest)
         partitions = sorted({CameraKey(tenant, c.camera).partition for c in newest.values()})
         await transaction.execute(_SQL["hold"], tenant, partitions)

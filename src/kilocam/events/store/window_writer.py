@@ -17,6 +17,7 @@ from typing import TypeVar
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Clock, ConfigError, SystemClock, check_id
 from kilocam.core.types.analysis_results import (
+    Contribution,
     OfferedWindow,
     ResultDeferred,
     ResultRejected,
@@ -42,7 +43,11 @@ from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import day_of, valid_day
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.ranking import use_custom_plans
-from kilocam.events.store.contributions import ContributionKind, add_contributions
+from kilocam.events.store.contributions import (
+    ContributionKind,
+    add_contributions,
+    load_last_objects,
+)
 from kilocam.events.store.unstorable_windows import UnstorableWindows
 from kilocam.events.store.window_rows import (
     SavedWindow,
@@ -204,21 +209,22 @@ class WindowWriter:
             members = await transaction.fetch(_SQL["members"], SYSTEM, partition)
         position = StreamPosition.parse(text) if text else None
         settled: set[tuple[CameraKey, int]] = set()
+        objects: dict[CameraKey, list[Contribution]] = {}
+        since_us = self._clock.wall_us() - _RECENT_US
         for row in members:
             try:
-                settled |= await self._settled(row["member"], partition, position)
+                async with self._database.for_tenant(tenant := row["member"]) as transaction:
+                    settled |= await self._settled(transaction, tenant, partition, position)
+                    objects |= await load_last_objects(transaction, tenant, partition, since_us)
             except (UnknownTenant, UnknownShard):
                 continue  # the tenant was deleted with its windows
-        return ResumePoint(position=position, windows=frozenset(settled))
+        return ResumePoint(position=position, windows=frozenset(settled), objects=objects)
 
     async def _settled(
-        self, tenant: str, partition: int, position: StreamPosition | None
+        self, transaction: Transaction, tenant: str, partition: int, position: StreamPosition | None
     ) -> set[tuple[CameraKey, int]]:
         since_us = self._clock.wall_us() - _RECENT_US
-        async with self._database.for_tenant(tenant) as transaction:
-            rows = await transaction.fetch(
-                _SQL["settled"], tenant, partition, self._version, since_us
-            )
+        rows = await transaction.fetch(_SQL["settled"], tenant, partition, self._version, since_us)
         return {
             (CameraKey(tenant, row["camera"]), row["start_us"])
             for row in rows
