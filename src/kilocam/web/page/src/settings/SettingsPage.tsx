@@ -4,6 +4,7 @@ import { AuditLog } from "./AuditLog";
 import { CameraSettings } from "./CameraSettings";
 import { MachineSettings } from "./MachineSettings";
 import { PeopleSettings } from "./PeopleSettings";
+import { PrivacySettings } from "./PrivacySettings";
 import { StorageSettings } from "./StorageSettings";
 import { TimeZoneSettings } from "./TimeZoneSettings";
 import { isOperator, useShared } from "../session";
@@ -18,6 +19,7 @@ export function SettingsPage({ part }: { part: string }) {
     // Users belong to a tenant; machines are for the administrator of the installation.
     { id: "machines", title: t("Machines"), Content: MachineSettings, allowed: isAdmin && !session.user },
     { id: "people", title: t("People"), Content: PeopleSettings, allowed: isAdmin },
+    { id: "privacy", title: t("Privacy"), Content: PrivacySettings, allowed: isAdmin },
     { id: "time", title: t("Time zone"), Content: TimeZoneSettings, allowed: isAdmin },
     { id: "audit", title: t("Audit log"), Content: AuditLog, allowed: isAdmin },
     { id: "account", title: t("My account"), Content: AccountSettings, allowed: true },

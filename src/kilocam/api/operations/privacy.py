@@ -1,0 +1,65 @@
+"""Operations on the switches for functions that can identify people."""
+
+from typing import Annotated
+
+from pydantic import Field
+
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.core.types.api_model import ApiModel
+from kilocam.fleet import Fleet, Role
+from kilocam.fleet.privacy import PrivacySwitches, load_privacy_switches
+
+_PLATES = Field(description="Number plates are read, shown and searched.")
+_ROUTES = Field(
+    description="People and vehicles can be followed: by routes, similar events and pictures."
+)
+
+
+class SetPrivacy(ApiModel):
+    """The switches to change; the others stay."""
+
+    plates: Annotated[bool | None, _PLATES] = None
+    routes: Annotated[bool | None, _ROUTES] = None
+
+
+class PrivacyOut(ApiModel):
+    """The functions that are switched on."""
+
+    plates: Annotated[bool, _PLATES]
+    routes: Annotated[bool, _ROUTES]
+
+
+class PrivacyOperations:
+    """The operations."""
+
+    def __init__(self, fleet: Fleet) -> None:
+        self._fleet = fleet
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the operations to the catalogue."""
+        catalogue.add(Operation(
+            name="get_privacy", summary="Get whether plates are read and people can be followed.",
+            method="GET", path="/v1/privacy", needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=Nothing, gives=PrivacyOut, call=self.get,
+        ))  # fmt: skip
+        catalogue.add(Operation(
+            name="set_privacy", summary="Switch number plates or routes on or off.",
+            method="PUT", path="/v1/privacy", needs=Role.ADMIN,
+            takes=SetPrivacy, gives=PrivacyOut, call=self.put,
+        ))  # fmt: skip
+
+    async def get(self, caller: Caller, _given: Nothing) -> PrivacyOut:
+        """The switches."""
+        return _out(await load_privacy_switches(self._fleet.documents, caller.tenant))
+
+    async def put(self, caller: Caller, given: SetPrivacy) -> PrivacyOut:
+        """Store the switches."""
+        await self._fleet.ensure_tenant(caller.tenant, actor=caller.actor)
+        before = await load_privacy_switches(self._fleet.documents, caller.tenant)
+        switches = before.model_copy(update=given.model_dump(exclude_none=True))
+        await self._fleet.documents.put(caller.tenant, switches)
+        return _out(switches)
+
+
+def _out(switches: PrivacySwitches) -> PrivacyOut:
+    return PrivacyOut(plates=switches.plates, routes=switches.routes)
