@@ -8,9 +8,13 @@ from kilocam.analysis.canary.verdict import CanaryCounts, CanaryLimits, CanaryVe
 from kilocam.analysis.captions.service import CaptionOptions, CaptionService
 from kilocam.analysis.detection.plugins import check_detector
 from kilocam.analysis.detection.redaction import RedactionDetector
-from kilocam.analysis.embeddings.image_model import check_embedding_model
+from kilocam.analysis.embeddings.image_model import check_embedding_model, is_joint_model
 from kilocam.analysis.embeddings.service import EmbeddingOptions, EmbeddingService
-from kilocam.analysis.embeddings.types import ImageEmbeddingTask, TextEmbeddingTask
+from kilocam.analysis.embeddings.types import (
+    ImageEmbeddingTask,
+    ObjectEmbeddingTask,
+    TextEmbeddingTask,
+)
 from kilocam.analysis.errors import AnalysisError, FootageError, ModelError, WorkerError
 from kilocam.analysis.interfaces import (
     AnalysisObserver,
@@ -51,6 +55,7 @@ from kilocam.analysis.workers.worker_pool import (
     PoolCounts,
     PoolOptions,
     TextEmbeddingPool,
+    WorkerPool,
     worker_command,
 )
 from kilocam.core.types.analysis_results import (
@@ -121,6 +126,7 @@ __all__ = [
     "ModelManifest",
     "ObjectEmbedding",
     "ObjectEmbeddingPool",
+    "ObjectEmbeddingTask",
     "OcrOptions",
     "OcrPool",
     "OcrService",
@@ -145,10 +151,12 @@ __all__ = [
     "WindowResult",
     "WindowSource",
     "WorkerError",
+    "WorkerPool",
     "cache_directory",
     "check_detector",
     "check_embedding_model",
     "event_id",
+    "is_joint_model",
     "list_manifests",
     "load_manifest",
     "load_model",

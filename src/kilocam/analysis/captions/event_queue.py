@@ -56,8 +56,7 @@ class _NewEvent:
 
     def add(self, contribution: Contribution) -> None:
         self.label, self.still = contribution.label, contribution.still
-        if contribution.best.score > self.best.score:
-            self.best = contribution.best
+        self.best = max(self.best, contribution.best, key=lambda box: (box.quality, box.score))
         self.moved |= any(
             iou(self.first.box, each.box) < MOVED_OVERLAP for each in contribution.boxes
         )

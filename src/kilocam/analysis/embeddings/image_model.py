@@ -7,13 +7,19 @@ The manifest of the model describes the input and the number of dimensions
 import math
 import time
 from collections.abc import Callable
+from pathlib import Path
 
 import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis.embeddings.types import ImageEmbeddingTask, ObjectEmbeddingTask
 from kilocam.analysis.errors import FootageError, ModelError, format_error
-from kilocam.analysis.models.manifest import EMBEDDING_RUNTIME, Model, ModelManifest
+from kilocam.analysis.models.manifest import (
+    EMBEDDING_RUNTIME,
+    Model,
+    ModelManifest,
+    load_manifest,
+)
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import Picture, PictureSource, picture_at
@@ -24,6 +30,8 @@ from kilocam.media import DecodeError, decode_image
 MAX_DIMENSIONS = 2000
 MAX_UPLOADED_PIXELS = 25_000_000
 """Enough for the default pictures of phones."""
+SQUARE_SIDE = 1.15
+"""Of the longer side of an object's box, so that the square shows what the object carries."""
 _LAYOUTS = {"nhwc": (1, 2, 3), "nchw": (2, 3, 1)}
 """Indices of height, width and channels in the shape of the input."""
 
@@ -40,6 +48,15 @@ def check_embedding_model(manifest: ModelManifest) -> None:
     wrong = _manifest_fault(manifest)
     if wrong:
         raise ModelError(f"model {manifest.reference}: its manifest {wrong}")
+
+
+def is_joint_model(reference: str, directory: Path) -> bool:
+    """Whether an installed model embeds pictures and texts in one space."""
+    try:
+        vectors = load_manifest(reference, directory).vectors
+    except ModelError:
+        return False  # the service that uses it reports that
+    return vectors is not None and bool(vectors.text)
 
 
 def _manifest_fault(manifest: ModelManifest) -> str:
@@ -110,7 +127,10 @@ class ObjectEmbedder:
     def embed_region(self, decode: Callable[[], Picture], box: Box) -> EmbeddingOutcome:
         """Embed a box of a picture. Decoding counts as CPU time of the task."""
         begun = self._stopwatch_ns()
-        vector = self.vector(crop(decode(), box, self.width, self.height))
+        picture = decode()
+        if self._vectors.surroundings:
+            box = square_around(box, picture.width, picture.height)
+        vector = self.vector(crop(picture, box, self.width, self.height))
         cost_us = (self._stopwatch_ns() - begun) // 1000
         return EmbeddingOutcome(vector=tuple(vector.tolist()), model=self._model, cost_us=cost_us)
 
@@ -159,6 +179,16 @@ def normalise(given: Floats) -> Floats:
     length = np.linalg.norm(given.astype(np.float64))
     scaled: Floats = (given / length if length > 0 else given).astype(np.float32)
     return scaled
+
+
+def square_around(box: Box, width: int, height: int) -> Box:
+    """A square with a box and its surroundings, as far as a picture of width x height has room."""
+    x, y, w, h = box
+    side = SQUARE_SIDE * max(w * width, h * height)
+    wide, high = min(1.0, side / width), min(1.0, side / height)
+    left = min(max(x + (w - wide) / 2, 0.0), 1 - wide)
+    top = min(max(y + (h - high) / 2, 0.0), 1 - high)
+    return left, top, wide, high
 
 
 def crop(picture: Picture, box: Box, width: int, height: int) -> Pixels:

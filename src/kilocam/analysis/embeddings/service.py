@@ -10,7 +10,7 @@ import asyncio
 import logging
 from collections import Counter, OrderedDict
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import ClassVar, Protocol
 
 from kilocam.analysis.embeddings.types import ObjectEmbeddingTask
@@ -33,8 +33,10 @@ _log = logging.getLogger(__name__)
 MAX_WAITING = 1_000
 MAX_KNOWN_EVENTS = 50_000
 """Events whose embedding is remembered. Older events are treated as new."""
+MIN_QUALITY_GAIN = 1.5
+"""An event gets a new embedding when the quality of its best picture rises by this factor ..."""
 MIN_SCORE_GAIN = 0.1
-"""An event gets a new embedding when the detection score rises by this much."""
+"""... or, if that was not measured, when the detection score rises by this much."""
 
 
 class EmbeddingStorage(Protocol):
@@ -58,6 +60,8 @@ class EmbeddingOptions:
     """Share of one core."""
     min_core_share: float = 0.005
     """Share of one core while detection is overloaded."""
+    settle_us: int = 0
+    """A request waits so long for a better picture, which saves a dear model a second run."""
     read_us: int = 600_000
     """Length of footage to fetch, from the time of the picture."""
     read_timeout_s: float = 10.0
@@ -69,11 +73,18 @@ class EmbeddingRequest:
 
     window: Window
     contribution: Contribution
+    requested_us: int = 0
+    """When the event began to wait, on the monotonic clock."""
 
     @property
     def score(self) -> float:
         """Detection score of the best picture."""
         return self.contribution.best.score
+
+    @property
+    def rank(self) -> tuple[float, float]:
+        """Quality and score of the best picture."""
+        return self.contribution.best.quality, self.score
 
 
 class EmbeddingQueue:
@@ -83,8 +94,8 @@ class EmbeddingQueue:
         self._counts = counts
         self._most = most
         self._waiting: OrderedDict[str, EmbeddingRequest] = OrderedDict()
-        self._known = Cache[str, float](MAX_KNOWN_EVENTS)
-        """Detection score of the picture that was embedded, by event."""
+        self._known = Cache[str, tuple[float, float]](MAX_KNOWN_EVENTS)
+        """Rank of the picture that was embedded, by event."""
 
     def __len__(self) -> int:
         return len(self._waiting)
@@ -93,10 +104,12 @@ class EmbeddingQueue:
         """Add a request if the event has no embedding yet or the picture is much better."""
         event = request.contribution.event_id
         known, before = self._known.get(event), self._waiting.get(event)
-        if known is not None and request.score < known + MIN_SCORE_GAIN:
+        if known is not None and not _is_much_better(request.rank, known):
             return
-        if before is not None and request.score <= before.score:
-            return
+        if before is not None:
+            if request.rank <= before.rank:
+                return
+            request = replace(request, requested_us=before.requested_us)
         self._counts["wished"] += 1
         self._counts["replaced"] += before is not None
         self._waiting[event] = request  # keeps the place of the request it replaces
@@ -104,13 +117,25 @@ class EmbeddingQueue:
             self._waiting.popitem(last=False)
             self._counts["crowded_out"] += 1
 
+    @property
+    def oldest_us(self) -> int:
+        """When the oldest request began to wait; 0 without one."""
+        return next((each.requested_us for each in self._waiting.values()), 0)
+
     def take(self) -> EmbeddingRequest | None:
         """Remove and return the oldest request."""
         return self._waiting.popitem(last=False)[1] if self._waiting else None
 
     def mark_saved(self, request: EmbeddingRequest) -> None:
         """Remember that the embedding is stored."""
-        self._known.put(request.contribution.event_id, request.score)
+        self._known.put(request.contribution.event_id, request.rank)
+
+
+def _is_much_better(rank: tuple[float, float], known: tuple[float, float]) -> bool:
+    (quality, score), (known_quality, known_score) = rank, known
+    if quality:
+        return quality >= known_quality * MIN_QUALITY_GAIN
+    return not known_quality and score >= known_score + MIN_SCORE_GAIN
 
 
 @dataclass(slots=True)
@@ -146,8 +171,9 @@ class EmbeddingService(ThrottledService[EmbeddingRequest]):
 
     def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
         """Queue the objects of a stored window."""
-        for contribution in objects:
-            self._queue.add(EmbeddingRequest(window=window, contribution=contribution))
+        now_us = self.clock.monotonic_us()
+        for each in objects:
+            self._queue.add(EmbeddingRequest(window=window, contribution=each, requested_us=now_us))
         if self._queue:
             self._wake.set()
 
@@ -156,6 +182,9 @@ class EmbeddingService(ThrottledService[EmbeddingRequest]):
         return self.options.min_core_share if self._key_frames_only else self.options.core_share
 
     async def _next_request(self) -> EmbeddingRequest | None:
+        wait_us = self._queue.oldest_us + self.options.settle_us - self.clock.monotonic_us()
+        if self._queue and wait_us > 0:
+            await asyncio.sleep(wait_us / 1e6)
         return self._queue.take()
 
     async def _process(self, request: EmbeddingRequest) -> int | None:

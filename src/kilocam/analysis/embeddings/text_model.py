@@ -30,6 +30,7 @@ class TextEmbedder:
         vectors = model.manifest.vectors
         assert vectors is not None
         self._model = model.manifest.reference
+        self._lower_case = vectors.lower_case
         self._stopwatch_ns = stopwatch_ns
         if not vectors.text:
             raise ModelError(f"model {self._model}: it cannot embed texts; choose a joint model")
@@ -56,7 +57,7 @@ class TextEmbedder:
         return EmbeddingOutcome(vector=tuple(vector.tolist()), model=self._model, cost_us=cost_us)
 
     def _vector(self, text: str) -> Floats:
-        encoded = self._tokenizer.encode(text)
+        encoded = self._tokenizer.encode(text.lower() if self._lower_case else text)
         given = {"ids": np.array([encoded.ids]), "mask": np.array([encoded.attention_mask])}
         return self._network.run_inputs(_inputs(self._network, given))[0].reshape(-1)
 

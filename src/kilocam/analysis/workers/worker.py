@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 
 NICENESS = {
     "look": 5, "read": 15, "listen": 15, "compare": 15, "cut": 15, "embed": 15, "embed_text": 5,
-    "embed_picture": 5, "seek": 15,
+    "embed_picture": 5, "embed_asked": 10, "seek": 15, "strong_look": 15,
 }  # fmt: skip
 """Niceness added to that of the analysis process. Object detection comes before slower tasks."""
 ADDRESS_SPACE = 6 * 1024**3
@@ -177,6 +177,12 @@ def _load_compare(
     return DetectorComparer(detectors[0], detectors[1], PictureReader()).compare
 
 
+def _load_strong_look(models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.strong_look.engine import StrongLookEngine
+
+    return StrongLookEngine.load(models).look
+
+
 def _load_crop(_models: Path) -> Callable[[Any], object]:
     from kilocam.analysis.captions.crop import ObjectCropper
     from kilocam.analysis.picture_reader import PictureReader
@@ -210,7 +216,9 @@ _TASK_LOADERS: Mapping[str, TaskLoader] = {
     "listen": _load_audio,
     "compare": _load_compare,
     "cut": _load_crop,
+    "strong_look": _load_strong_look,
     "embed": _load_embed,
+    "embed_asked": _load_embed,
     "embed_picture": _load_embed_picture,
     "embed_text": _load_embed_text,
 }

@@ -4,6 +4,7 @@ import asyncio
 from collections import Counter
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from dataclasses import replace
 
 import pytest
 from tests.fakes import pieces as made
@@ -79,6 +80,16 @@ def test_event_is_embedded_again_after_a_much_higher_score() -> None:
         saving.queue.add(_request(0, score))
         scores += saving.take_all()
     assert scores == [0.5, 0.6, 0.9]
+
+
+def test_event_is_embedded_again_after_a_much_better_picture() -> None:
+    saving = QueueWithSavedRequests()
+    scores = []
+    for quality, score in ((0.1, 0.5), (0.14, 0.9), (0.16, 0.41), (0.2, 0.95), (0.0, 0.99)):
+        box = TimedBox(at_us=0, box=BOX, score=score, quality=quality)
+        saving.queue.add(replace(_request(0), contribution=replace(_seen(0), boxes=(box,))))
+        scores += saving.take_all()
+    assert scores == [0.5, 0.41]
 
 
 def test_waiting_request_is_replaced_by_a_better_picture() -> None:

@@ -42,7 +42,11 @@ def reshape_network(network: bytes, width: int, height: int) -> bytes:
     reshaped = helper.make_graph(
         nodes,
         graph.name,
-        [helper.make_tensor_value_info(picture.name, onnx.TensorProto.FLOAT, (1, 3, height, width))],
+        [
+            helper.make_tensor_value_info(
+                picture.name, onnx.TensorProto.FLOAT, (1, 3, height, width)
+            )
+        ],
         [helper.make_tensor_value_info(name, onnx.TensorProto.FLOAT, None) for name in heads],
         [each for each in graph.initializer if each.name in used],
     )
