@@ -26,6 +26,7 @@ from bench.harness.sample_windows import (
 from fastapi import FastAPI
 from pydantic import BaseModel
 from tests.fakes.image_files import no_picture
+from tests.fakes.picture_searches import PictureSearches
 
 from kilocam.accounts import UserDirectory
 from kilocam.accounts.sessions import SessionManager
@@ -42,7 +43,6 @@ from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.events import EventOperations
 from kilocam.api.operations.footage import FootageOperations
 from kilocam.api.operations.rules import RuleOperations
-from kilocam.api.operations.similarity import SimilarityOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, GapCause
@@ -53,7 +53,6 @@ from kilocam.events import (
     EnrichmentStore,
     EventQueries,
     RuleHitStore,
-    SimilarityIndex,
     WindowWriter,
 )
 from kilocam.events.ask import AskService
@@ -190,9 +189,7 @@ async def question_gateway(
             ).register(catalogue)
             FootageOperations(playback, cameras).register(catalogue)
             EventOperations(events, feed, cameras).register(catalogue)
-            similarity = SimilarityOperations(
-                SimilarityIndex(database), EventQueries(database), cameras, _nothing, no_picture
-            )
+            similarity = PictureSearches(database).operations(cameras, _nothing, no_picture)
             similarity.register(catalogue)
             backfills = BackfillRequestStore(database, share=0.5)
             AnalysisOperations(events, cameras, backfills).register(catalogue)
@@ -203,7 +200,7 @@ async def question_gateway(
             calls: list[tuple[str, str]] = []
             sources = AnswerSources(
                 fleet=fleet, statuses=_NoRecorders(), cameras=cameras, events=events,
-                search=events, similarity=similarity, backfills=backfills, hits=hits,
+                similarity=similarity, backfills=backfills, hits=hits,
                 playback=playback,
             )  # fmt: skip
             AskOperations(asking, sources, _noted(catalogue, calls), translator, limit).register(

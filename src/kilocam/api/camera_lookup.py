@@ -29,7 +29,7 @@ from kilocam.fleet import Fleet, FleetNotFound
 from kilocam.playback import ViewOptions
 
 _Result = TypeVar("_Result", Alert, SimilarEvent, SearchMatch)
-_Item = TypeVar("_Item", Event, SearchMatch)
+_Item = TypeVar("_Item", Event, SearchMatch, SimilarEvent)
 _TEXT = "text"
 _HIDE_DIGITS = {"plates", "vehicles"}
 """If these are blurred, all texts with a digit are hidden: any of them may be a plate."""
@@ -156,6 +156,16 @@ class CameraLookup:
             replace(each, event=events[each.event.id]) for each in found if each.event.id in events
         )
 
+    async def redact_picture_matches(
+        self, caller: Caller, found: Sequence[SimilarEvent]
+    ) -> tuple[SimilarEvent, ...]:
+        """The same for matches of a description, which would tell what a mask or a blur hides."""
+        found = await self.redact_results(caller, found)
+        cameras = {each.event.camera for each in found}
+        lookups = [self._views.hidden(caller, CameraKey(caller.tenant, each)) for each in cameras]
+        hidden = dict(zip(cameras, await asyncio.gather(*lookups), strict=True))
+        return tuple(e for e in found if not _hides_picture(hidden[e.event.camera], e.event))
+
     def partly_masked_cameras(self, caller: Caller) -> list[str]:
         """Cameras with masks that apply to the caller."""
         return self._views.partly_masked_cameras(caller)
@@ -196,6 +206,14 @@ def _redact_event(event: Event, hidden: Redactions) -> Event | None:
     if event.label == _TEXT and any(_hides(each, event) for each in hidden):
         return None
     return replace(event, description="", described_by="") if hidden else event
+
+
+def _hides_picture(hidden: Redactions, event: Event) -> bool:
+    """Whether the square around an object may show something hidden, in a picture of any shape."""
+    x, y, w, h = event.box
+    margin = max(w, h)
+    around = (x - margin, y - margin, w + 2 * margin, h + 2 * margin)
+    return any(isinstance(each, str) or overlaps(each, around) for each in hidden)
 
 
 def _hides(hidden: tuple[tuple[float, float], ...] | str, event: Event) -> bool:

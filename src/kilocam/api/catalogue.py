@@ -50,7 +50,7 @@ _AUDITED_VALUES = frozenset({
     "id", "name", "role", "grants", "enabled", "cameras", "groups", "keep", "clip", "link",
     "expires_in", "query", "question", "mode", "masked", "dry_run", "version", "classes",
     "camera", "group", "keep_events", "keep_key_frames", "before_event", "after_event", "network",
-    "preset",
+    "preset", "plates", "routes",
 })  # fmt: skip
 """Fields whose values the audit log shows. Others may be secret, so it only names them."""
 

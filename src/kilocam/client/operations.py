@@ -57,6 +57,7 @@ from kilocam.client.schemas import (
     PresenceMode,
     PresetList,
     PresetOut,
+    PrivacyOut,
     ProbeOut,
     PushKeyOut,
     ResultList,
@@ -64,6 +65,7 @@ from kilocam.client.schemas import (
     RetentionRuleList,
     RetentionRuleOut,
     ReviewedOut,
+    RouteOut,
     RuleList,
     RuleOut,
     SavedList,
@@ -430,6 +432,7 @@ class ClientOperations:
         facets: bool = ...,
         order: Literal["", "best", "time"] = ...,
         cursor: str | None = ...,
+        wait: float = ...,
     ) -> ResultList:
         """Search events with a question in plain English."""
 
@@ -608,6 +611,14 @@ class ClientOperations:
     def list_letters(self, *, name: str, limit: int = ...) -> LetterList:
         """List events that the receiver of an output refused, newest first."""
 
+    @operation("GET", "/v1/privacy")
+    def get_privacy(self) -> PrivacyOut:
+        """Get whether plates are read and people can be followed."""
+
+    @operation("PUT", "/v1/privacy")
+    def set_privacy(self, *, plates: bool | None = ..., routes: bool | None = ...) -> PrivacyOut:
+        """Switch number plates or routes on or off."""
+
     @operation("GET", "/v1/retention")
     def get_retention(self) -> RetentionOut:
         """Get how many days of footage fit, and warnings; works without the database."""
@@ -718,8 +729,21 @@ class ClientOperations:
         from_: str | None = ...,
         to: str | None = ...,
         limit: int = ...,
+        wait: float = ...,
     ) -> SimilarList:
         """List events whose objects look similar to the object of an event."""
+
+    @operation("GET", "/v1/events/{id}/route")
+    def get_route(
+        self,
+        *,
+        id: str,
+        camera: str = ...,
+        from_: str | None = ...,
+        to: str | None = ...,
+        wait: float = ...,
+    ) -> RouteOut:
+        """List the likely sightings of an event's person or vehicle, in order of time."""
 
     @operation("POST", "/v1/search/picture")
     def search_by_picture(

@@ -470,6 +470,7 @@ EventOut = TypedDict(
         "camera": str,
         "class": str,
         "colours": list[str],
+        "plate": NotRequired[str],
         "title": str,
         "score": float,
         "start": str,
@@ -568,6 +569,7 @@ OneEventOut = TypedDict(
         "camera": str,
         "class": str,
         "colours": list[str],
+        "plate": NotRequired[str],
         "title": str,
         "score": float,
         "start": str,
@@ -602,6 +604,7 @@ class ResultOut(TypedDict):
     snapshot_url: str
     clip_url: str
     source: NotRequired[str]
+    by_picture: NotRequired[bool]
 
 
 class IncidentOut(TypedDict):
@@ -629,6 +632,18 @@ class FacetsOut(TypedDict):
     hours: list[FacetOut]
 
 
+PicturesOut = TypedDict(
+    "PicturesOut",
+    {
+        "unchecked": int,
+        "whole": bool,
+        "without_picture": int,
+        "model": str,
+        "from": str,
+        "closest": list[ResultOut],
+        "problem": str,
+    },
+)
 ResultList = TypedDict(
     "ResultList",
     {
@@ -641,6 +656,7 @@ ResultList = TypedDict(
         "to": str | None,
         "incidents": list[IncidentOut],
         "facets": NotRequired[FacetsOut | None],
+        "pictures": NotRequired[PicturesOut | None],
     },
 )
 
@@ -865,6 +881,11 @@ class LetterList(TypedDict):
     next_cursor: NotRequired[None]
 
 
+class PrivacyOut(TypedDict):
+    plates: bool
+    routes: bool
+
+
 class MachineForecastOut(TypedDict):
     used_bytes: int
     capacity_bytes: int
@@ -1039,6 +1060,7 @@ SimilarOut = TypedDict(
         "camera": str,
         "class": str,
         "colours": list[str],
+        "plate": NotRequired[str],
         "title": str,
         "score": float,
         "start": str,
@@ -1058,9 +1080,54 @@ SimilarOut = TypedDict(
 )
 
 
+class ProgressOut(TypedDict):
+    unchecked: int
+    whole: bool
+    without_picture: int
+
+
 class SimilarList(TypedDict):
     items: list[SimilarOut]
     next_cursor: NotRequired[None]
+    progress: NotRequired[ProgressOut | None]
+
+
+SightingOut = TypedDict(
+    "SightingOut",
+    {
+        "id": str,
+        "camera": str,
+        "class": str,
+        "colours": list[str],
+        "plate": NotRequired[str],
+        "title": str,
+        "score": float,
+        "start": str,
+        "end": str,
+        "box": list[float],
+        "zones": list[str],
+        "text": list[str],
+        "description": str,
+        "described_by": str,
+        "still": bool,
+        "source": NotRequired[str],
+        "best": str,
+        "snapshot_url": str,
+        "clip_url": str,
+        "reason": Literal["start", "plate", "appearance"],
+        "likeness": float | None,
+    },
+)
+RouteOut = TypedDict(
+    "RouteOut",
+    {
+        "items": list[SightingOut],
+        "next_cursor": NotRequired[None],
+        "from": str,
+        "to": str,
+        "progress": ProgressOut,
+    },
+)
 
 
 class FetchOut(TypedDict):

@@ -428,22 +428,15 @@ select exists (select from pg_attribute
 delete from likeness where tenant = $1 and event = any($2::text[]::uuid[])
   and ($3::text is null or model = $3) and start >= coalesce($4, '-infinity'::timestamptz);
 
--- name: likeness
--- The newest embedding of an event that began since a time.
-select model, vector::text as vector from likeness
-where tenant = $1 and event = $2::text::uuid and start >= coalesce($3, '-infinity'::timestamptz)
-order by at desc, model limit 1;
-
 -- name: similar
 -- Events with the most similar embeddings of the same model. `halfvec(0)` is a placeholder for the
 -- vector length, which an index fixes. Days with an index for this tenant and model
 -- (`partition_maintenance.py`) use it; on others all vectors are compared.
 select event::text as id, min(start) as start_us, min(distance) as distance from (
   select event, start, vector::halfvec(0) <=> $2::text::halfvec(0) as distance from likeness
-  where tenant = $1 and model = $3 and ($4::text is null or event <> $4::text::uuid)
-    and ($5::text[] is null or label = any($5)) and start >= $6 and start < $7
-    and ($8::text[] is null or camera = any($8))
-  order by vector::halfvec(0) <=> $2::text::halfvec(0) limit $9
+  where tenant = $1 and model = $3 and ($4::text[] is null or label = any($4))
+    and start >= $5 and start < $6 and ($7::text[] is null or camera = any($7))
+  order by vector::halfvec(0) <=> $2::text::halfvec(0) limit $8
 ) near group by event order by distance, event;
 
 -- name: put_likenesses

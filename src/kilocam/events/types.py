@@ -19,8 +19,6 @@ from kilocam.events.phrases import Phrase
 Item = TypeVar("Item")
 AccessFilter = Callable[[Sequence[Item]], Awaitable[Sequence[Item]]]
 """Returns the items that a caller may see, with hidden parts removed."""
-EncodeText = Callable[[str], Awaitable[EmbeddingOutcome | None]]
-"""Returns the embedding of a text, or None if no encoder is available now."""
 EncodeImage = Callable[[bytes, Box], Awaitable[EmbeddingOutcome]]
 """Returns the embedding of a part of an uploaded image file. Raises `InvalidEventRequest` if the
 file is no image, `EventsUnavailable` if no encoder is available now."""
@@ -149,6 +147,37 @@ class SimilarEvent:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class EmbeddingProgress:
+    """The events that a search could not compare, because they have no embedding."""
+
+    unchecked: int = 0
+    """They get one while the search is repeated."""
+    is_whole: bool = True
+    """Whether all were counted; otherwise there are more."""
+    without_picture: int = 0
+    """Further events, whose footage cannot be read."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PictureMatches:
+    """What a model that embeds pictures and texts says about a description."""
+
+    model: str
+    from_us: int
+    """No earlier events were compared."""
+    judges: bool
+    """The model tells good matches from bad ones. Otherwise the nearest all count as good."""
+    good: tuple[SimilarEvent, ...] = ()
+    closest: tuple[SimilarEvent, ...] = ()
+    """The best of the bad matches."""
+    progress: EmbeddingProgress = field(default_factory=EmbeddingProgress)
+    problem: str = ""
+    """Why pictures are not compared; empty if they are."""
+    decides: bool = False
+    """No text contains the words, so objects are results only if they are good matches."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class SearchResult:
     """The result of a search, best match first."""
 
@@ -162,6 +191,8 @@ class SearchResult:
     other."""
     names_time: bool = False
     """The question contains a time."""
+    pictures: PictureMatches | None = None
+    """None: the question describes nothing, or there is no model for descriptions."""
 
     @property
     def matched_words(self) -> frozenset[str]:

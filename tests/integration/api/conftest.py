@@ -16,6 +16,7 @@ from bench.harness.postgres import SECRETS
 from fastapi import FastAPI
 from prometheus_client import CollectorRegistry
 from tests.fakes.image_files import no_picture
+from tests.fakes.picture_searches import PictureSearches
 
 from kilocam.accounts import UserDirectory
 from kilocam.accounts.revocations import Revocations
@@ -27,14 +28,12 @@ from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.footage import FootageOperations
 from kilocam.api.operations.models import ModelOperations
 from kilocam.api.operations.sign_in_links import SignInLinkOperations
-from kilocam.api.operations.similarity import SimilarityOperations
 from kilocam.api.operations.tokens import TokenOperations
 from kilocam.core import CameraKey, CameraSession, GapCause, Piece
 from kilocam.core.metrics import Metrics
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.database import Shard, TenantDatabase
-from kilocam.events import EventQueries, SimilarityIndex
 from kilocam.fleet import Fleet, FleetUnavailable, Keyring, KeyUse, Principal, Role
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.playback import MediaUrlKeys, Playback
@@ -171,9 +170,7 @@ async def open_gateway(
         SignInLinkOperations(sessions).register(catalogue)
         FootageOperations(playback, cameras).register(catalogue)
         TokenOperations(fleet, sessions).register(catalogue)
-        SimilarityOperations(
-            SimilarityIndex(database), EventQueries(database), cameras, _nothing, no_picture
-        ).register(catalogue)
+        PictureSearches(database).operations(cameras, _nothing, no_picture).register(catalogue)
 
         async def told() -> str | None:
             file = folder / "models.json"

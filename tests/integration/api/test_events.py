@@ -26,6 +26,7 @@ from bench.harness.sample_windows import (
     window_at,
 )
 from fastapi import FastAPI
+from tests.fakes.picture_searches import FakeEmbedder, PictureSearches
 from tests.fakes.sql_injection import run_as_admin
 from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
@@ -38,11 +39,11 @@ from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.operations.analysis_stats import AnalysisOperations
 from kilocam.api.operations.events import EVENT_PROBLEMS, EventOperations
+from kilocam.api.operations.privacy import PrivacyOperations
 from kilocam.api.operations.saved_searches import SavedSearchOperations
 from kilocam.api.operations.similarity import (
     MAX_UPLOADS,
     MAX_UPLOADS_PER_TENANT,
-    SimilarityOperations,
 )
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
@@ -53,7 +54,6 @@ from kilocam.events import (
     BackfillRequestStore,
     ChangeFeed,
     EventQueries,
-    HybridSearch,
     InvalidEventRequest,
     SavedSearchStore,
     SimilarityIndex,
@@ -77,6 +77,7 @@ class GatewayFixture:
     installation: Installation
     feed: ChangeFeed
     eye: "FakeImageModel"
+    model: FakeEmbedder
 
     def headers(self, tenant: str = "default", role: Role = Role.VIEWER) -> dict[str, str]:
         who = Principal(tenant=tenant, role=role, subject="user/test")
@@ -106,11 +107,6 @@ class OneRecordedCamera:
 class Encoded:
     model: str = "eye@1"
     vector: tuple[float, ...] = (1.0, 0.0)
-
-
-async def _encode(text: str) -> Encoded | None:
-    """An embedding model that knows only umbrellas."""
-    return Encoded() if "umbrella" in text else None
 
 
 @dataclass
@@ -154,12 +150,12 @@ async def open_gateway(postgres: PostgresServer, folder: Path) -> AsyncIterator[
             translator = ProblemTranslator({**PROBLEMS, **EVENT_PROBLEMS})
             install_error_handlers(app, translator)
             likeness = SimilarityIndex(database)
-            meaning = HybridSearch(insight, likeness, _encode)
-            EventOperations(insight, feed, cameras, meaning).register(catalogue)
+            model = FakeEmbedder(description="eye@1", words={"umbrella": (1.0, 0.0)})
+            pictures = PictureSearches(database, model)
+            EventOperations(insight, feed, cameras, pictures.hybrid).register(catalogue)
             eye = FakeImageModel()
-            SimilarityOperations(
-                likeness, EventQueries(database), cameras, _likeness_problem, eye.encode
-            ).register(catalogue)
+            pictures.operations(cameras, _likeness_problem, eye.encode).register(catalogue)
+            PrivacyOperations(fleet).register(catalogue)
             AnalysisOperations(insight, cameras, BackfillRequestStore(database, 1.0)).register(
                 catalogue
             )
@@ -168,9 +164,11 @@ async def open_gateway(postgres: PostgresServer, folder: Path) -> AsyncIterator[
             mount_operations(app, catalogue, identity)
             EventStreamRoutes(feed, cameras, identity, translator).mount(app)
             AlertStreamRoute(searches, cameras, feed, identity).mount(app)
-            async with served(app) as url:
+            async with served(app) as url, pictures.missing.serving():
                 windows = WindowWriter(database, VERSION)
-                yield GatewayFixture(url, sessions, windows, likeness, installation, feed, eye)
+                yield GatewayFixture(
+                    url, sessions, windows, likeness, installation, feed, eye, model
+                )
 
 
 @pytest_asyncio.fixture
@@ -228,6 +226,7 @@ async def test_events_have_the_documented_shape(gateway: GatewayFixture) -> None
         "camera": "gate",
         "class": "person",
         "colours": ["red"],
+        "plate": "",
         "title": "person in red at gate",
         "score": 0.9,
         "start": format_time(T0),
@@ -307,7 +306,7 @@ async def test_search_results_link_to_footage(gateway: GatewayFixture) -> None:
         )
     assert set(found) == {
         "score", "kind", "camera", "start", "end", "title", "text", "description",
-        "described_by", "box", "event_id", "source", "snapshot_url", "clip_url",
+        "described_by", "box", "event_id", "source", "snapshot_url", "clip_url", "by_picture",
     }  # fmt: skip
     assert answer.json()["unmatched"] == ["wooden"]
     assert found["box"] == [0.1, 0.2, 0.25, 0.5]
@@ -416,7 +415,7 @@ async def test_search_does_not_reveal_masked_texts(
         async with gateway.client() as client:
             answers = [await client.get("/v1/events", params=listed)]
             for query in ("ab12 nike", "ab12"):
-                asked = {"query": query, "limit": 1, "facets": True}
+                asked = {"query": query, "limit": 1, "facets": True, "to": format_time(T0 + 99 * S)}
                 answers.append(await client.post("/v1/search", json=asked))
         return [answer.json() for answer in answers]
 
@@ -751,6 +750,79 @@ async def test_search_finds_events_by_embeddings(gateway: GatewayFixture) -> Non
         assert await found("person with an umbrella", **{"from": later}) == [(second, "event")]
         assert await found("umbrella by boat") == []
         assert len(await found("person")) == 3  # asks for no look
+
+
+async def test_description_has_good_matches_or_says_that_there_is_none(
+    gateway: GatewayFixture,
+) -> None:
+    model = gateway.model
+    model.scale, model.neutral, model.words["ladder"] = 10.0, (0.6, 0.8), (-1.0, 0.0)
+    plain = await _shown(gateway, 0, (0.6, 0.8))
+    umbrella = await _shown(gateway, 1, (1.0, 0.0))
+    late, gone = (make_contribution(n, n) for n in (2, 3))
+    await gateway.windows.write_all([make_result(2, late), make_result(3, gone)])
+    model.pictures[late.event_id] = (0.99, 0.14)
+    async with gateway.client() as client:
+
+        async def search(query: str, **more: object) -> dict[str, Any]:
+            return (await client.post("/v1/search", json={"query": query} | more)).json()
+
+        first = await search("Show me a man with an umbrella at gate this week", wait=0)
+        assert "a man with an umbrella" in model.texts
+        assert (first["pictures"]["unchecked"], first["unmatched"]) == (2, [])
+        assert "2 events are not checked yet" in first["note"]
+        await search("man with an umbrella", wait=30)
+        found = await search("man with an umbrella", facets=True)
+        newest = await search("man with an umbrella", order="time")
+        nothing = await search("woman with a ladder")
+    assert [(e["event_id"], e["by_picture"]) for e in found["items"]] == [
+        (umbrella, True), (late.event_id, True)
+    ]  # fmt: skip
+    assert (found["pictures"]["unchecked"], found["pictures"]["without_picture"]) == (0, 1)
+    assert (found["facets"]["events"], found["pictures"]["closest"]) == (2, [])
+    assert [each["event_id"] for each in newest["items"]] == [late.event_id, umbrella]
+    assert model.embedded == [gone.event_id, late.event_id]  # the newest first, and each once
+    assert (nothing["items"], nothing["note"][:14]) == ([], "No good match.")
+    assert nothing["pictures"]["closest"][0]["event_id"] == plain
+
+
+@pytest.mark.parametrize(
+    ("rule", "is_found"), [(HIDES_LEFT, False), (HIDES_PLATES, False), (None, True)]
+)
+async def test_description_does_not_reveal_what_a_mask_hides(
+    gateway: GatewayFixture, rule: dict[str, Any] | None, is_found: bool
+) -> None:
+    gateway.model.scale, gateway.model.neutral = 10.0, (0.6, 0.8)
+    yard = CameraKey("default", "yard")
+    person = make_contribution(0, 0, key=yard)
+    gateway.model.pictures[person.event_id] = (1.0, 0.0)
+    await gateway.windows.write(make_result(0, person, key=yard))
+    async with gateway.client() as client, gateway.installation.database() as database:
+        if rule:
+            await CameraRuleStore(database).put("default", "yard", "private", rule, actor="test")
+        body, operator = {"query": "umbrella", "wait": 30}, gateway.headers(role=Role.OPERATOR)
+        assert (await client.post("/v1/search", json=body, headers=operator)).json()["items"]
+        answer = (await client.post("/v1/search", json=body)).json()
+    assert (bool(answer["items"]), answer["pictures"]["closest"]) == (is_found, [])
+
+
+async def test_route_has_likely_sightings_until_it_is_switched_off(gateway: GatewayFixture) -> None:
+    looks = ((0.99, 0.14), (0.0, 1.0), (1.0, 0.0), (0.96, 0.28))
+    before, _, start, after = [await _shown(gateway, n, vector) for n, vector in enumerate(looks)]
+    paths = [f"/v1/events/{start}/{name}" for name in ("route", "similar")]
+    admin, off = gateway.headers(role=Role.ADMIN), {"routes": False}
+    async with gateway.client() as client:
+        route = (await client.get(paths[0])).json()
+        assert (await client.put("/v1/privacy", json=off)).status_code == 403
+        changed = (await client.put("/v1/privacy", json=off, headers=admin)).json()
+        refused = [await client.get(path, headers=admin) for path in paths]
+        jpeg = {"Content-Type": "image/jpeg"}
+        refused.append(await client.post("/v1/search/picture", content=b"x", headers=jpeg))
+    assert [(each["id"], each["reason"]) for each in route["items"]] == [
+        (before, "appearance"), (start, "start"), (after, "appearance")
+    ]  # fmt: skip
+    assert changed == {"plates": True, "routes": False}
+    assert [(e.status_code, "switched off" in e.text) for e in refused] == [(403, True)] * 3
 
 
 async def test_similar_events_have_a_similarity(gateway: GatewayFixture) -> None:

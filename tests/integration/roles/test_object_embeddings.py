@@ -9,6 +9,7 @@ import pytest
 import pytest_asyncio
 from bench.harness.postgres import Installation, PostgresServer
 from tests.fakes.encoded_footage import RATE, T0, Recording, encode, pictures_of, record
+from tests.fakes.picture_searches import PictureSearches
 
 from kilocam.analysis import (
     EMBEDDING_MODEL,
@@ -18,6 +19,7 @@ from kilocam.analysis import (
     WindowResult,
     cache_directory,
     event_id,
+    models_directory,
 )
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import StoredPieces, picture_at
@@ -29,7 +31,7 @@ from kilocam.events import DisabledClassLog, EventFilter, SimilarityIndex, creat
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.roles.analyst.enrichments import Enrichments, enrichment_services
 from kilocam.roles.analyst.main import LiveResultStorage
-from kilocam.roles.api.image_embedding import image_encoder
+from kilocam.roles.api.embedding_workers import embedding_workers
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000
@@ -118,9 +120,10 @@ async def test_same_person_is_found_by_similarity(
 ) -> None:
     key = street.key
     for who in PEOPLE:
-        [first, *_] = await seen_twice.find_similar(
-            key.tenant, _event(key, 40, who), from_us=T0 + 5 * S, to_us=T0 + 6 * S
-        )
+        searches = PictureSearches(seen_twice._database)
+        event = await searches.events.event(key.tenant, _event(key, 40, who))
+        later = EventFilter(from_us=T0 + 5 * S, to_us=T0 + 6 * S)
+        first = (await searches.same_objects.find(key.tenant, event, later)).found[0]
         assert first.event.id == _event(key, 50, who)
         assert first.likeness > 0.5
 
@@ -132,9 +135,12 @@ async def test_person_in_an_uploaded_picture_is_found(
     shown = picture_at(PictureReader(), street.between(at_us, at_us + S), at_us, "the picture")
     assert isinstance(shown, StoredPicture)
     wanted = EventFilter(from_us=T0, to_us=T0 + 10 * S)
-    async with image_encoder(EMBEDDING_MODEL) as encode:
+    footage = RecordedFootage(street)
+    async with embedding_workers(
+        models_directory(), EMBEDDING_MODEL, footage, SystemClock()
+    ) as workers:
         for seen in _result(street.key, 40).objects:
-            encoded = await encode(shown.decoded.jpeg(), seen.best.box)
+            encoded = await workers.encode_picture(shown.decoded.jpeg(), seen.best.box)
             first, *others = await seen_twice.find_by_image_embedding(
                 street.key.tenant, encoded, wanted
             )

@@ -31,7 +31,6 @@ from kilocam.events import (
     EventFilter,
     EventQueries,
     HitCount,
-    HybridSearch,
     QueryContext,
     RuleHit,
     RuleHitStore,
@@ -67,7 +66,6 @@ class AnswerSources:
     statuses: CameraStatusSource
     cameras: CameraLookup
     events: EventQueries
-    search: EventQueries | HybridSearch
     similarity: SimilarityOperations
     backfills: BackfillRequestStore
     hits: RuleHitStore
@@ -196,7 +194,7 @@ class PermittedData:
         """Events whose objects look similar, the most similar first."""
         with self._read("list_similar_events", {"id": id_, "limit": limit}) as summary:
             wanted = SimilarTo(id=UUID(id_), limit=limit)
-            found = await self._sources.similarity.find_similar(self._caller, wanted)
+            found = (await self._sources.similarity.find_similar(self._caller, wanted)).found
             summary.count(found)
         return found
 
@@ -208,7 +206,7 @@ class PermittedData:
         }  # fmt: skip
         with self._read("search", given) as summary:
             check_time_order(wanted.from_us, wanted.to_us)
-            answer = await self._sources.search.search(
+            answer = await self._sources.events.search(
                 self._tenant, query, self._narrow(wanted), limit=limit,
                 access_filter=access_filter(self._caller, self._sources.cameras.redact_results),
                 context=QueryContext(permitted=self._caller.principal.cameras),

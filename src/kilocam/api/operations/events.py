@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from datetime import UTC
 from typing import Annotated, Literal
 from uuid import UUID
 
@@ -11,6 +12,13 @@ from kilocam.api.camera_lookup import CameraLookup, access_filter
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.input_checks import REPEATABLE, check_time_order
 from kilocam.api.operations.footage import Moment
+from kilocam.api.operations.picture_matches import (
+    DEFAULT_WAIT_S,
+    ProgressOut,
+    Wait,
+    describe_picture_matches,
+    progress_out,
+)
 from kilocam.api.operations.typed_times import TypedTimes, ZoneOf
 from kilocam.api.problems import Problem
 from kilocam.core import KilocamError, format_time
@@ -20,6 +28,7 @@ from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events import (
     CYCLIST,
     TEXT_AND_AUDIO_CLASSES,
+    AccessFilter,
     ChangeCursor,
     ChangeFeed,
     Event,
@@ -31,6 +40,7 @@ from kilocam.events import (
     HybridSearch,
     Incident,
     InvalidEventRequest,
+    QueryContext,
     SearchMatch,
     SearchResult,
     explain_unknown_class,
@@ -49,6 +59,7 @@ from kilocam.events.public_event import (
     event_title,
     snapshot_url,
 )
+from kilocam.events.search.facets import facets_of_events
 from kilocam.fleet import Role
 
 EVENT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
@@ -158,7 +169,8 @@ class Search(TypedTimes):
             max_length=500,
             description="Classes, colours, cameras and a time, such as 'red car at gate yesterday "
             "evening'. In quotation marks: exact words of text in pictures or of "
-            "speech.",
+            "speech. With the model siglip2-base also a description in any language, such as "
+            "'woman with a stroller'.",
         ),
     ]
     start: Annotated[Moment | None, Field(alias="from", description="First moment (RFC 3339).")] = (
@@ -180,6 +192,7 @@ class Search(TypedTimes):
         ),
     ] = ""
     cursor: Annotated[str | None, Field(description="`more` of the page before.")] = None
+    wait: Wait = DEFAULT_WAIT_S
 
 
 class ResultOut(ApiModel):
@@ -199,6 +212,21 @@ class ResultOut(ApiModel):
     snapshot_url: str
     clip_url: str
     source: Annotated[str, Field(description="As in the event.")] = "analysis"
+    by_picture: Annotated[
+        bool, Field(description="A model found that its picture fits the query. Check it.")
+    ] = False
+
+
+class PicturesOut(ProgressOut):
+    """How the query was compared with the pictures of events."""
+
+    model: str
+    start: Annotated[str, Field(alias="from", description="No earlier events were compared.")]
+    closest: Annotated[
+        list[ResultOut],
+        Field(description="Only if there is no good match: the best of the bad ones."),
+    ]
+    problem: Annotated[str, Field(description="Why pictures are not compared; empty if they are.")]
 
 
 class IncidentOut(ApiModel):
@@ -259,6 +287,10 @@ class ResultList(ApiModel):
     end: Annotated[str | None, Field(alias="to")]
     incidents: Annotated[list[IncidentOut], Field(description="The same results, grouped.")]
     facets: FacetsOut | None = None
+    pictures: Annotated[
+        PicturesOut | None,
+        Field(description="Null: the query describes nothing, or no model for it is installed."),
+    ] = None
 
 
 class EventOperations:
@@ -275,7 +307,7 @@ class EventOperations:
         """`hybrid_search` also searches by embeddings; `zone_of` gives a tenant's time zone."""
         self._zone_of = zone_of
         self._events = events
-        self._search = hybrid_search or events
+        self._hybrid = hybrid_search
         self._feed = feed
         self._cameras = cameras
 
@@ -355,21 +387,20 @@ class EventOperations:
         zone = given.zone(caller.tenant, self._zone_of)
         context = await self._cameras.query_context(caller, zone)
         names = {each.id: each.name for each in context.cameras}
-        answer = await self._search.search(
-            caller.tenant, given.query, wanted, limit=given.limit, context=context,
-            access_filter=access_filter(caller, self._cameras.redact_results),
-        )  # fmt: skip
+        answer = await self._find(caller, given, wanted, context)
+        by_pictures = answer.pictures is not None and answer.pictures.decides
         facets = None
-        if given.facets:
+        if given.facets and by_pictures:
+            events = [each.event for each in answer.found]
+            facets = facets_of_events(events, zone or UTC, whole=len(events) < given.limit)
+        elif given.facets:
             masked_cameras = self._cameras.partly_masked_cameras(caller)
             facets = await self._events.facets(caller.tenant, answer, masked_cameras, zone)
         effective = answer.wanted or wanted
         found, more = answer.found, None
-        if (
-            given.cursor
-            or given.order == "time"
-            or (not given.order and self._sorts_by_time(answer))
-        ):
+        if by_pictures:
+            found = _in_time_order(answer) if given.order == "time" else found
+        elif given.cursor or given.order == "time" or (not given.order and _sorts_by_time(answer)):
             page = await self._events.matches_in_time_order(
                 caller.tenant, answer, cursor=given.cursor, limit=given.limit,
                 access_filter=access_filter(caller, self._cameras.redact_events),
@@ -379,21 +410,47 @@ class EventOperations:
                 SearchMatch(event=each, score=round(each.score, 4), matched=answer.matched_words)
                 for each in page.items
             )
+        good = {each.event.id for each in answer.pictures.good} if answer.pictures else set()
         return ResultList(
-            items=[_result(each.event, each.score, names) for each in found],
+            pictures=_pictures(answer, names),
+            items=[_result(e.event, e.score, names, by_picture=e.event.id in good) for e in found],
             more=more,
-            unmatched=list(answer.unmatched_words),
-            note=describe_search_limits(answer),
+            unmatched=[] if by_pictures and good else list(answer.unmatched_words),
+            note=describe_picture_matches(answer) or describe_search_limits(answer),
             start=_time(effective.from_us),
             end=_time(effective.to_us),
             incidents=[_incident(each, names) for each in group_incidents(found)],
             facets=_facets(facets) if facets else None,
         )
 
-    def _sorts_by_time(self, answer: SearchResult) -> bool:
-        """Whether the query names a time, and no word that only embeddings can match."""
-        needs_embeddings = self._search is not self._events and bool(answer.unmatched_words)
-        return answer.names_time and not needs_embeddings
+    async def _find(
+        self, caller: Caller, given: Search, wanted: EventFilter, context: QueryContext
+    ) -> SearchResult:
+        visible: AccessFilter[SearchMatch] | None = access_filter(
+            caller, self._cameras.redact_results
+        )
+        if self._hybrid is None:
+            return await self._events.search(
+                caller.tenant, given.query, wanted, limit=given.limit, context=context,
+                access_filter=visible,
+            )  # fmt: skip
+        return await self._hybrid.search(
+            caller.tenant, given.query, wanted, limit=given.limit, context=context,
+            access_filter=visible, wait_s=given.wait,
+            picture_filter=access_filter(caller, self._cameras.redact_picture_matches),
+        )  # fmt: skip
+
+
+def _sorts_by_time(answer: SearchResult) -> bool:
+    """Whether the query names a time, and pictures say no more about it than texts."""
+    has_pictures = answer.pictures is not None and bool(answer.pictures.good)
+    return answer.names_time and not (has_pictures and (answer.unmatched_words or not answer.words))
+
+
+def _in_time_order(answer: SearchResult) -> tuple[SearchMatch, ...]:
+    """The results from the start of the query's time on, else the newest first."""
+    found = sorted(answer.found, key=lambda each: each.event.start_us)
+    return tuple(found if answer.names_time else reversed(found))
 
 
 async def permitted_cameras(
@@ -445,8 +502,24 @@ def split_names(text: str) -> tuple[str, ...]:
     return found
 
 
-def _result(event: Event, score: float, names: Mapping[str, str]) -> ResultOut:
+def _pictures(answer: SearchResult, names: Mapping[str, str]) -> PicturesOut | None:
+    if (pictures := answer.pictures) is None:
+        return None
+    closest = pictures.closest if pictures.decides and not answer.found else ()
+    return PicturesOut(
+        **progress_out(pictures.progress).model_dump(),
+        model=pictures.model,
+        start=format_time(pictures.from_us),
+        closest=[_result(each.event, 0.0, names) for each in closest],
+        problem=pictures.problem,
+    )
+
+
+def _result(
+    event: Event, score: float, names: Mapping[str, str], *, by_picture: bool = False
+) -> ResultOut:
     return ResultOut(
+        by_picture=by_picture,
         score=score,
         kind=event.label if event.text and event.label in TEXT_AND_AUDIO_CLASSES else "event",
         camera=event.camera,

@@ -1,4 +1,4 @@
-"""Similarity search: events whose objects look like that of an event, or like a picture."""
+"""Similarity search: events that look like an event or like a picture, and routes."""
 
 import asyncio
 from collections import Counter
@@ -21,18 +21,27 @@ from kilocam.api.operations.events import (
     split_names,
 )
 from kilocam.api.operations.footage import Moment, parse_picture_part
+from kilocam.api.operations.picture_matches import DEFAULT_WAIT_S, ProgressOut, Wait, progress_out
 from kilocam.api.problems import Problem
+from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
+from kilocam.core.units import HOUR_US
 from kilocam.events import (
     EncodeImage,
+    Event,
+    EventFilter,
     EventQueries,
     EventsUnavailable,
     NoEmbedding,
     SimilarEvent,
     SimilarityIndex,
 )
+from kilocam.events.embeddings.routes import Reason, Sighting, choose_sightings
+from kilocam.events.embeddings.same_object import SameObjects, SameObjectSearch
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import Role
+from kilocam.fleet.documents import DocumentStore
+from kilocam.fleet.privacy import load_privacy_switches
 
 MAX_UPLOAD_BYTES = 8 << 20
 MAX_UPLOADS = 16
@@ -41,6 +50,9 @@ MAX_UPLOADS_PER_TENANT = 4
 """Largest number for one tenant, so that it does not block the others."""
 MAX_UPLOAD_S = 30.0
 """Longest time for receiving a picture."""
+ROUTE_RANGE_US = 2 * HOUR_US
+"""A route covers this time before and after an event, unless the request names a time."""
+MAX_SIGHTINGS = 100
 _WHOLE = (0.0, 0.0, 1.0, 1.0)
 
 
@@ -60,6 +72,23 @@ class SimilarTo(ApiModel):
         Field(alias="to", description="Last moment (RFC 3339). Default: a week after the event."),
     ] = None
     limit: Limit = 20
+    wait: Wait = DEFAULT_WAIT_S
+
+
+class RouteOf(ApiModel):
+    """An event, and where to look for its person or vehicle."""
+
+    id: UUID
+    camera: Annotated[str, REPEATABLE, Field(description="Separate several with commas.")] = ""
+    start: Annotated[
+        Moment | None,
+        Field(alias="from", description="First moment (RFC 3339). Default: 2 hours before it."),
+    ] = None
+    end: Annotated[
+        Moment | None,
+        Field(alias="to", description="Last moment (RFC 3339). Default: 2 hours after it."),
+    ] = None
+    wait: Wait = DEFAULT_WAIT_S
 
 
 class LikePicture(Restricted):
@@ -96,27 +125,55 @@ class SimilarList(ApiModel):
 
     items: list[SimilarOut]
     next_cursor: None = None
+    progress: ProgressOut | None = None
+
+
+class SightingOut(EventOut):
+    """An event that probably shows the same person or vehicle."""
+
+    reason: Annotated[
+        Reason,
+        Field(description="`start`: the event itself. `appearance`: it looks alike; check it."),
+    ]
+    likeness: Annotated[float | None, Field(description="As for similar events.")]
+
+
+class RouteOut(ApiModel):
+    """Likely sightings in order of time."""
+
+    items: list[SightingOut]
+    next_cursor: None = None
+    start: Annotated[str, Field(alias="from")]
+    end: Annotated[str, Field(alias="to")]
+    progress: ProgressOut
 
 
 class SimilarityOperations:
     """The operations for similarity search.
 
     Args:
-        index: finds similar events.
+        index: finds events that look like a picture.
+        same_objects: finds events that look like an event.
         events: has the event to compare with.
         cameras: the existing cameras.
         problem: why there is no similarity search now; empty if there is.
         encode: makes the embedding of a picture.
+        documents: have the tenants' privacy switches.
     """
 
     def __init__(
         self,
+        *,
         index: SimilarityIndex,
+        same_objects: SameObjectSearch,
         events: EventQueries,
         cameras: CameraLookup,
         problem: Callable[[], Awaitable[str]],
         encode: EncodeImage,
+        documents: DocumentStore,
     ) -> None:
+        self._same_objects = same_objects
+        self._documents = documents
         self._index = index
         self._events = events
         self._cameras = cameras
@@ -134,6 +191,12 @@ class SimilarityOperations:
             takes=SimilarTo, gives=SimilarList, call=self.similar, reach=Reach.PERMITTED,
         ))  # fmt: skip
         catalogue.add(Operation(
+            name="get_route",
+            summary="List the likely sightings of an event's person or vehicle, in order of time.",
+            method="GET", path="/v1/events/{id}/route", needs=Role.VIEWER, tool=True,
+            takes=RouteOf, gives=RouteOut, call=self.route, reach=Reach.PERMITTED,
+        ))  # fmt: skip
+        catalogue.add(Operation(
             name="search_by_picture",
             summary="List events whose objects look similar to a picture.",
             method="POST", path="/v1/search/picture", needs=Role.VIEWER,
@@ -143,29 +206,65 @@ class SimilarityOperations:
 
     async def similar(self, caller: Caller, given: SimilarTo) -> SimilarList:
         """The most similar events."""
-        return _similar_list(await self.find_similar(caller, given))
+        same = await self.find_similar(caller, given)
+        return _similar_list(same.found, progress_out(same.progress))
 
-    async def find_similar(self, caller: Caller, given: SimilarTo) -> Sequence[SimilarEvent]:
+    async def find_similar(self, caller: Caller, given: SimilarTo) -> SameObjects:
         """The same, as far as the caller may see them."""
+        event, wanted = await self._event_and_filter(caller, given)
+        return await self._find_same(caller, event, wanted, given.limit, given.wait)
+
+    async def route(self, caller: Caller, given: RouteOf) -> RouteOut:
+        """Likely sightings in order of time."""
+        event, wanted = await self._event_and_filter(caller, given)
+        to_us = given.end or max(event.end_us, given.start or 0) + ROUTE_RANGE_US
+        from_us = given.start or min(event.start_us, to_us) - ROUTE_RANGE_US
+        wanted = replace(wanted, from_us=from_us, to_us=to_us)
+        same = await self._find_same(caller, event, wanted, MAX_SIGHTINGS, given.wait)
+        caller.audit("get_route", event.camera, f"id={event.id}", repeats=True)
+        return RouteOut(
+            items=[_sighting(each) for each in choose_sightings(event, same.found, same.likely)],
+            start=format_time(from_us),
+            end=format_time(to_us),
+            progress=progress_out(same.progress),
+        )
+
+    async def _event_and_filter(
+        self, caller: Caller, given: SimilarTo | RouteOf
+    ) -> tuple[Event, EventFilter]:
         check_time_order(given.start, given.end)
+        await self._check_switch(caller)
         cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))
-        if caller.principal.cameras is not None:
-            example = await self._events.event(caller.tenant, str(given.id))
-            await self._cameras.redact_event(caller, example)
+        event = await self._events.event(caller.tenant, str(given.id))
+        wanted = EventFilter(cameras=cameras, from_us=given.start, to_us=given.end)
+        return await self._cameras.redact_event(caller, event), wanted
+
+    async def _find_same(
+        self, caller: Caller, event: Event, wanted: EventFilter, limit: int, wait_s: float
+    ) -> SameObjects:
         try:
-            found = await self._index.find_similar(
-                caller.tenant, str(given.id),
-                cameras=cameras, from_us=given.start, to_us=given.end, limit=given.limit,
-            )  # fmt: skip
+            same = await self._same_objects.find(
+                caller.tenant, event, wanted, limit=limit, wait_s=wait_s
+            )
         except NoEmbedding as error:
             if problem := await self._problem():
                 raise NoEmbedding(f"{error} Similarity search is off: {problem}") from None
             raise
-        return await self._cameras.redact_results(caller, found)
+        return replace(same, found=await self._cameras.redact_results(caller, same.found))
+
+    async def _check_switch(self, caller: Caller) -> None:
+        if not (await load_privacy_switches(self._documents, caller.tenant)).routes:
+            raise Problem(
+                403,
+                "forbidden",
+                "following people and vehicles is switched off; "
+                "an administrator can switch it on in Settings, Privacy",
+            )
 
     async def like_picture(self, caller: Caller, given: LikePicture) -> SimilarList:
         """The most similar events."""
         check_time_order(given.start, given.end)
+        await self._check_switch(caller)
         wanted = replace(event_filter(given), from_us=given.start, to_us=given.end)
         wanted = replace(
             wanted, cameras=await permitted_cameras(self._cameras, caller, wanted.cameras)
@@ -196,12 +295,21 @@ class SimilarityOperations:
             self._uploads -= Counter([tenant])
 
 
-def _similar_list(found: Sequence[SimilarEvent]) -> SimilarList:
+def _sighting(sighting: Sighting) -> SightingOut:
+    likeness = None if sighting.likeness is None else round(sighting.likeness, 3)
+    fields = event_out(sighting.event).model_dump()
+    return SightingOut(**fields, reason=sighting.reason, likeness=likeness)
+
+
+def _similar_list(
+    found: Sequence[SimilarEvent], progress: ProgressOut | None = None
+) -> SimilarList:
     return SimilarList(
+        progress=progress,
         items=[
             SimilarOut(**event_out(each.event).model_dump(), likeness=round(each.likeness, 3))
             for each in found
-        ]
+        ],
     )
 
 

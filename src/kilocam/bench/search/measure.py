@@ -18,6 +18,7 @@ from kilocam.bench.search.load import LoadState, ReportProgress, load_events, re
 from kilocam.bench.search.synthetic_events import (
     ALL_TIME,
     DAYS,
+    MODEL,
     NOW_US,
     Floats,
     QueryEmbedding,
@@ -26,7 +27,9 @@ from kilocam.bench.search.synthetic_events import (
     SyntheticTenant,
 )
 from kilocam.core import SystemClock
-from kilocam.events import EventQueries, HybridSearch, SimilarityIndex, warm_up_search
+from kilocam.events import Event, EventQueries, HybridSearch, SimilarityIndex, warm_up_search
+from kilocam.events.embeddings.description_search import DescriptionSearch
+from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
 
 _RECALL_AT = 10
 _RECALL_QUESTIONS = 20
@@ -111,6 +114,26 @@ class _Clock(SystemClock):
         return NOW_US
 
 
+class _QuestionModel:
+    """Stands for the model of the synthetic embeddings; it knows the present question."""
+
+    vector: Sequence[float] = ()
+
+    def appearance_model(self) -> str:
+        return MODEL
+
+    description_model = appearance_model
+
+    def logit_scale(self, _model: str, /) -> float:
+        return 0.0
+
+    async def encode(self, _model: str, _text: str, /) -> Sequence[float]:
+        return self.vector
+
+    async def embed(self, _tenant: str, _event: Event, _model: str, /) -> None:
+        """Synthetic events have no footage."""
+
+
 def measure_search(
     fleet: SyntheticFleet, folder: Path | None, questions: int, report: ReportProgress
 ) -> SearchFigures:
@@ -151,16 +174,12 @@ async def _ask(
     bench: BenchDatabase, questions: Sequence[SearchQuestion]
 ) -> list[tuple[SearchQuestion, float]]:
     clock = _Clock()
-    similarity = SimilarityIndex(bench.database, clock)
-    queries = EventQueries(bench.database, clock)
+    queries, model = EventQueries(bench.database, clock), _QuestionModel()
+    missing = OnDemandEmbeddings(bench.database, model, clock)
+    hybrid = HybridSearch(queries, DescriptionSearch(bench.database, model, missing, clock))
     took = []
     for question in questions:
-        embedding = question.embedding
-
-        async def encode(_: str, embedding: QueryEmbedding = embedding) -> QueryEmbedding:
-            return embedding
-
-        hybrid = HybridSearch(queries, similarity, encode)
+        model.vector = question.embedding.vector
         begun = time.perf_counter()
         await hybrid.search(question.tenant, question.text, question.wanted)
         took.append((question, 1000 * (time.perf_counter() - begun)))
@@ -179,7 +198,7 @@ async def _recall(
         hits = []
         for vector, truth in zip(queried, nearest, strict=True):
             begun = time.perf_counter()
-            found = await similarity.find_by_text_embedding(
+            found = await similarity.find_by_image_embedding(
                 tenant.id, QueryEmbedding(vector.tolist()), ALL_TIME, limit=_RECALL_AT
             )
             took.append(1000 * (time.perf_counter() - begun))

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
 from kilocam.bench.sight.detection import score_detection
+from kilocam.bench.sight.embeddings import score_descriptions, score_same_person
 from kilocam.bench.sight.picture_sets import LABEL_FILE, Figures, PictureSet, find_sets, read_set
 from kilocam.core import ConfigError, KilocamError
 
@@ -11,6 +12,8 @@ Scorer = Callable[[PictureSet, Path], Figures]
 """Scores a set with the models of a folder. It raises a `KilocamError` if it cannot."""
 SCORERS: Mapping[str, Scorer] = {
     "detect": score_detection,
+    "match": score_same_person,
+    "describe": score_descriptions,
 }
 """By the `task` of a label file."""
 

@@ -1,15 +1,16 @@
 """Facets of a search: how many events match, by class, camera, colour and hour."""
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from datetime import tzinfo
+from datetime import datetime, tzinfo
 
 from kilocam.database import Row, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.search.phrase_search import longest_phrase
 from kilocam.events.search.query_parser import asks_for_cyclists
 from kilocam.events.search.ranking import earliest_event_start, filter_parameters, use_custom_plans
-from kilocam.events.types import SearchResult
+from kilocam.events.types import Event, SearchResult
 
 _SQL = load_event_queries("kilocam.events.search")
 
@@ -63,6 +64,23 @@ async def count_facets(
         cameras=_facet_values("camera", rows)[:_MAX_VALUES],
         colours=_facet_values("colour", rows)[:_MAX_VALUES],
         hours=tuple(sorted(_facet_values("hour", rows))),
+    )
+
+
+def facets_of_events(events: Sequence[Event], zone: tzinfo, *, whole: bool) -> Facets:
+    """Count some events; `whole` says that there are no other matches."""
+
+    def count(values: Iterable[str]) -> tuple[tuple[str, int], ...]:
+        return tuple(sorted(Counter(values).items(), key=lambda each: (-each[1], each[0])))
+
+    hours = (f"{datetime.fromtimestamp(each.start_us / 1e6, zone):%H}" for each in events)
+    return Facets(
+        events=len(events),
+        whole=whole,
+        classes=count(each.label for each in events)[:_MAX_VALUES],
+        cameras=count(each.camera for each in events)[:_MAX_VALUES],
+        colours=count(colour for each in events for colour in each.colours)[:_MAX_VALUES],
+        hours=tuple(sorted(count(hours))),
     )
 
 

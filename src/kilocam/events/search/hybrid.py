@@ -1,39 +1,56 @@
 """Search by text and by pictures, with a model whose embeddings of both can be compared.
 
-Full-text search and similarity search each return a list, the best first. Their scores cannot be
-compared, so the lists are merged by rank. Both searches run at the same time, each with a
-connection of its own. Neither holds its connection while it waits for the other.
+Full-text search and search by description each return a list, the best first. Their scores cannot
+be compared, so the lists are merged by rank. The description is embedded while texts are searched.
 """
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
+from typing import Protocol
 
 from kilocam.events.search.event_queries import EventQueries
-from kilocam.events.search.query_parser import TEXT_AND_AUDIO_CLASSES, QueryContext, SearchQuery
-from kilocam.events.search.similarity import SimilarityIndex
+from kilocam.events.search.query_parser import (
+    COLOURS,
+    TEXT_AND_AUDIO_CLASSES,
+    QueryContext,
+    SearchQuery,
+)
 from kilocam.events.types import (
     AccessFilter,
-    EncodeText,
     EventFilter,
+    PictureMatches,
     SearchMatch,
     SearchResult,
     SimilarEvent,
 )
 
+_NARROWER_THAN_CLASS = frozenset({
+    "man", "men", "woman", "women", "child", "children", "boy", "girl", "lady", "ladies", "kid",
+    "van", "taxi", "suv", "coach", "ship", "moped", "scooter", "puppy", "kitten",
+})  # fmt: skip
+"""Words that stand for a class, and say more than its name."""
+_JOINING_WORDS = frozenset({"with", "on"})
+"""As in "person with a dog"."""
+
+RankPictures = Callable[[int, float], Awaitable[PictureMatches]]
+"""Takes the number of results, and the longest wait for missing embeddings in seconds."""
+
+
+class PictureSearch(Protocol):
+    """Search by description (`embeddings/description_search.py`)."""
+
+    async def prepare(self, tenant: str, text: str, wanted: EventFilter) -> RankPictures | None:
+        """Begin a search; None if there is no model for it."""
+        ...
+
 
 class HybridSearch:
     """Searches like `EventQueries`, and by the pictures of events too."""
 
-    def __init__(
-        self,
-        event_queries: EventQueries,
-        similarity_index: SimilarityIndex,
-        encode_text: EncodeText,
-    ) -> None:
+    def __init__(self, event_queries: EventQueries, pictures: PictureSearch) -> None:
         self._event_queries = event_queries
-        self._similarity_index = similarity_index
-        self._encode_text = encode_text
+        self._pictures = pictures
 
     async def search(
         self,
@@ -43,62 +60,68 @@ class HybridSearch:
         *,
         limit: int = 20,
         access_filter: AccessFilter[SearchMatch] | None = None,
+        picture_filter: AccessFilter[SimilarEvent] | None = None,
         context: QueryContext | None = None,
+        wait_s: float = 0,
     ) -> SearchResult:
         """Return the events that match a question best, by their text and by their pictures.
 
         Pictures are not searched if the question names only classes, cameras and times, or has
-        words in quotation marks. If no embedding of the question can be made now, only text is
-        searched.
+        words in quotation marks. Only events that pass `picture_filter` are found by their picture.
+        `wait_s` is the longest wait for missing embeddings, if only pictures can answer.
 
         Raises:
             InvalidEventRequest: the question has a time that cannot be read.
         """
-        by_pictures: asyncio.Task[Sequence[SimilarEvent] | None] | None = None
+        prepared: asyncio.Task[RankPictures | None] | None = None
+        words: Sequence[str] = ()
 
-        def search_pictures(query: SearchQuery, narrowed: EventFilter) -> None:
-            nonlocal by_pictures
-            if _may_match_pictures(query, narrowed):
-                by_pictures = asyncio.create_task(self._find_similar(tenant, text, narrowed, limit))
+        def prepare(query: SearchQuery, narrowed: EventFilter) -> None:
+            nonlocal prepared, words
+            if _describes_object(query, narrowed):
+                words = query.words
+                prepared = asyncio.create_task(
+                    self._pictures.prepare(tenant, query.description, narrowed)
+                )
 
         try:
             answer = await self._event_queries.search(
                 tenant, text, wanted, limit=limit, access_filter=access_filter,
-                on_parsed=search_pictures, context=context or QueryContext(),
+                on_parsed=prepare, context=context or QueryContext(),
             )  # fmt: skip
         except BaseException:
-            if by_pictures:
-                by_pictures.cancel()
-                await asyncio.gather(by_pictures, return_exceptions=True)
+            if prepared:
+                prepared.cancel()
+                await asyncio.gather(prepared, return_exceptions=True)
             raise
-        similar = await by_pictures if by_pictures else None
-        if similar is None:
+        if prepared is None or (rank := await prepared) is None:
             return answer
-        merged = merge_by_rank(answer, similar, limit)
-        return (
-            replace(merged, found=tuple(await access_filter(merged.found)))
-            if access_filter
-            else merged
-        )
-
-    async def _find_similar(
-        self, tenant: str, text: str, wanted: EventFilter, limit: int
-    ) -> Sequence[SimilarEvent] | None:
-        """Return the events whose pictures match; None if the text gets no embedding now."""
-        embedding = await self._encode_text(text)
-        if embedding is None:
-            return None
-        similar = await self._similarity_index.find_by_text_embedding(
-            tenant, embedding, wanted, limit=limit
-        )
-        zones = set(wanted.zones)
-        return [each for each in similar if not zones or zones.intersection(each.event.zones)]
+        is_unanswered = not answer.matched_words.issuperset(words)
+        pictures = await rank(limit, wait_s if is_unanswered else 0)
+        if picture_filter:
+            good, closest = [
+                tuple(await picture_filter(e)) for e in (pictures.good, pictures.closest)
+            ]
+            pictures = replace(pictures, good=good, closest=closest)
+        pictures = replace(pictures, decides=pictures.judges and is_unanswered)
+        return add_picture_matches(answer, pictures, limit)
 
 
-def _may_match_pictures(query: SearchQuery, wanted: EventFilter) -> bool:
-    if wanted.labels and TEXT_AND_AUDIO_CLASSES.issuperset(wanted.labels):
+def _describes_object(query: SearchQuery, wanted: EventFilter) -> bool:
+    if query.phrases or (wanted.labels and TEXT_AND_AUDIO_CLASSES.issuperset(wanted.labels)):
         return False  # OCR text and transcripts have no embedding
-    return bool(query.words) and not query.phrases
+    names = {*query.class_words, *(word.removesuffix("s") for word in query.class_words)}
+    joins = len(query.class_words) > 1 and not _JOINING_WORDS.isdisjoint(query.description.split())
+    return bool(query.words) or joins or not _NARROWER_THAN_CLASS.isdisjoint(names)
+
+
+def add_picture_matches(answer: SearchResult, pictures: PictureMatches, limit: int) -> SearchResult:
+    """Add the good matches. If pictures decide, drop the objects that only pass the filters."""
+    answer = replace(answer, pictures=pictures)
+    if pictures.decides:
+        with_words = (e for e in answer.found if e.event.text or not COLOURS.issuperset(e.matched))
+        answer = replace(answer, found=tuple(with_words))
+    return merge_by_rank(answer, pictures.good, limit) if pictures.good else answer
 
 
 def merge_by_rank(

@@ -143,6 +143,8 @@ class SearchQuery:
     """All other words."""
     class_words: tuple[str, ...] = field(default=(), compare=False)
     """The words that `labels` stand for, as they were written."""
+    description: str = field(default="", compare=False)
+    """The question without its cameras, zones and time, for a model that compares pictures."""
 
     @property
     def has_filters(self) -> bool:
@@ -304,7 +306,17 @@ def parse_query(
         phrases=phrases,
         words=tuple(search_words)[:_MAX_WORDS],
         class_words=tuple(class_words)[:_MAX_WORDS],
+        description=_description(words),
     )
+
+
+def _description(words: Sequence[str]) -> str:
+    """Drop what is left of "show me … at the gate"; an article at the start stays."""
+    telling = [n for n, word in enumerate(words) if word not in _STOP]
+    if not telling:
+        return ""
+    first = telling[0] - (telling[0] > 0 and words[telling[0] - 1] in ("a", "an"))
+    return " ".join(words[first : telling[-1] + 1])
 
 
 def has_meaning(name: str, common_words: frozenset[str] = COLOURS) -> bool:

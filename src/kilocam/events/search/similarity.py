@@ -1,11 +1,10 @@
-"""Stores embeddings of events' objects, and finds similar events.
+"""Stores embeddings of events' objects, and finds the events that are nearest to a vector.
 
 Only embeddings of one model can be compared. For days in the past there may be an index
 (`partition_maintenance.py`); other days are compared exactly.
 """
 
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import accumulate, chain
 
@@ -16,21 +15,19 @@ from kilocam.database import TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import (
     InvalidEventRequest,
-    NoEmbedding,
     NoVectorSupport,
     map_event_errors,
     map_storage_errors,
 )
 from kilocam.events.partitions import earliest_row_us
-from kilocam.events.search.event_queries import EventQueries, check_limit
-from kilocam.events.search.query_parser import similar_labels
+from kilocam.events.search.event_queries import check_limit
 from kilocam.events.search.ranking import (
     LONG_EVENT_US,
     fetch_events,
     filter_parameters,
     use_custom_plans,
 )
-from kilocam.events.types import EventFilter, SimilarEvent
+from kilocam.events.types import Event, EventFilter, SimilarEvent
 
 _SQL = load_event_queries()
 
@@ -40,8 +37,6 @@ time."""
 MAX_RANGE_US = 31 * DAY_US
 """Longest time of one search."""
 _SHORT_RANGE_US = 2 * DAY_US
-_EMBEDDING_DELAY_US = 60_000_000
-"""Embeddings are made some seconds after the event."""
 _EVER_US = 0
 NO_VECTORS_MESSAGE = (
     "this database cannot store vectors, because pgvector was missing when its tables were "
@@ -55,7 +50,6 @@ class SimilarityIndex:
     def __init__(self, database: TenantDatabase, clock: Clock | None = None) -> None:
         self._database = database
         self._clock = clock or SystemClock()
-        self._event_queries = EventQueries(database)
         self._has_vectors = False
 
     async def save(self, embedding: ObjectEmbedding) -> None:
@@ -96,76 +90,6 @@ class SimilarityIndex:
                     [0, *ends][:-1], ends,
                 )  # fmt: skip
 
-    async def find_similar(
-        self,
-        tenant: str,
-        id_: str,
-        *,
-        cameras: Sequence[str] = (),
-        from_us: int | None = None,
-        to_us: int | None = None,
-        limit: int = 20,
-    ) -> tuple[SimilarEvent, ...]:
-        """Return the events whose objects look most like that of one event, the most similar first.
-
-        They have its class, or one that detectors confuse with it. Without a time, the week before
-        and the week after the event are searched.
-
-        Raises:
-            EventsNotFound: there is no such event; `NoEmbedding` if it has no embedding.
-            InvalidEventRequest: the limit or the time is not valid.
-            EventsUnavailable: the database cannot be reached, or cannot store vectors.
-        """
-        check_limit(limit)
-        event = await self._event_queries.event(tenant, id_)
-        if to_us is None:
-            to_us = max(event.start_us, from_us or 0) + DEFAULT_RANGE_US
-        if from_us is None:
-            from_us = min(event.start_us, to_us) - DEFAULT_RANGE_US
-        _check_time(from_us, to_us)
-        with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
-                if not await self._stores_vectors(transaction):
-                    raise NoVectorSupport(NO_VECTORS_MESSAGE)
-                stored = await transaction.fetchrow(
-                    _SQL["likeness"], tenant, event.id, earliest_row_us([event.id])
-                )
-                if stored is None:
-                    raise NoEmbedding(
-                        "Signs and speech cannot be compared."
-                        if event.text
-                        else "Too new to compare. Try again in a few seconds."
-                        if event.end_us > self._clock.wall_us() - _EMBEDDING_DELAY_US
-                        else "There is nothing to compare: no close picture of it was analysed."
-                    )
-                wanted = EventFilter(
-                    cameras=tuple(cameras),
-                    labels=similar_labels(event.label),
-                    from_us=from_us,
-                    to_us=to_us,
-                )
-                query_vector = stored["vector"], stored["model"]
-                return await find_nearest(
-                    transaction, tenant, query_vector, wanted, limit, excluded_id=event.id
-                )
-
-    async def find_by_text_embedding(
-        self, tenant: str, embedding: EmbeddingOutcome, wanted: EventFilter, *, limit: int = 20
-    ) -> tuple[SimilarEvent, ...]:
-        """Return the events that match the embedding of a text best, the most similar first.
-
-        Without a time, the last week is searched; of a long time, the last 31 days. The result is
-        empty if the database cannot store vectors.
-
-        Raises:
-            EventsUnavailable: the database cannot be reached.
-        """
-        from_us, to_us = self._search_range(wanted)
-        wanted = replace(wanted, from_us=max(from_us, to_us - MAX_RANGE_US), to_us=to_us)
-        with suppress(NoVectorSupport):
-            return await self.find_by_image_embedding(tenant, embedding, wanted, limit=limit)
-        return ()
-
     async def find_by_image_embedding(
         self, tenant: str, embedding: EmbeddingOutcome, wanted: EventFilter, *, limit: int = 20
     ) -> tuple[SimilarEvent, ...]:
@@ -177,13 +101,13 @@ class SimilarityIndex:
         """
         check_limit(limit)
         from_us, to_us = self._search_range(wanted)
-        _check_time(from_us, to_us)
+        check_time_range(from_us, to_us)
         wanted = replace(wanted, from_us=from_us, to_us=to_us)
         with map_event_errors():
             async with self._database.for_tenant(tenant) as transaction:
                 if not await self._stores_vectors(transaction):
                     raise NoVectorSupport(NO_VECTORS_MESSAGE)
-                query_vector = _vector_literal(embedding.vector), embedding.model
+                query_vector = vector_literal(embedding.vector), embedding.model
                 return await find_nearest(transaction, tenant, query_vector, wanted, limit)
 
     def _search_range(self, wanted: EventFilter) -> tuple[int, int]:
@@ -198,7 +122,8 @@ class SimilarityIndex:
         return self._has_vectors
 
 
-def _check_time(from_us: int, to_us: int) -> None:
+def check_time_range(from_us: int, to_us: int) -> None:
+    """Raise `InvalidEventRequest` if a time is too long for one search."""
     if to_us - from_us > MAX_RANGE_US:
         raise InvalidEventRequest(
             f"{format_duration(to_us - from_us)} are too long a time: "
@@ -212,31 +137,18 @@ async def find_nearest(
     query_vector: tuple[str, str],
     wanted: EventFilter,
     limit: int,
-    *,
-    excluded_id: str | None = None,
 ) -> tuple[SimilarEvent, ...]:
     """Return the events whose embeddings are nearest to a vector of the same model."""
     vector, model = query_vector
     cameras, labels, from_us, to_us = filter_parameters(wanted)
-    assert from_us is not None
-    assert to_us is not None
-    # The best matches of many days are seldom all from one day: 40 candidates of each find the same
-    # as 400 (`kilocam bench search`).
-    candidates = 100 if to_us - from_us <= _SHORT_RANGE_US else 40
-    await use_custom_plans(transaction, max(candidates, limit))
+    await use_custom_plans(transaction, max(index_candidates(wanted), limit))
     sql = _SQL["similar"].replace("halfvec(0)", f"halfvec({vector.count(',') + 1})")
     rows = await transaction.fetch(
-        sql, tenant, vector, model, excluded_id, labels, from_us, to_us, cameras, limit
+        sql, tenant, vector, model, labels, from_us, to_us, cameras, limit
     )
     similarities = {row["id"]: 1 - row["distance"] for row in rows}
     starts = {row["id"]: row["start_us"] for row in rows}
-    start_ranges = {id_: (us - LONG_EVENT_US, us + LONG_EVENT_US) for id_, us in starts.items()}
-    found = await fetch_events(transaction, tenant, start_ranges)
-    # A few events began long before the window of their picture.
-    missing = similarities.keys() - {event.id for event in found}
-    found += await fetch_events(
-        transaction, tenant, {id_: (_EVER_US, starts[id_]) for id_ in missing}
-    )
+    found = await fetch_embedded_events(transaction, tenant, starts)
     return tuple(
         sorted(
             (SimilarEvent(event=event, likeness=similarities[event.id]) for event in found),
@@ -245,6 +157,30 @@ async def find_nearest(
     )
 
 
-def _vector_literal(vector: Sequence[float]) -> str:
+def index_candidates(wanted: EventFilter) -> int:
+    """How many candidates the vector index of each day keeps; the filter has both times.
+
+    The best matches of many days are seldom all from one day: 40 candidates of each find the same
+    as 400 (`kilocam bench search`).
+    """
+    assert wanted.from_us is not None
+    assert wanted.to_us is not None
+    return 100 if wanted.to_us - wanted.from_us <= _SHORT_RANGE_US else 40
+
+
+async def fetch_embedded_events(
+    transaction: Transaction, tenant: str, starts: Mapping[str, int]
+) -> list[Event]:
+    """Return events by id; `starts` has the start of the window of each one's embedding."""
+    start_ranges = {id_: (us - LONG_EVENT_US, us + LONG_EVENT_US) for id_, us in starts.items()}
+    found = await fetch_events(transaction, tenant, start_ranges)
+    # A few events began long before the window of their picture.
+    missing = starts.keys() - {event.id for event in found}
+    return found + await fetch_events(
+        transaction, tenant, {id_: (_EVER_US, starts[id_]) for id_ in missing}
+    )
+
+
+def vector_literal(vector: Sequence[float]) -> str:
     """Format a vector for pgvector."""
     return f"[{','.join(f'{each:.5g}' for each in vector)}]"

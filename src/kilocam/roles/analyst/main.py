@@ -43,6 +43,7 @@ from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.database import DatabaseError, TenantDatabase
 from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
 from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules
+from kilocam.installation.archive_footage import ArchiveFootage
 from kilocam.installation.archives import is_plain, open_archive
 from kilocam.installation.device_report_exchange import receive_device_reports
 from kilocam.installation.installation import RECORDER_NAME, Installation
@@ -64,26 +65,6 @@ _MODEL_RETRY_S = 15.0
 _REPORT_S = 1.0
 _SAVE_THRESHOLDS_S = 60.0
 _Loop = Callable[[], Coroutine[object, object, None]]
-
-
-class ArchiveFootage:
-    """Reads footage for analysis, in threads because disks may be slow.
-
-    Args:
-        archive: the footage.
-        exact: start at the requested time, not at the key frame before it.
-    """
-
-    def __init__(self, archive: Archive, *, exact: bool = False) -> None:
-        self._archive = archive
-        self._exact = exact
-
-    async def read(self, key: CameraKey, from_us: int, to_us: int) -> StoredPieces:
-        """Pieces of [from, to), from the last key frame at or before `from_us` unless `exact`."""
-        return await asyncio.to_thread(self._read, key, from_us, to_us)
-
-    def _read(self, key: CameraKey, from_us: int, to_us: int) -> StoredPieces:
-        return tuple(self._archive.pieces(key, from_us, to_us, exact=self._exact))
 
 
 class ArchiveSound(ArchiveFootage):

@@ -38,12 +38,12 @@ from kilocam.api.operations.machines import MachineOperations
 from kilocam.api.operations.models import ModelOperations
 from kilocam.api.operations.notification_rules import NotificationRuleOperations
 from kilocam.api.operations.outputs import OutputOperations
+from kilocam.api.operations.privacy import PrivacyOperations
 from kilocam.api.operations.retention import RetentionOperations
 from kilocam.api.operations.retention_preview import RetentionPreview
 from kilocam.api.operations.rules import RuleOperations
 from kilocam.api.operations.saved_searches import SavedSearchOperations
 from kilocam.api.operations.sign_in_links import SignInLinkOperations
-from kilocam.api.operations.similarity import SimilarityOperations
 from kilocam.api.operations.sites import SiteOperations
 from kilocam.api.operations.streams import StreamOperations
 from kilocam.api.operations.time_zone import TimeZoneOperations
@@ -64,9 +64,7 @@ from kilocam.events import (
     BackfillRequestStore,
     DigestService,
     Event,
-    HybridSearch,
     RuleHitStore,
-    SimilarityIndex,
     SiteEventStore,
 )
 from kilocam.evidence import ClipFiles
@@ -94,12 +92,11 @@ from kilocam.retention.store_reports import StoreReport
 from kilocam.roles.api.camera_controls import open_camera_controls
 from kilocam.roles.api.camera_health import CameraHealthMonitor
 from kilocam.roles.api.camera_probe import PlayingProber
-from kilocam.roles.api.image_embedding import image_encoder
 from kilocam.roles.api.machine_admin import MachineAdmin
+from kilocam.roles.api.picture_searches import picture_searches
 from kilocam.roles.api.question_answering import question_service
 from kilocam.roles.api.server import ApiServer, open_clip_files, site_footage_receiver
 from kilocam.roles.api.stores import ApiStores
-from kilocam.roles.api.text_embedding import text_encoder
 from kilocam.supervisor.status import read_readiness
 from kilocam.web import page_directory
 
@@ -311,18 +308,16 @@ async def _operations(
     )  # fmt: skip
     catalogue, limit, zone_of = services.catalogue, services.limit, stores.users.zone
     models = ModelOperations(lambda: _models(installation.data.run, server.models))
-    index = SimilarityIndex(database)
-    texts = await stack.enter_async_context(text_encoder(settings.analysis.likeness))
-    hybrid = HybridSearch(events, index, texts.encode) if texts is not None else None
-    encode = await stack.enter_async_context(image_encoder(settings.analysis.likeness))
-    similarity = SimilarityOperations(index, events, cameras, models.likeness_problem, encode)
+    hybrid, similarity = await stack.enter_async_context(
+        picture_searches(settings.analysis, stores, models.likeness_problem)
+    )
     backfills = BackfillRequestStore(database, BackfillOptions().core_share)
     hits = RuleHitStore(database, load_camera_rules)
     importer = site_footage_receiver(installation)
     answers = await stack.enter_async_context(question_service(settings.llm, zone))
     sources = AnswerSources(
         fleet=fleet, statuses=stores.statuses, cameras=cameras, events=events,
-        search=hybrid or events, similarity=similarity, backfills=backfills, hits=hits,
+        similarity=similarity, backfills=backfills, hits=hits,
         playback=stores.playback,
     )  # fmt: skip
     return (
@@ -339,6 +334,7 @@ async def _operations(
         DigestOperations(DigestService(database, zone), fleet, cameras, zone_of=zone_of),
         RuleOperations(fleet, hits, cameras),
         TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
+        PrivacyOperations(fleet),
         OutputOperations(OutputStatusReader(database, settings.stream)),
         SiteOperations(
             SiteCameras(database, fleet),

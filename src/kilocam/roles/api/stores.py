@@ -22,6 +22,7 @@ from kilocam.events import (
     SavedSearchStore,
 )
 from kilocam.fleet import AuditLog, Fleet, Keyring, KeyUse, load_zone_names
+from kilocam.installation.archive_footage import ArchiveFootage
 from kilocam.installation.archives import open_archive, open_live_footage, watch_machines
 from kilocam.installation.camera_status_reader import CameraStatusReader
 from kilocam.installation.installation import Installation
@@ -61,6 +62,7 @@ class ApiStores:
     sessions: SessionManager
     statuses: SiteCameraStatuses
     playback: Playback
+    footage: ArchiveFootage
     events: EventQueries
     cameras: CameraLookup
     streams: StreamReports
@@ -112,6 +114,7 @@ async def open_stores(
         ),
         statuses=statuses,
         playback=playback,
+        footage=ArchiveFootage(archive),
         events=events,
         cameras=CameraLookup(
             statuses, archive.keys, fleet, events.known_cameras, masks, streams=chooser

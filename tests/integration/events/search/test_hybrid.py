@@ -8,7 +8,7 @@ from bench.harness.sample_windows import NOW_US, make_contribution, make_result
 from tests.fakes.sql_injection import run_as_admin
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.events import EventFilter, HybridSearch, SearchMatch, SimilarityIndex, warm_up_search
+from kilocam.events import EventFilter, HybridSearch, SearchMatch, warm_up_search
 
 pytestmark = pytest.mark.asyncio
 
@@ -17,18 +17,19 @@ async def test_picture_search_runs_beside_text_search_and_ends_with_it(env: Even
     await env.windows.write(make_result(0, make_contribution(0, 0, colours=("red",))))
     encoding, ended = asyncio.Event(), asyncio.Event()
 
-    async def encode_forever(_: str) -> None:
-        encoding.set()
-        try:
-            await asyncio.Event().wait()
-        finally:
-            ended.set()
+    class EndlessSearch:
+        async def prepare(self, tenant: str, text: str, wanted: EventFilter) -> None:
+            encoding.set()
+            try:
+                await asyncio.Event().wait()
+            finally:
+                ended.set()
 
     async def fail(_: Sequence[SearchMatch]) -> Sequence[SearchMatch]:
         await asyncio.wait_for(encoding.wait(), 30)
         raise PermissionError
 
-    hybrid = HybridSearch(env.queries, SimilarityIndex(env.database), encode_forever)
+    hybrid = HybridSearch(env.queries, EndlessSearch())
     assert len((await hybrid.search("default", "person", EventFilter())).found) == 1
     assert not encoding.is_set()
     with pytest.raises(PermissionError):

@@ -16,6 +16,7 @@ from bench.harness.sample_windows import (
     make_result,
     window_at,
 )
+from tests.fakes.picture_searches import FakeEmbedder, PictureSearches
 from tests.fakes.sql_injection import run_as_admin
 from tests.integration.events.conftest import MIGRATIONS, EventsFixture
 
@@ -89,10 +90,12 @@ async def show(
 
 
 async def alike(
-    likeness: SimilarityIndex, id_: str, tenant: str = "default", **more: object
+    likeness: SimilarityIndex, id_: str, tenant: str = "default", limit: int = 20, **more
 ) -> list[tuple[str, float]]:
-    found = await likeness.find_similar(tenant, id_, **more)  # type: ignore[arg-type] # the test's own
-    return [(each.event.id, round(each.likeness, 2)) for each in found]
+    searches = PictureSearches(likeness._database)
+    event = await searches.events.event(tenant, id_)
+    same = await searches.same_objects.find(tenant, event, EventFilter(**more), limit=limit)
+    return [(each.event.id, round(each.likeness, 2)) for each in same.found]
 
 
 async def test_most_similar_events_come_first_without_the_event_itself(
@@ -135,7 +138,7 @@ async def test_embeddings_of_other_tenants_are_invisible(
     assert await alike(likeness, one) == []
     assert await alike(likeness, theirs, "other") == []
     with pytest.raises(EventsNotFound):
-        await likeness.find_similar("default", theirs)
+        await alike(likeness, theirs)
 
 
 async def test_new_embedding_replaces_the_old_one(
@@ -180,7 +183,7 @@ async def test_similarity_search_has_a_time_range_with_a_maximum(
     assert await alike(likeness, one, to_us=later) == []
     assert await alike(likeness, one, from_us=later - 24 * DAY) == [(near, 0.8)]
     with pytest.raises(InvalidEventRequest, match="31d"):
-        await likeness.find_similar("default", one, from_us=T0 - 40 * DAY, to_us=T0)
+        await alike(likeness, one, from_us=T0 - 40 * DAY, to_us=T0)
 
 
 async def test_missing_embedding_is_explained(
@@ -189,11 +192,11 @@ async def test_missing_embedding_is_explained(
     unlooked = make_contribution(0, 0)
     await env.windows.write(make_result(0, unlooked))
     with pytest.raises(EventsNotFound, match="compare"):
-        await likeness.find_similar("default", unlooked.event_id)
+        await alike(likeness, unlooked.event_id)
     with pytest.raises(EventsNotFound, match="does not exist"):
-        await likeness.find_similar("default", make_contribution(9, 9).event_id)
+        await alike(likeness, make_contribution(9, 9).event_id)
     with pytest.raises(InvalidEventRequest, match="limit 0"):
-        await likeness.find_similar("default", unlooked.event_id, limit=0)
+        await alike(likeness, unlooked.event_id, limit=0)
 
 
 async def test_missing_partition_and_unknown_tenant_are_refused(
@@ -223,12 +226,14 @@ async def test_database_without_pgvector_works_except_for_similarity(
         with pytest.raises(ResultDeferred, match="pgvector"):
             await likeness.save(portrait(one, X))
         with pytest.raises(EventsUnavailable, match="pgvector"):
-            await likeness.find_similar("default", one.event_id)
+            await alike(likeness, one.event_id)
         with pytest.raises(EventsUnavailable, match="pgvector"):
             await likeness.find_by_image_embedding("default", FakeEmbedding(), EventFilter())
-        assert (
-            await likeness.find_by_text_embedding("default", FakeEmbedding(), EventFilter()) == ()
-        )  # search by text still works
+        model = FakeEmbedder(description="eye@1", scale=100, neutral=X)
+        search = PictureSearches(database, model).hybrid.search
+        answer = await search("default", "person with a hat", EventFilter())
+        assert len(answer.found) == 2  # search by text still works
+        assert "pgvector" in answer.pictures.problem
         await windows.write(make_result(1))  # an event is withdrawn
 
         [line] = ALTER_TABLE.findall(Path("docs/design/events.md").read_text())

@@ -15,9 +15,9 @@ from bench.harness.sample_windows import (
 from tests.fakes.sql_injection import run_as_admin
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.analysis import ObjectEmbedding, event_id
+from kilocam.analysis import EmbeddingOutcome, ObjectEmbedding, event_id
 from kilocam.core import CameraKey
-from kilocam.events import EventFilter, PartitionMaintenance, SimilarityIndex
+from kilocam.events import EventFilter, PartitionMaintenance, SimilarEvent, SimilarityIndex
 from kilocam.events.partitions import day_of
 from kilocam.events.store import partition_maintenance
 from kilocam.events.store.partition_maintenance import MIN_INDEXED_VECTORS, index_name
@@ -55,6 +55,12 @@ async def close(env: EventsFixture, at_us: int = LATER_US) -> int:
     return await PartitionMaintenance(env.control, pausing=False).run(at_us, T0)
 
 
+async def _similar_to_first(env: EventsFixture) -> tuple[SimilarEvent, ...]:
+    first = EmbeddingOutcome(vector=(1.0, 0.0), model="eye@1", cost_us=0)
+    index = SimilarityIndex(env.database)
+    return await index.find_by_image_embedding("default", first, EventFilter())
+
+
 async def test_tenant_with_many_vectors_gets_an_index_for_a_past_day(
     env: EventsFixture,
 ) -> None:
@@ -78,12 +84,12 @@ async def test_vector_index_finds_the_same_events(env: EventsFixture) -> None:
                 at_us=T0, vector=(near, math.sqrt(1 - near * near)),
             )
         )  # fmt: skip
-    before = await likeness.find_similar("default", make_contribution(0, 0).event_id)
-    assert [round(each.likeness, 3) for each in before] == [0.999, 0.99]
+    before = await _similar_to_first(env)
+    assert [round(each.likeness, 3) for each in before] == [1.0, 0.999, 0.99]
     crowd = [p for p in portraits(2 * MIN_INDEXED_VECTORS) if p.vector[0] < 0.98]
     await likeness.save_all("default", crowd + portraits(MIN_INDEXED_VECTORS, model="other@1"))
     assert await close(env) >= 1
-    assert await likeness.find_similar("default", make_contribution(0, 0).event_id) == before
+    assert await _similar_to_first(env) == before
 
 
 async def test_busy_past_day_gets_indexes_by_class(
@@ -113,7 +119,7 @@ async def test_busy_past_day_gets_indexes_by_class(
     assert list((await indexes(env, "likeness%_label_%")).values()) == [True]
 
     await save(4, "eye's@1024", tuple(math.cos(n) for n in range(1_024)))  # a late window
-    similar = await likeness.find_similar("default", make_contribution(0, 0).event_id)
+    similar = await _similar_to_first(env)
     assert [each.event.start_us for each in similar] == [window_at(n).start_us for n in (4, 1)]
     answer = await env.queries.search("default", "person at the gate", EventFilter())
     assert len(answer.found) == 5

@@ -175,7 +175,11 @@ export type Answer = {
   to: string | null;
   incidents: { event_ids: string[]; best_event_id: string }[];
   facets: Record<keyof FilterChoice, Facet[]> & { events: number; whole: boolean };
+  unmatched: string[];
+  pictures: (Progress & { closest: Found[]; problem: string }) | null; // null: they were not compared
 };
+/** The events that a model has not seen yet. */
+export type Progress = { unchecked: number; whole: boolean; without_picture: number };
 
 /** `more`: where to go on; empty: at the beginning of all that fits, in order of time. */
 export const search = (
@@ -183,12 +187,13 @@ export const search = (
   only: FilterChoice,
   signal?: AbortSignal,
   more?: string,
+  wait = 0,
 ): Promise<Answer> =>
   call("/v1/search", {
     method: "POST",
     headers: { "content-type": "application/json" },
     body: JSON.stringify({
-      ...{ query, ...only, limit: 96, facets: true, timezone: shownZone() },
+      ...{ query, ...only, limit: 96, facets: true, wait, timezone: shownZone() },
       ...(more === undefined ? {} : { order: "time", cursor: more || null }),
     }),
     signal,
@@ -247,14 +252,19 @@ export const saveSearch = (query: string) =>
 export const removeSearch = (name: string): Promise<void> =>
   call(`/v1/searches/${encodeURIComponent(name)}`, { method: "DELETE" });
 
-export const similar = (
-  id: string,
-  signal: AbortSignal,
-): Promise<{ items: (CameraEvent & { likeness: number })[] }> =>
-  call(`/v1/events/${id}/similar?limit=48`, { signal });
+export type Compared = {
+  items: (CameraEvent & { likeness: number | null; reason?: string })[];
+  progress?: Progress | null;
+};
+
+export const similar = (id: string, signal: AbortSignal, wait: number): Promise<Compared> =>
+  call(`/v1/events/${id}/similar?limit=48&wait=${wait}`, { signal });
+
+/** Likely sightings of an event's person or vehicle, in order of time. */
+export const route: typeof similar = (id, signal, wait) => call(`/v1/events/${id}/route?wait=${wait}`, { signal });
 
 /** Events of the last week whose objects look like a picture. */
-export const searchByPicture = (picture: Blob, signal: AbortSignal): ReturnType<typeof similar> =>
+export const searchByPicture = (picture: Blob, signal: AbortSignal): Promise<Compared> =>
   call("/v1/search/picture?limit=48", {
     method: "POST",
     headers: { "content-type": picture.type },

@@ -54,7 +54,7 @@ export type ShareLinkOut = { id: string; name: string; expires: string; has_pass
 export type CaseOut = { id: string; name: string; author: string; created: string; clips: Array<KeptClipOut>; events: Array<CaseEventOut>; notes: Array<CaseNoteOut>; links: Array<ShareLinkOut>; };
 export type CaseList = { items: Array<CaseOut>; next_cursor?: null; };
 export type NewShareLinkOut = { id: string; link: string; expires: string; };
-export type EventOut = { id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
+export type EventOut = { id: string; camera: string; class: string; colours: Array<string>; plate?: string; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
 export type UnusualOut = { what: string; kind: string; camera: string; class: string; part: string; events: number; usual: number; event: EventOut | null; };
 export type ClassCount = { class: string; events: number; };
 export type CameraCount = { camera: string; events: number; };
@@ -65,12 +65,13 @@ export type DigestOut = { day: string; from: string; to: string; whole: boolean;
 export type EventList = { items: Array<EventOut>; next_cursor: string | null; };
 export type Changes = { items: Array<EventOut>; after: string; };
 export type SightOut = { at: string; score: number; box: Array<number>; };
-export type OneEventOut = { id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; sights: Array<SightOut>; };
-export type ResultOut = { score: number; kind: string; camera: string; start: string; end: string; title: string; text: Array<string>; description: string; described_by: string; box: Array<number>; event_id: string; snapshot_url: string; clip_url: string; source?: string; };
+export type OneEventOut = { id: string; camera: string; class: string; colours: Array<string>; plate?: string; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; sights: Array<SightOut>; };
+export type ResultOut = { score: number; kind: string; camera: string; start: string; end: string; title: string; text: Array<string>; description: string; described_by: string; box: Array<number>; event_id: string; snapshot_url: string; clip_url: string; source?: string; by_picture?: boolean; };
 export type IncidentOut = { camera: string; start: string; end: string; title: string; event_ids: Array<string>; best_event_id: string; snapshot_url: string; clip_url: string; };
 export type FacetOut = { value: string; events: number; };
 export type FacetsOut = { events: number; whole: boolean; classes: Array<FacetOut>; cameras: Array<FacetOut>; colours: Array<FacetOut>; hours: Array<FacetOut>; };
-export type ResultList = { items: Array<ResultOut>; next_cursor?: null; more?: string | null; unmatched: Array<string>; note: string; from: string | null; to: string | null; incidents: Array<IncidentOut>; facets?: FacetsOut | null; };
+export type PicturesOut = { unchecked: number; whole: boolean; without_picture: number; model: string; from: string; closest: Array<ResultOut>; problem: string; };
+export type ResultList = { items: Array<ResultOut>; next_cursor?: null; more?: string | null; unmatched: Array<string>; note: string; from: string | null; to: string | null; incidents: Array<IncidentOut>; facets?: FacetsOut | null; pictures?: PicturesOut | null; };
 export type GapOut = { start: string; end: string; cause: string; detail: string; };
 export type AwayOut = { start: string; end: string; detail: string; };
 export type FootageOut = { ranges: Array<SpanOut>; gaps: Array<GapOut>; coverage: number; at_site: Array<SpanOut>; away: Array<AwayOut>; key_frames_only: Array<SpanOut>; };
@@ -97,6 +98,7 @@ export type StreamOut = { name: string; delivered: number; dead_letters: number;
 export type StreamList = { items: Array<StreamOut>; next_cursor?: null; };
 export type LetterOut = { event_id: string; camera: string; at: string; why: string; body: Record<string, unknown>; };
 export type LetterList = { items: Array<LetterOut>; next_cursor?: null; };
+export type PrivacyOut = { plates: boolean; routes: boolean; };
 export type MachineForecastOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machine: string; };
 export type RetentionOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machines: Array<MachineForecastOut>; has_object_store: boolean; object_store: string; object_store_problems: Array<string>; };
 export type RetentionDurations = { keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; };
@@ -117,8 +119,11 @@ export type SavedList = { items: Array<SavedOut>; next_cursor?: null; };
 export type AlertOut = { id: number; search: string; at: string; event: EventOut; };
 export type AlertList = { items: Array<AlertOut>; after: number; };
 export type LinkOut = { link: string; expires: string; };
-export type SimilarOut = { id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; likeness: number; };
-export type SimilarList = { items: Array<SimilarOut>; next_cursor?: null; };
+export type SimilarOut = { id: string; camera: string; class: string; colours: Array<string>; plate?: string; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; likeness: number; };
+export type ProgressOut = { unchecked: number; whole: boolean; without_picture: number; };
+export type SimilarList = { items: Array<SimilarOut>; next_cursor?: null; progress?: ProgressOut | null; };
+export type SightingOut = { id: string; camera: string; class: string; colours: Array<string>; plate?: string; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; reason: "start" | "plate" | "appearance"; likeness: number | null; };
+export type RouteOut = { items: Array<SightingOut>; next_cursor?: null; from: string; to: string; progress: ProgressOut; };
 export type FetchOut = { id: string; camera: string; start: string; end: string; state: string; come: number; size: number; problem: string; };
 export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
 export type CameraStreamsOut = { items: Array<CameraStreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; };
@@ -193,7 +198,7 @@ export type Operations = {
   list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; limit?: number; cursor?: string | null; }, EventList];
   poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; }, Changes];
   get_event: [{ id: string; }, OneEventOut];
-  search: [{ timezone?: string; query: string; from?: string | null; to?: string | null; cameras?: Array<string>; classes?: Array<string>; limit?: number; facets?: boolean; order?: "" | "best" | "time"; cursor?: string | null; }, ResultList];
+  search: [{ timezone?: string; query: string; from?: string | null; to?: string | null; cameras?: Array<string>; classes?: Array<string>; limit?: number; facets?: boolean; order?: "" | "best" | "time"; cursor?: string | null; wait?: number; }, ResultList];
   get_footage: [{ id: string; from: string; to: string; }, FootageOut];
   get_playlist: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; from: string; to?: string | null; }, Blob];
   get_snapshot: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; at?: string | null; width?: number | null; part?: string; }, Blob];
@@ -223,6 +228,8 @@ export type Operations = {
   set_mode: [{ mode: "home" | "away"; }, PresenceMode];
   list_streams: [{ }, StreamList];
   list_letters: [{ name: string; limit?: number; }, LetterList];
+  get_privacy: [{ }, PrivacyOut];
+  set_privacy: [{ plates?: boolean | null; routes?: boolean | null; }, PrivacyOut];
   get_retention: [{ }, RetentionOut];
   list_retention_rules: [{ }, RetentionRuleList];
   change_retention_rule: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; }, RetentionRuleOut];
@@ -239,7 +246,8 @@ export type Operations = {
   remove_search: [{ name: string; }, null];
   list_alerts: [{ after?: number | null; limit?: number; }, AlertList];
   create_link: [{ }, LinkOut];
-  list_similar_events: [{ id: string; camera?: string; from?: string | null; to?: string | null; limit?: number; }, SimilarList];
+  list_similar_events: [{ id: string; camera?: string; from?: string | null; to?: string | null; limit?: number; wait?: number; }, SimilarList];
+  get_route: [{ id: string; camera?: string; from?: string | null; to?: string | null; wait?: number; }, RouteOut];
   search_by_picture: [{ camera?: string; class?: string; from?: string | null; to?: string | null; box?: string; limit?: number; body: Blob; }, SimilarList];
   fetch_footage: [{ id: string; from: string; to: string; }, FetchOut];
   get_fetch: [{ id: string; }, FetchOut];
@@ -354,6 +362,8 @@ export const ROUTES = {
   set_mode: ["PUT", "/v1/mode"],
   list_streams: ["GET", "/v1/streams"],
   list_letters: ["GET", "/v1/streams/{name}/letters"],
+  get_privacy: ["GET", "/v1/privacy"],
+  set_privacy: ["PUT", "/v1/privacy"],
   get_retention: ["GET", "/v1/retention"],
   list_retention_rules: ["GET", "/v1/retention/rules"],
   change_retention_rule: ["PATCH", "/v1/retention/rules"],
@@ -371,6 +381,7 @@ export const ROUTES = {
   list_alerts: ["GET", "/v1/alerts"],
   create_link: ["POST", "/v1/session/links"],
   list_similar_events: ["GET", "/v1/events/{id}/similar"],
+  get_route: ["GET", "/v1/events/{id}/route"],
   search_by_picture: ["POST", "/v1/search/picture"],
   fetch_footage: ["POST", "/v1/cameras/{id}/fetch"],
   get_fetch: ["GET", "/v1/fetches/{id}"],

@@ -22,6 +22,7 @@ export type Card = {
   picture: string;
   clip: string;
   likeness: number | null; // to the one that was asked about
+  remark?: string; // why it is shown
   beside: Card[]; // others that were found of the same incident
 };
 
@@ -55,13 +56,15 @@ type Playable = {
   playing: boolean;
   play: (id: string) => void;
   findLike?: (card: Card) => void;
+  findRoute?: (card: Card) => void;
   opened?: boolean; // the others of its incident are shown
   reviewed?: boolean;
   review?: (ids: string[], reviewed: boolean) => void;
   open?: (id: string) => void;
 };
 
-export function EventCard({ card, playing, play, findLike, opened, open, reviewed, review }: Playable) {
+export function EventCard(props: Playable) {
+  const { card, playing, play, findLike, findRoute, opened, open, reviewed, review } = props;
   const { session } = useShared();
   const title = withoutPlace(card, useCameraName());
   const keep = () => {
@@ -123,6 +126,7 @@ export function EventCard({ card, playing, play, findLike, opened, open, reviewe
       </div>
       <b class="title">{card.quote ? title.split(/ ["(]/)[0] : title}</b>
       {card.byCamera && <small class="title dim">{t("Detected by the camera")}</small>}
+      {card.remark && <small class="title dim">{card.remark}</small>}
       {card.quote && <Text text={card.quote} author="" />}
       {card.description && <Text text={card.description} author={card.author} />}
       <footer>
@@ -159,6 +163,11 @@ export function EventCard({ card, playing, play, findLike, opened, open, reviewe
         {operates(session, card.camera) && (
           <button class="similar" onClick={keep}>
             {t("Keep")}
+          </button>
+        )}
+        {findRoute && !card.quote && (
+          <button class="similar" title={t("Where it was before and after")} onClick={() => findRoute(card)}>
+            {t("Route")}
           </button>
         )}
       </div>

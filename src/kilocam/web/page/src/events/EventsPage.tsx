@@ -7,19 +7,23 @@ import { AnswerView } from "./AnswerView";
 import {
   Answer,
   ApiError,
+  Compared,
   FilterChoice,
+  Progress,
   Reply,
   Step,
   ask,
   event,
   events,
   followEvents,
+  route,
   searchByPicture,
   search,
   similar,
 } from "../api";
 import { language, t } from "../i18n";
 import { Card, EventCard, card, withoutPlace } from "./EventCard";
+import { ClosestEvents, ModelHint, UncheckedEvents } from "./PictureMatches";
 import { EMPTY_INPUT, SearchInput } from "./SearchField";
 import { Thumbnail, prepareUpload } from "./ImageSearch";
 import { NO_FILTER, SearchFilters } from "./SearchFilters";
@@ -31,6 +35,8 @@ import { useReviewed } from "./useReviewed";
 const SETTLE_MS = 800; // several changes at once are one look
 const POINTING_MS = 4000; // cards stay in place for so long after the pointer has moved over them
 const TYPING_MS = 300;
+const CHECK_WAIT_S = 3; // while a model checks further events, the list is renewed so often
+const CHECK_PAUSE_MS = 500;
 const NO_FIELDS = ", or restrict it with 'from' and 'to'"; // the API's advice; here is one field
 
 type List = {
@@ -38,6 +44,8 @@ type List = {
   more?: { label: string; load: () => Promise<List>; instead?: boolean }; // what follows these
   answer?: Answer;
   reply?: Reply;
+  progress?: Progress | null;
+  renew?: () => Promise<List>; // a model is checking further events
 };
 
 async function newestList(cursor: string | null): Promise<List> {
@@ -52,9 +60,12 @@ async function searchList(
   only: FilterChoice,
   signal?: AbortSignal,
   cursor?: string,
+  wait = 0,
 ): Promise<List> {
-  const answer = await search(query, only, signal, cursor);
-  const { more: next, facets, items } = answer;
+  const answer = await search(query, only, signal, cursor, wait);
+  const { more: next, facets, items, pictures } = answer;
+  const isChecking = cursor === undefined && pictures?.unchecked && !pictures.problem;
+  const renew = isChecking ? () => searchList(query, only, signal, undefined, CHECK_WAIT_S) : undefined;
   const hits = items.map((hit) => card(hit.event_id, hit));
   const more = next
     ? { label: t("Show more"), load: () => searchList(query, only, undefined, next) }
@@ -70,17 +81,26 @@ async function searchList(
         }
       : undefined;
   // One card would hide them all.
-  if (answer.incidents.length === 1) return { cards: hits, answer, more };
+  if (answer.incidents.length === 1) return { cards: hits, answer, more, renew };
   const cards = answer.incidents.map(({ best_event_id: best, event_ids: ids }) => ({
     ...hits.find(({ id }) => id === best)!,
     beside: hits.filter(({ id }) => id !== best && ids.includes(id)),
   }));
-  return { cards, answer, more };
+  return { cards, answer, more, renew };
 }
 
-async function similarList(asked: ReturnType<typeof similar>): Promise<List> {
-  const answer = await asked;
-  return { cards: answer.items.map((seen) => card(seen.id, seen, seen.likeness)) };
+async function similarList(compare: (wait: number) => Promise<Compared>, wait = 0): Promise<List> {
+  const { items, progress } = await compare(wait);
+  const remarks: Record<string, string> = {
+    start: t("The chosen event"),
+    plate: t("The same plate"),
+    appearance: t("Looks alike; check it"),
+  };
+  return {
+    cards: items.map((seen) => ({ ...card(seen.id, seen, seen.likeness), remark: remarks[seen.reason ?? ""] })),
+    progress,
+    renew: progress?.unchecked ? () => similarList(compare, CHECK_WAIT_S) : undefined,
+  };
 }
 
 /** An answer, and the events that it cites, as far as they are still kept. */
@@ -100,7 +120,7 @@ type Asked = { wanted: SearchInput; want: (wanted: SearchInput) => void };
 export function EventsPage({ wanted, want }: Asked) {
   const [only, setOnly] = useState<FilterChoice>(NO_FILTER);
   const [opened, setOpened] = useState(""); // the best event of an incident that is shown whole
-  const [like, setLike] = useState<Card | null>(null); // what looks like it is shown
+  const [like, setLike] = useState<(Card & { isRoute?: boolean }) | null>(null); // what looks like it is shown
   const [list, setList] = useState<List | null>(null);
   const [steps, setSteps] = useState<Step[]>([]); // of the answer that is made
   const [trouble, setTrouble] = useState("");
@@ -108,6 +128,7 @@ export function EventsPage({ wanted, want }: Asked) {
   const [playing, setPlaying] = useState(""); // an event: new ones must not push it or change its clip
 
   const nameOf = useCameraName();
+  const describe = (of: Card) => [withoutPlace(of, nameOf), nameOf(of.camera), formatMoment(Date.parse(of.start))];
   const words = wanted.words.trim();
   const asked = wanted.asked && !like;
   const picture = like ? undefined : wanted.picture;
@@ -153,15 +174,15 @@ export function EventsPage({ wanted, want }: Asked) {
     const controller = new AbortController();
     const { signal } = controller;
     const tell = (step: Step) => setSteps((before) => [...before, step]);
-    if (asked || picture) {
+    if (asked || picture || like) {
       setList(null);
       setSteps([]);
       setTrouble("");
     }
     const look = () => {
-      if (like) show(similarList(similar(like.id, signal)));
+      if (like) show(similarList((wait) => (like.isRoute ? route : similar)(like.id, signal, wait)));
       else if (picture)
-        show(similarList(prepareUpload(picture).then((file) => searchByPicture(file, signal))));
+        show(similarList(() => prepareUpload(picture).then((file) => searchByPicture(file, signal))));
       else show(asked ? answerList(words, tell, signal) : searchList(words, only, signal));
     };
     const timer = setTimeout(look, like || picture || asked ? 0 : TYPING_MS);
@@ -185,6 +206,12 @@ export function EventsPage({ wanted, want }: Asked) {
       stop();
     };
   }, [chosen, deeper, playing, show]);
+
+  useEffect(() => {
+    if (!list?.renew || playing) return;
+    const timer = setTimeout(() => show(list.renew!()), CHECK_PAUSE_MS);
+    return () => clearTimeout(timer);
+  }, [list, playing, wanted, only, like, show]);
 
   const play = (id: string) => {
     // A newer list that is on its way would change what plays; an answer asked for would not.
@@ -213,14 +240,16 @@ export function EventsPage({ wanted, want }: Asked) {
       {list?.answer && (
         <div class="bar">
           <SearchFilters answer={list.answer} only={only} choose={setOnly} />
+          <ModelHint answer={list.answer} />
         </div>
       )}
       {like && (
         <p class="bar" data-testid="like">
           <span>
-            {t("Like {0} · {1} · {2}", withoutPlace(like, nameOf), nameOf(like.camera), formatMoment(Date.parse(like.start)))}
+            {like.isRoute ? t("Route of {0} · {1} · {2}", ...describe(like)) : t("Like {0} · {1} · {2}", ...describe(like))}
           </span>
           <button onClick={() => setLike(null)}>{t("Back")}</button>
+          <UncheckedEvents progress={list?.progress} />
         </p>
       )}
       {picture && (
@@ -241,7 +270,7 @@ export function EventsPage({ wanted, want }: Asked) {
       <AlertList query={list?.answer ? words : ""} />
       <AnalysisWarning />
       {!list && !trouble && !asked && <p class="note">{t("Loading…")}</p>}
-      {list && !list.reply && !list.cards.length && (
+      {list && !list.reply && !list.cards.length && !list.answer?.pictures?.closest.length && (
         <p class="note">
           {chosen ? t("Nothing was found.") : t("No events yet. New ones appear here by themselves.")}
         </p>
@@ -254,6 +283,7 @@ export function EventsPage({ wanted, want }: Asked) {
             playing={card.id === playing}
             play={play}
             findLike={setLike}
+            findRoute={(chosen) => setLike({ ...chosen, isRoute: true })}
             opened={card.id === opened}
             open={setOpened}
             reviewed={reviewed.includes(card.id)}
@@ -261,6 +291,7 @@ export function EventsPage({ wanted, want }: Asked) {
           />
         ))}
       </div>
+      <ClosestEvents found={list?.answer?.pictures?.closest ?? []} playing={playing} play={play} />
       {list?.more && (
         <p class="bar more">
           <button onClick={showMore}>{list.more.label}</button>

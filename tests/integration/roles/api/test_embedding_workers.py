@@ -1,4 +1,4 @@
-"""Embedding of uploaded pictures with the default model in a worker process."""
+"""Embedding of uploaded pictures and of texts in the worker processes of an API server."""
 
 import asyncio
 import os
@@ -8,6 +8,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 import pytest_asyncio
+from bench.harness.clock import FakeClock
 from tests.fakes.image_files import (
     TEXT,
     animated_image,
@@ -15,31 +16,31 @@ from tests.fakes.image_files import (
     oversized_png,
     three_colour_picture,
 )
+from tests.fakes.text_image_model import install_joint_model
 
 from kilocam.analysis import (
     EMBEDDING_MODEL,
-    ImageEmbeddingPool,
-    PoolOptions,
     models_directory,
-    worker_command,
 )
 from kilocam.events import EncodeImage, EventsUnavailable, InvalidEventRequest
-from kilocam.roles.api.image_embedding import ImageEncoder, image_encoder
+from kilocam.roles.api.embedding_workers import RETRY_US, EmbeddingWorkers, embedding_workers
 
 pytestmark = pytest.mark.asyncio
 WHOLE = (0.0, 0.0, 1.0, 1.0)
 
 
+def _workers(model: str = EMBEDDING_MODEL, folder: Path | None = None, clock=None):
+    return embedding_workers(folder or models_directory(), model, None, clock or FakeClock())
+
+
 @pytest_asyncio.fixture
-async def pool() -> AsyncIterator[ImageEmbeddingPool]:
-    command = worker_command(models_directory(), "embed_picture", EMBEDDING_MODEL)
-    pool = ImageEmbeddingPool(command, PoolOptions(workers=1))
-    yield pool
-    await pool.__aexit__()
+async def workers() -> AsyncIterator[EmbeddingWorkers]:
+    async with _workers() as opened:
+        yield opened
 
 
-async def test_part_of_a_picture_is_embedded_like_a_whole_one(pool: ImageEmbeddingPool) -> None:
-    encode = ImageEncoder(pool).encode
+async def test_part_of_a_picture_is_embedded_like_a_whole_one(workers: EmbeddingWorkers) -> None:
+    encode = workers.encode_picture
     small = three_colour_picture(128, 128)
     scene = np.full((512, 512, 3), 90, np.uint8)
     scene[128:256, 256:384] = small
@@ -52,9 +53,9 @@ async def test_part_of_a_picture_is_embedded_like_a_whole_one(pool: ImageEmbeddi
 
 
 async def test_malicious_files_are_refused_without_a_crash(
-    pool: ImageEmbeddingPool,
+    workers: EmbeddingWorkers,
 ) -> None:
-    encode = ImageEncoder(pool).encode
+    encode = workers.encode_picture
     whole = encode_picture(three_colour_picture(600, 400))
     for data, says in (
         (TEXT, "no picture of JPEG, PNG or WebP"),
@@ -66,14 +67,15 @@ async def test_malicious_files_are_refused_without_a_crash(
             await encode(data, WHOLE)
     await encode(animated_image("webp"), WHOLE)
     await encode(oversized_png(5_000), WHOLE)  # the largest allowed
+    [pool] = workers.pools.values()
     assert (pool.counts.started, pool.counts.crashed) == (1, 0)
 
 
-async def test_idle_worker_is_stopped(pool: ImageEmbeddingPool) -> None:
-    encoder = ImageEncoder(pool, idle_s=0.05)
-    stopping = asyncio.create_task(encoder.stop_when_idle())
+async def test_idle_worker_is_stopped(workers: EmbeddingWorkers) -> None:
+    stopping = asyncio.create_task(workers.stop_when_idle(0.05))
     for started in (1, 2):
-        await encoder.encode(encode_picture(three_colour_picture()), WHOLE)
+        await workers.encode_picture(encode_picture(three_colour_picture()), WHOLE)
+        [pool] = workers.pools.values()
         assert pool.counts.started == started
         async with asyncio.timeout(20):
             while pool.counts.recycled < started:
@@ -97,7 +99,23 @@ async def _refused(encode: EncodeImage) -> str:
 
 
 async def test_search_without_a_model_names_the_setting() -> None:
-    async with image_encoder("") as encode:
-        assert "analysis.likeness" in await _refused(encode)
-    async with image_encoder("nobody") as encode:
-        assert "nobody" in await _refused(encode)
+    for model, says in (("", "analysis.likeness"), ("nobody", "nobody")):
+        async with _workers(model) as workers:
+            assert says in await _refused(workers.encode_picture)
+            assert workers.appearance_model() == workers.description_model() == ""
+
+
+async def test_joint_model_embeds_texts_and_pauses_while_it_is_broken(tmp_path: Path) -> None:
+    reference, clock = install_joint_model(tmp_path), FakeClock()
+    network = (tmp_path / "joint-text.onnx").read_bytes()
+    (tmp_path / "joint-text.onnx").write_bytes(b"altered")
+    async with _workers(reference, tmp_path, clock) as workers:
+        assert workers.description_model() == "joint@1"
+        with pytest.raises(EventsUnavailable, match="SHA-256 differs"):
+            await workers.encode("joint@1", "a red coat")
+        (tmp_path / "joint-text.onnx").write_bytes(network)
+        with pytest.raises(EventsUnavailable, match="SHA-256 differs"):
+            await workers.encode("joint@1", "a red coat")
+        clock.advance(RETRY_US)
+        vector = await workers.encode("joint@1", "a red coat")
+    assert max(vector) == vector[0] > 0.5

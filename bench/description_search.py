@@ -1,0 +1,172 @@
+"""Measures search by description over a million embeddings of one tenant.
+
+    python -m bench.description_search [--vectors N] [--data FOLDER]
+
+Each search is a new sentence, embedded by the real SigLIP2 in its worker process. The times run
+from the typed text to the events, and include counting the events without an embedding. The events
+are those of `kilocam bench search`. Their embeddings are generated: like real ones they share one
+large part that no text has, and lean slightly towards one of the sentences. Storing and indexing a
+million takes half an hour and 9 GB; `--data` keeps them for the next run.
+
+The exit status is 1 if p95 is above 300 ms.
+"""
+
+import asyncio
+import itertools
+import sys
+import tempfile
+import time
+from collections.abc import Sequence
+from contextlib import AbstractAsyncContextManager, ExitStack
+from pathlib import Path
+from typing import ClassVar
+
+import numpy as np
+from bench.harness.large_models import large_models_directory
+from bench.harness.report import Check, at_most, load_average, parse_options, print_checks
+from typing_extensions import override
+
+from kilocam.analysis import Contribution, WindowResult
+from kilocam.analysis.models.manifest import DESCRIPTION_MODEL
+from kilocam.bench.search.database import BenchDatabase, open_bench_database
+from kilocam.bench.search.load import load_events, read_state
+from kilocam.bench.search.synthetic_events import (
+    NOW_US,
+    SyntheticEmbedding,
+    SyntheticFleet,
+    SyntheticTenant,
+)
+from kilocam.core import SystemClock
+from kilocam.core.types.object_classes import KIND_OF
+from kilocam.events import EventFilter, EventQueries, HybridSearch, warm_up_search
+from kilocam.events.embeddings.description_scores import NEUTRAL_TEXTS
+from kilocam.events.embeddings.description_search import DescriptionSearch
+from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
+from kilocam.roles.api.embedding_workers import EmbeddingWorkers, embedding_workers
+
+_LIMIT_MS = 300
+_WHO = ("man", "woman", "child", "person", "girl")
+_WHAT = (
+    "with an umbrella", "with a stroller", "with a ladder", "with a guitar", "with a parcel",
+    "with a beard", "wearing a helmet", "wearing a hat", "wearing a mask", "wearing a uniform",
+    "in a raincoat", "in a suit", "in a dress", "in shorts", "in a wheelchair", "on a skateboard",
+    "using a phone", "pushing a trolley", "carrying a box", "eating ice cream",
+)  # fmt: skip
+_OTHERS = (
+    "van with a ladder", "police car", "car with a trailer", "garbage truck", "car with a roof box",
+    "Lieferwagen", "Krankenwagen", "Müllwagen", "Feuerwehr", "Abschleppwagen", "Traktor",
+    "furgoneta", "ambulancia", "camión de mudanzas", "救护车", "洒水车", "Frau mit Kinderwagen",
+    "hombre con paraguas", "Mann mit Leiter", "Kind mit Luftballon",
+)  # fmt: skip
+_SENTENCES = (*map(" ".join, itertools.product(_WHO, _WHAT)), *_OTHERS)
+_NARROWED = ("", "", "", " this week", " yesterday", " at gate-1")
+"""Half of the searches cover all cameras and days."""
+_COMMON, _OWN, _LEANING = 0.9, 0.43, 0.06
+_LATENT = 64
+_OBJECT_SHARE = 0.9
+
+
+class _DescribedFleet(SyntheticFleet):
+    """Every object has an embedding."""
+
+    model: ClassVar[str]
+    directions: ClassVar[np.ndarray]
+    """Of each sentence, from the neutral texts."""
+
+    @override
+    def _embeddings(
+        self,
+        tenant: SyntheticTenant,
+        day: int,
+        results: Sequence[WindowResult],
+        seen: dict[int, Contribution],
+    ) -> list[SyntheticEmbedding]:
+        space, random = np.random.default_rng(1), np.random.default_rng([2, day])
+        length, count = self.directions.shape[1], len(seen)
+        common, basis = _unit(space.normal(size=length)), space.normal(size=(_LATENT, length))
+        own = _unit(random.normal(size=(count, _LATENT)) @ basis)
+        leaning = self.directions[random.integers(len(self.directions), size=count)]
+        strength = _LEANING * random.uniform(0, 2, (count, 1))
+        vectors = _unit(_COMMON * common + _OWN * own + strength * leaning)
+        return [
+            SyntheticEmbedding(
+                window=results[n].window, event_id=each.event_id, label=each.label,
+                at_us=each.first_us, vector=vector.tolist(), model=self.model,
+            )
+            for (n, each), vector in zip(seen.items(), vectors, strict=True)
+            if each.label in KIND_OF
+        ]  # fmt: skip
+
+
+class _Clock(SystemClock):
+    def wall_us(self) -> int:
+        return NOW_US
+
+
+class _NoFootage:
+    async def read(self, *_: object) -> tuple[()]:
+        return ()
+
+
+def _unit(vectors: np.ndarray) -> np.ndarray:
+    return vectors / np.linalg.norm(vectors, axis=-1, keepdims=True)
+
+
+async def _store(bench: BenchDatabase, folder: Path, fleet: _DescribedFleet) -> int:
+    state = read_state(folder, fleet)
+    async with _workers() as workers:
+        model = _DescribedFleet.model = workers.description_model()
+        neutral = np.mean([await workers.encode(model, e) for e in NEUTRAL_TEXTS["person"]], 0)
+        texts = np.array([await workers.encode(model, each) for each in _SENTENCES])
+    _DescribedFleet.directions = _unit(texts - neutral)
+    await load_events(bench, folder, fleet, state, lambda line: print(line, file=sys.stderr))
+    return state.vectors
+
+
+def _workers() -> AbstractAsyncContextManager[EmbeddingWorkers]:
+    return embedding_workers(large_models_directory(), DESCRIPTION_MODEL, _NoFootage(), _Clock())
+
+
+async def _search(bench: BenchDatabase, workers: EmbeddingWorkers, tenant: str) -> list[Check]:
+    clock = _Clock()
+    missing = OnDemandEmbeddings(bench.database, workers, clock)
+    pictures = DescriptionSearch(bench.database, workers, missing, clock)
+    search = HybridSearch(EventQueries(bench.database, clock), pictures)
+    await warm_up_search(bench.database, NOW_US)
+    times, hits = [], []
+    for number in np.random.default_rng(3).permutation(len(_SENTENCES)):
+        text = _SENTENCES[number] + _NARROWED[number % len(_NARROWED)]
+        begun = time.perf_counter()
+        answer = await search.search(tenant, text, EventFilter(to_us=NOW_US))
+        times.append(1000 * (time.perf_counter() - begun))
+        assert answer.pictures and not answer.pictures.problem, answer.pictures  # noqa: PT018
+        assert not answer.pictures.progress.unchecked, text
+        hits.append(len(answer.found))
+    return [
+        Check("searches", len(times)),
+        Check("results, median", int(np.median(hits))),
+        Check("first search, with loading the model, ms", round(times[0])),
+        Check("median, ms", round(float(np.median(times)))),
+        at_most("p95, ms", round(float(np.percentile(times, 95))), _LIMIT_MS),
+    ]
+
+
+async def _measure(folder: Path, vectors: int) -> list[Check]:
+    events = round(vectors / _OBJECT_SHARE * 1.001)
+    fleet = _DescribedFleet(events=events, vectors=vectors, cameras=1_000, tenants=1)
+    async with open_bench_database(folder) as bench:
+        stored = await _store(bench, folder, fleet)
+        async with _workers() as workers:
+            checks = await _search(bench, workers, fleet.members[0].id)
+    return [Check("embeddings", stored), Check("load", load_average()), *checks]
+
+
+def main() -> int:
+    options = parse_options(__doc__, vectors=1_000_000, data="")
+    with ExitStack() as stack:
+        folder = options.data or stack.enter_context(tempfile.TemporaryDirectory())
+        return print_checks(asyncio.run(_measure(Path(folder), options.vectors)))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

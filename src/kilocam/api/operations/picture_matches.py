@@ -1,0 +1,58 @@
+"""What searches that compare pictures say about the events that they could not compare."""
+
+from typing import Annotated
+
+from pydantic import Field
+
+from kilocam.core.types.api_model import ApiModel
+from kilocam.events import SearchResult
+from kilocam.events.types import EmbeddingProgress
+
+DEFAULT_WAIT_S = 3.0
+Wait = Annotated[
+    float,
+    Field(ge=0, le=30, description="Longest wait for events that are `unchecked`, in seconds."),
+]
+
+
+class ProgressOut(ApiModel):
+    """Events that the model has not seen, so that they are no results."""
+
+    unchecked: Annotated[
+        int, Field(description="They are being checked, the newest first. Ask again.")
+    ]
+    whole: Annotated[bool, Field(description="False: more are unchecked than were counted.")]
+    without_picture: Annotated[
+        int, Field(description="Further events, whose footage cannot be read.")
+    ]
+
+
+def progress_out(progress: EmbeddingProgress) -> ProgressOut:
+    """The public form."""
+    return ProgressOut(
+        unchecked=progress.unchecked,
+        whole=progress.is_whole,
+        without_picture=progress.without_picture,
+    )
+
+
+def describe_picture_matches(answer: SearchResult) -> str:
+    """Say that no picture fits, and which were not compared; empty if texts have the answer."""
+    pictures = answer.pictures
+    if pictures is None or not (pictures.decides or pictures.problem):
+        return ""
+    progress, parts = pictures.progress, []
+    if pictures.decides and not answer.found:
+        parts.append("No good match so far." if progress.unchecked else "No good match.")
+    if progress.unchecked:
+        count = f"{'' if progress.is_whole else 'Over '}{_events_are(progress.unchecked)}"
+        parts.append(f"{count} not checked yet.")
+    if progress.without_picture:
+        parts.append(f"{_events_are(progress.without_picture)} without a picture to check.")
+    if pictures.problem:
+        parts.append(f"Search by description does not work: {pictures.problem}.")
+    return " ".join(parts) or "A model has chosen these by their pictures; it may be wrong."
+
+
+def _events_are(count: int) -> str:
+    return "1 event is" if count == 1 else f"{count:,} events are"

@@ -1,0 +1,67 @@
+-- name: of_event
+-- The embeddings of an event that began since a time, the newest first.
+select event::text as id, camera, label, start as start_us, model, halfvec_send(vector) as vector
+from likeness
+where tenant = $1 and event = $2::text::uuid and start >= coalesce($3, '-infinity'::timestamptz)
+order by at desc, model;
+
+-- name: nearest
+-- The embeddings of a model that are nearest to a vector. `halfvec(0)` is a placeholder for the vector
+-- length, which an index fixes. Days with an index for this tenant and model
+-- (`partition_maintenance.py`) use it; on others all vectors are compared.
+select event::text as id, camera, label, start as start_us, halfvec_send(vector) as vector from (
+  select event, camera, label, start, vector from likeness
+  where tenant = $1 and model = $2 and ($3::text[] is null or camera = any($3))
+    and ($4::text[] is null or label = any($4)) and start >= $5 and start < $6
+  order by vector::halfvec(0) <=> $7::text::halfvec(0) limit $8
+) near;
+
+-- name: around
+-- The embeddings of a model that come right before a time ($7), and those right after it.
+select event::text as id, camera, label, start as start_us, halfvec_send(vector) as vector from (
+  (select event, camera, label, start, vector from likeness
+  where tenant = $1 and model = $2 and ($3::text[] is null or camera = any($3))
+    and ($4::text[] is null or label = any($4)) and start >= $5 and start < $6 and start < $7
+  order by start desc limit $8)
+  union all
+  (select event, camera, label, start, vector from likeness
+  where tenant = $1 and model = $2 and ($3::text[] is null or camera = any($3))
+    and ($4::text[] is null or label = any($4)) and start >= $5 and start < $6 and start >= $7
+  order by start limit $8)
+) near;
+
+-- name: camera_means
+-- For each camera, the mean of its embeddings that come right before and right after a time ($7).
+select wanted as camera, sample.count, halfvec_send(sample.mean) as vector
+from unnest($3::text[]) wanted cross join lateral (
+  select count(*), avg(vector) as mean from (
+    (select vector from likeness
+    where tenant = $1 and camera = wanted and model = $2 and label = any($4)
+      and start >= $5 and start < $7 order by start desc limit $8)
+    union all
+    (select vector from likeness
+    where tenant = $1 and camera = wanted and model = $2 and label = any($4)
+      and start >= $7 and start < $6 order by start limit $8)
+  ) near
+) sample
+where sample.count > 0;
+
+-- name: without_embedding
+-- The newest events of [$5, $6) that have no embedding of a model, except some ($8), with the number of
+-- all of them up to a limit ($9). An event's embedding belongs to one of its windows; those within an
+-- hour of its day ($11, $12) are looked at.
+select id::text as id, camera, class as label, zones, start as start_us, count(*) over () as total from (
+  select id, camera, class, zones, start from event
+  where tenant = $1 and ($3::text[] is null or camera = any($3)) and class = any($4)
+    and start >= $5 and start < $6 and ($7::text[] is null or zones && $7)
+    and id <> all($8::text[]::uuid[])
+    and not exists (select from likeness
+      where likeness.tenant = $1 and likeness.event = event.id and model = $2
+        and likeness.start >= $11 and likeness.start < $12)
+  order by start desc limit $9
+) missing order by start desc limit $10;
+
+-- name: with_embedding
+-- Those of some events that have an embedding of a model; they began since a time.
+select event::text as id from likeness
+where tenant = $1 and model = $2 and event = any($3::text[]::uuid[]) and start >= $4;

@@ -1,0 +1,175 @@
+"""Finds the events that show the same object as one event, on any camera.
+
+Two models may have seen the objects: a small one that sees every event, and a large one that sees
+those that somebody asks for. The small one's best candidates are shown to the large one first.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from kilocam.core.types.object_classes import KIND_OF
+from kilocam.database import TenantDatabase
+from kilocam.events.embeddings.camera_means import combine_similarities, likely_threshold
+from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
+from kilocam.events.embeddings.stored_vectors import StoredVector, VectorReader, read_vectors
+from kilocam.events.errors import NoEmbedding
+from kilocam.events.search.event_queries import check_limit
+from kilocam.events.search.query_parser import similar_labels
+from kilocam.events.search.similarity import DEFAULT_RANGE_US, check_time_range
+from kilocam.events.types import EmbeddingProgress, Event, EventFilter, SimilarEvent
+
+CANDIDATES_AROUND = 1_000
+"""So many objects before the event, and as many after it, are all compared ..."""
+CANDIDATES_BY_INDEX = 200
+"""... and so many of the rest, which the index chooses without knowing the cameras' means."""
+EXAMPLE_WAIT_S = 30.0
+"""For an embedding of the event itself; its model may have to be loaded first."""
+_MAX_CONFIRMED = 50
+"""Best candidates of the small model that the large one sees before all others."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SameObjects:
+    """The events whose objects look most like that of one event."""
+
+    found: tuple[SimilarEvent, ...]
+    """The most similar first."""
+    likely: float
+    """From this similarity on, an event probably shows the same object."""
+    progress: EmbeddingProgress = EmbeddingProgress()  # noqa: RUF009 - it is frozen
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Comparison:
+    """The candidates of one model."""
+
+    candidates: Mapping[str, StoredVector]
+    similarities: Mapping[str, float]
+    has_means: bool = False
+
+
+_NO_COMPARISON = _Comparison(candidates={}, similarities={})
+
+
+class SameObjectSearch:
+    """Compares stored embeddings, and has missing ones made."""
+
+    def __init__(self, database: TenantDatabase, missing: OnDemandEmbeddings) -> None:
+        self._database = database
+        self._missing = missing
+
+    async def find(
+        self, tenant: str, event: Event, wanted: EventFilter, *, limit: int = 20, wait_s: float = 0
+    ) -> SameObjects:
+        """Find events of the event's class, or of one that detectors confuse with it.
+
+        Without a time, the week before and the week after the event are searched. `wait_s` is the
+        longest wait for missing embeddings of the candidates.
+
+        Raises:
+            NoEmbedding: the event has no embedding, and cannot get one.
+            InvalidEventRequest: the limit or the time is not valid.
+            EventsUnavailable: the database cannot be reached, or cannot store vectors.
+        """
+        check_limit(limit)
+        wanted = replace(_with_times(wanted, event), labels=similar_labels(event.label))
+        examples = await self._examples(tenant, event)
+        embedder = self._missing.embedder
+        large, small = embedder.description_model(), embedder.appearance_model()
+        if small not in examples or small == large:
+            # Embeddings of a model that is no longer in use can still be compared.
+            small = next((model for model in examples if model != large), "")
+        best = large if large in examples else small
+        found, unseen = await self._compare(tenant, examples, (large, small), wanted, limit)
+        if best not in (embedder.description_model(), embedder.appearance_model()):
+            return found
+        order = await self._missing.order_missing(tenant, best, wanted, unseen[:_MAX_CONFIRMED])
+        await order.wait(wait_s)
+        progress = order.progress
+        if order.has_progress:
+            found, _ = await self._compare(tenant, examples, (large, small), wanted, limit)
+        return replace(found, progress=progress)
+
+    async def _examples(self, tenant: str, event: Event) -> dict[str, StoredVector]:
+        """The embeddings of the event by model; missing ones are made now."""
+        async with read_vectors(self._database, tenant) as vectors:
+            examples = await vectors.of_event(event.id)
+        embedder = self._missing.embedder
+        models = {embedder.appearance_model(), embedder.description_model()} - {"", *examples}
+        if models and event.label in KIND_OF:
+            for model in models:
+                await self._missing.order_one(tenant, model, event).wait(EXAMPLE_WAIT_S)
+            async with read_vectors(self._database, tenant) as vectors:
+                examples = await vectors.of_event(event.id)
+        if not examples:
+            problem = next(filter(None, map(self._missing.problem, sorted(models))), "")
+            raise NoEmbedding(
+                "Only people, animals and things can be compared."
+                if event.label not in KIND_OF
+                else f"There is nothing to compare: {problem or 'its picture was not analysed'}."
+            )
+        return examples
+
+    async def _compare(
+        self,
+        tenant: str,
+        examples: Mapping[str, StoredVector],
+        models: tuple[str, str],
+        wanted: EventFilter,
+        limit: int,
+    ) -> tuple[SameObjects, list[Event]]:
+        """The best events, and those of them that the large model has not seen."""
+        async with read_vectors(self._database, tenant) as vectors:
+            large, small = [
+                await _compare_by_model(vectors, model, examples[model], wanted)
+                if model in examples
+                else _NO_COMPARISON
+                for model in models
+            ]
+            # Without means, all of the large model's similarities are near 1.
+            used = large if large.has_means or not small.candidates else _NO_COMPARISON
+            similarities = combine_similarities(used.similarities, small.similarities)
+            ids = sorted(similarities, key=lambda id_: (-similarities[id_], id_))[:limit]
+            candidates = {**small.candidates, **large.candidates}
+            events = await vectors.events([candidates[id_] for id_ in ids])
+        found = tuple(
+            SimilarEvent(event=events[id_], likeness=similarities[id_])
+            for id_ in ids
+            if id_ in events
+        )
+        likely = likely_threshold(
+            list(similarities.values()), has_means=large.has_means or small.has_means
+        )
+        unseen = [
+            e.event for e in found if models[0] in examples and e.event.id not in large.candidates
+        ]
+        return SameObjects(found=found, likely=likely), unseen
+
+
+async def _compare_by_model(
+    vectors: VectorReader, model: str, example: StoredVector, wanted: EventFilter
+) -> _Comparison:
+    at_us = example.start_us
+    found = await vectors.around(model, at_us, wanted, CANDIDATES_AROUND)
+    before = sum(each.start_us < at_us for each in found)
+    if CANDIDATES_AROUND in (before, len(found) - before):
+        own = await vectors.camera_means(model, at_us, [example.camera], wanted.labels)
+        (centred,) = own.centre([example.vector], [example.camera])
+        found += await vectors.nearest(model, centred, wanted, CANDIDATES_BY_INDEX)
+    candidates = {each.id: each for each in found if each.id != example.id}
+    compared: Sequence[StoredVector] = [example, *candidates.values()]
+    cameras = [each.camera for each in compared]
+    means = await vectors.camera_means(model, at_us, set(cameras), wanted.labels)
+    rows = means.centre([each.vector for each in compared], cameras)
+    similarities = dict(zip(candidates, (rows[1:] @ rows[0]).tolist(), strict=True))
+    return _Comparison(candidates=candidates, similarities=similarities, has_means=means.is_known)
+
+
+def _with_times(wanted: EventFilter, event: Event) -> EventFilter:
+    from_us, to_us = wanted.from_us, wanted.to_us
+    if to_us is None:
+        to_us = max(event.start_us, from_us or 0) + DEFAULT_RANGE_US
+    if from_us is None:
+        from_us = min(event.start_us, to_us) - DEFAULT_RANGE_US
+    check_time_range(from_us, to_us)
+    return replace(wanted, from_us=from_us, to_us=to_us)

@@ -1,0 +1,135 @@
+"""Reads stored embeddings as arrays, for the comparisons that the database cannot make."""
+
+from collections.abc import AsyncIterator, Collection, Sequence
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from typing import Self
+
+import numpy as np
+from numpy.typing import NDArray
+
+from kilocam.core.units import DAY_US
+from kilocam.database import Row, TenantDatabase, Transaction
+from kilocam.events.columns import load_event_queries
+from kilocam.events.embeddings.camera_means import CameraMeans, CameraSample
+from kilocam.events.errors import NoVectorSupport, map_event_errors
+from kilocam.events.partitions import earliest_row_us
+from kilocam.events.search.ranking import filter_parameters, use_custom_plans
+from kilocam.events.search.similarity import (
+    MAX_RANGE_US,
+    NO_VECTORS_MESSAGE,
+    fetch_embedded_events,
+    index_candidates,
+    vector_literal,
+)
+from kilocam.events.types import Event, EventFilter
+
+_SQL = load_event_queries("kilocam.events.embeddings")
+_EVENT_SQL = load_event_queries()
+
+MEAN_SAMPLE = 50
+"""A camera's mean is that of so many embeddings before a time, and as many after it. They were
+mostly made in the same light."""
+_MEAN_RANGE_US = MAX_RANGE_US // 2 - DAY_US
+_HEADER_BYTES = 4
+"""`halfvec_send` writes the length and an unused number, then 16-bit floats, all big-endian."""
+
+Floats = NDArray[np.float32]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StoredVector:
+    """The embedding of an event."""
+
+    id: str
+    camera: str
+    label: str
+    start_us: int
+    """Of the window that contains its picture."""
+    vector: Floats
+
+    @classmethod
+    def from_row(cls, row: Row) -> Self:
+        """Create it from a row of this package's queries."""
+        return cls(
+            id=row["id"], camera=row["camera"], label=row["label"], start_us=row["start_us"],
+            vector=_decode(row["vector"]),
+        )  # fmt: skip
+
+
+class VectorReader:
+    """Reads the embeddings of one tenant, in one transaction."""
+
+    def __init__(self, transaction: Transaction, tenant: str) -> None:
+        self._transaction = transaction
+        self._tenant = tenant
+
+    async def of_event(self, id_: str) -> dict[str, StoredVector]:
+        """The embeddings of an event by model, the newest first."""
+        since_us = earliest_row_us([id_])
+        rows = await self._transaction.fetch(_SQL["of_event"], self._tenant, id_, since_us)
+        return {row["model"]: StoredVector.from_row(row) for row in rows}
+
+    async def nearest(
+        self, model: str, vector: Floats, wanted: EventFilter, limit: int
+    ) -> list[StoredVector]:
+        """The embeddings with the largest cosine to a vector; `wanted` has both times."""
+        await use_custom_plans(self._transaction, index_candidates(wanted))
+        sql = _SQL["nearest"].replace("halfvec(0)", f"halfvec({len(vector)})")
+        return await self._fetch(sql, model, wanted, vector_literal(vector.tolist()), limit)
+
+    async def around(
+        self, model: str, at_us: int, wanted: EventFilter, limit: int
+    ) -> list[StoredVector]:
+        """Up to `limit` embeddings right before a time, and as many right after it."""
+        await use_custom_plans(self._transaction)
+        return await self._fetch(_SQL["around"], model, wanted, at_us, limit)
+
+    async def camera_means(
+        self, model: str, at_us: int, cameras: Collection[str], labels: Sequence[str]
+    ) -> CameraMeans:
+        """What objects of some classes usually look like on some cameras, around a time."""
+        await use_custom_plans(self._transaction)
+        wanted = EventFilter(
+            cameras=tuple(cameras), labels=tuple(labels),
+            from_us=at_us - _MEAN_RANGE_US, to_us=at_us + _MEAN_RANGE_US,
+        )  # fmt: skip
+        rows = await self._transaction.fetch(
+            _SQL["camera_means"], self._tenant, model, *filter_parameters(wanted), at_us,
+            MEAN_SAMPLE,
+        )  # fmt: skip
+        return CameraMeans(
+            {row["camera"]: CameraSample(row["count"], _decode(row["vector"])) for row in rows}
+        )
+
+    async def events(self, embeddings: Sequence[StoredVector]) -> dict[str, Event]:
+        """The events of embeddings, by id."""
+        starts = {each.id: each.start_us for each in embeddings}
+        found = await fetch_embedded_events(self._transaction, self._tenant, starts)
+        return {event.id: event for event in found}
+
+    async def _fetch(
+        self, sql: str, model: str, wanted: EventFilter, *more: object
+    ) -> list[StoredVector]:
+        rows = await self._transaction.fetch(
+            sql, self._tenant, model, *filter_parameters(wanted), *more
+        )
+        return [StoredVector.from_row(row) for row in rows]
+
+
+@asynccontextmanager
+async def read_vectors(database: TenantDatabase, tenant: str) -> AsyncIterator[VectorReader]:
+    """Open a transaction to read embeddings.
+
+    Raises:
+        EventsUnavailable: the database cannot be reached, or cannot store vectors.
+    """
+    with map_event_errors():
+        async with database.for_tenant(tenant) as transaction:
+            if not await transaction.fetchval(_EVENT_SQL["has_vectors"]):
+                raise NoVectorSupport(NO_VECTORS_MESSAGE)
+            yield VectorReader(transaction, tenant)
+
+
+def _decode(data: bytes) -> Floats:
+    return np.frombuffer(data, ">f2", offset=_HEADER_BYTES).astype(np.float32)

@@ -1,0 +1,203 @@
+"""Runs embedding models for searches: on texts, on uploaded pictures and on footage.
+
+Each kind has one worker process for each model. It starts with its first task, and stops when it
+has been idle for a while.
+"""
+
+import asyncio
+import logging
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+from kilocam.analysis import (
+    EmbeddingOptions,
+    EmbeddingOutcome,
+    FootageError,
+    ImageEmbeddingTask,
+    ModelError,
+    ModelManifest,
+    ObjectEmbeddingTask,
+    PieceSource,
+    PoolOptions,
+    TextEmbeddingTask,
+    WorkerError,
+    WorkerPool,
+    is_joint_model,
+    load_manifest,
+    worker_command,
+)
+from kilocam.analysis.errors import WorkerStartError
+from kilocam.analysis.models.manifest import DESCRIPTION_MODEL, is_installed
+from kilocam.analysis.retry import read_footage
+from kilocam.core import CameraKey, Clock
+from kilocam.core.cache import Cache
+from kilocam.core.types.geometry import Box
+from kilocam.events import Event, EventsUnavailable, InvalidEventRequest
+
+_log = logging.getLogger(__name__)
+_Task = ImageEmbeddingTask | ObjectEmbeddingTask | TextEmbeddingTask
+_OPTIONS = PoolOptions(workers=1)
+_FOOTAGE = EmbeddingOptions()
+_TEXT, _PICTURE, _OBJECT = "embed_text", "embed_picture", "embed_asked"
+IDLE_S = 120.0
+"""A worker stops after one to two times this long without a task."""
+_TEXT_IDLE_FACTOR = 15
+"""The worker for texts stays longer, because somebody who types waits for its start."""
+RETRY_US = 15_000_000
+"""After a failure, no text is embedded for this long."""
+_MAX_CACHED_TEXTS = 256
+
+
+class EmbeddingWorkers:
+    """An `EventEmbedder` and a `TextModel`. It notices models that are added or removed.
+
+    Args:
+        directory: the folder of the models.
+        appearance: the setting `analysis.likeness`.
+        footage: has the pictures of events.
+        clock: ends the pause after a failure.
+    """
+
+    def __init__(
+        self, directory: Path, appearance: str, footage: PieceSource, clock: Clock
+    ) -> None:
+        self._directory = directory
+        self._appearance = appearance
+        self._footage = footage
+        self._clock = clock
+        self.pools: dict[tuple[str, str], WorkerPool[_Task, EmbeddingOutcome]] = {}
+        """By kind of worker and model."""
+        self._idle_rounds: dict[tuple[str, str], int] = {}
+        self._texts = Cache[tuple[str, str], Sequence[float]](_MAX_CACHED_TEXTS)
+        self._text_failure = "", 0
+        """Why the last text was not embedded, and when to try again."""
+
+    def appearance_model(self) -> str:
+        """Reference of the model that embeds every object; empty if there is none."""
+        manifest = self._manifest(self._appearance) if self._appearance else None
+        return manifest.reference if manifest else ""
+
+    def description_model(self) -> str:
+        """Reference of the model that embeds objects and texts; empty if there is none."""
+        if not self._appearance or is_joint_model(self._appearance, self._directory):
+            return self.appearance_model()
+        manifest = self._manifest(DESCRIPTION_MODEL)
+        return manifest.reference if manifest else ""
+
+    def logit_scale(self, model: str) -> float:
+        """What turns the model's cosines into logits; 0 if its manifest does not say."""
+        manifest = self._manifest(model)
+        return manifest.vectors.logit_scale if manifest and manifest.vectors else 0.0
+
+    async def encode(self, model: str, text: str) -> Sequence[float]:
+        """Embed a text.
+
+        Raises:
+            EventsUnavailable: The model or its worker does not work.
+        """
+        if (vector := self._texts.get((model, text))) is not None:
+            return vector
+        problem, retry_us = self._text_failure
+        if self._clock.monotonic_us() >= retry_us:
+            try:
+                outcome = await self._do(_TEXT, model, TextEmbeddingTask(text=text))
+                return self._texts.put((model, text), outcome.vector)
+            except (ModelError, WorkerError) as error:
+                problem = _describe_failure(model, error)
+                self._text_failure = problem, self._clock.monotonic_us() + RETRY_US
+                _log.warning("searches match only words: %s", problem)
+        raise EventsUnavailable(problem)
+
+    async def encode_picture(self, data: bytes, box: Box) -> EmbeddingOutcome:
+        """Embed a part of an uploaded picture.
+
+        Raises:
+            InvalidEventRequest: The file cannot be decoded.
+            EventsUnavailable: The model or its worker does not work.
+        """
+        if not self._appearance:
+            raise EventsUnavailable(
+                "similarity search is disabled; set analysis.likeness to a model"
+            )
+        try:
+            return await self._do(
+                _PICTURE, self._appearance, ImageEmbeddingTask(data=data, box=box)
+            )
+        except FootageError as error:
+            raise InvalidEventRequest(str(error)) from None
+        except ModelError as error:
+            raise EventsUnavailable(f"search by picture does not work: {error}") from None
+        except WorkerError as error:
+            _log.warning("embedding an uploaded picture failed: %s", error)
+            raise EventsUnavailable(
+                "the picture could not be processed; try again, or save it in another format"
+            ) from None
+
+    async def embed(self, tenant: str, event: Event, model: str) -> EmbeddingOutcome | None:
+        """Embed the object of an event; None if its picture cannot be read.
+
+        Raises:
+            EventsUnavailable: The model or its worker does not work.
+        """
+        key, at_us = CameraKey(tenant, event.camera), event.best_us
+        try:
+            footage = await read_footage(
+                self._footage, key, at_us, at_us + _FOOTAGE.read_us, _FOOTAGE.read_timeout_s
+            )
+            if not footage:
+                return None
+            task = ObjectEmbeddingTask(key=key, at_us=at_us, box=event.box, footage=footage)
+            return await self._do(_OBJECT, model, task)
+        except FootageError:
+            return None
+        except (ModelError, WorkerStartError) as error:
+            raise EventsUnavailable(_describe_failure(model, error)) from None
+        except WorkerError as error:  # this picture crashes the decoder; others may not
+            _log.warning("embedding failed, the picture is skipped: %s", error)
+            return None
+
+    async def stop_when_idle(self, idle_s: float = IDLE_S) -> None:
+        """Stop workers whenever they are idle, until cancelled."""
+        while True:
+            await asyncio.sleep(idle_s)
+            for key, pool in list(self.pools.items()):
+                self._idle_rounds[key] += 1
+                if self._idle_rounds[key] > (_TEXT_IDLE_FACTOR if key[0] == _TEXT else 1):
+                    await pool.stop_idle()
+
+    async def _do(self, kind: str, model: str, task: _Task) -> EmbeddingOutcome:
+        if (kind, model) not in self.pools:
+            command = worker_command(self._directory, kind, model)
+            self.pools[kind, model] = WorkerPool(command, _OPTIONS)
+        self._idle_rounds[kind, model] = 0
+        return await self.pools[kind, model].do(task)
+
+    def _manifest(self, reference: str) -> ModelManifest | None:
+        if not is_installed(reference, self._directory) and "@" not in reference:
+            return None  # quicker than the error, which lists all models
+        try:
+            return load_manifest(reference, self._directory)
+        except ModelError:
+            return None  # the analyst reports it
+
+
+def _describe_failure(model: str, error: ModelError | WorkerError) -> str:
+    if isinstance(error, ModelError):
+        return str(error)
+    return f"model {model} stopped ({error}); check that the machine has free memory"
+
+
+@asynccontextmanager
+async def embedding_workers(
+    directory: Path, appearance: str, footage: PieceSource, clock: Clock
+) -> AsyncIterator[EmbeddingWorkers]:
+    """Create `EmbeddingWorkers`, and stop their processes afterwards."""
+    workers = EmbeddingWorkers(directory, appearance, footage, clock)
+    stopping = asyncio.create_task(workers.stop_when_idle())
+    try:
+        yield workers
+    finally:
+        stopping.cancel()
+        await asyncio.wait([stopping])
+        await asyncio.gather(*(pool.__aexit__() for pool in workers.pools.values()))

@@ -1,0 +1,35 @@
+"""Wires the searches that compare pictures to their models and to the database."""
+
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
+
+from kilocam.analysis import models_directory
+from kilocam.api.operations.similarity import SimilarityOperations
+from kilocam.core import SystemClock
+from kilocam.core.settings import AnalysisSettings
+from kilocam.events import HybridSearch, SimilarityIndex
+from kilocam.events.embeddings.description_search import DescriptionSearch
+from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
+from kilocam.events.embeddings.same_object import SameObjectSearch
+from kilocam.roles.api.embedding_workers import embedding_workers
+from kilocam.roles.api.stores import ApiStores
+
+
+@asynccontextmanager
+async def picture_searches(
+    settings: AnalysisSettings, stores: ApiStores, problem: Callable[[], Awaitable[str]]
+) -> AsyncIterator[tuple[HybridSearch, SimilarityOperations]]:
+    """Search by description and similarity search; `problem` is that of the analyst's model."""
+    database, clock = stores.database, SystemClock()
+    async with embedding_workers(
+        models_directory(), settings.likeness, stores.footage, clock
+    ) as workers:
+        missing = OnDemandEmbeddings(database, workers, clock)
+        hybrid = HybridSearch(stores.events, DescriptionSearch(database, workers, missing, clock))
+        similarity = SimilarityOperations(
+            index=SimilarityIndex(database), same_objects=SameObjectSearch(database, missing),
+            events=stores.events, cameras=stores.cameras, problem=problem,
+            encode=workers.encode_picture, documents=stores.fleet.documents,
+        )  # fmt: skip
+        async with missing.serving():
+            yield hybrid, similarity

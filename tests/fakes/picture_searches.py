@@ -1,0 +1,83 @@
+"""Searches that compare pictures, over a real database and a model that the test controls."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass, field
+
+from kilocam.api import CameraLookup
+from kilocam.api.operations.similarity import SimilarityOperations
+from kilocam.core import SystemClock
+from kilocam.core.types.analysis_results import EmbeddingOutcome
+from kilocam.database import TenantDatabase
+from kilocam.events import (
+    EncodeImage,
+    Event,
+    EventQueries,
+    EventsUnavailable,
+    HybridSearch,
+    SimilarityIndex,
+)
+from kilocam.events.embeddings.description_search import DescriptionSearch
+from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
+from kilocam.events.embeddings.same_object import SameObjectSearch
+from kilocam.fleet.documents import DocumentStore
+
+
+@dataclass
+class FakeEmbedder:
+    """It knows texts by one of their words, and the pictures of events by id."""
+
+    appearance: str = ""
+    description: str = ""
+    scale: float = 0.0
+    words: dict[str, Sequence[float]] = field(default_factory=dict)
+    neutral: Sequence[float] | None = None
+    """For all other texts; None: they fail."""
+    pictures: dict[str, Sequence[float]] = field(default_factory=dict)
+    problem: str = ""
+    texts: list[str] = field(default_factory=list)
+    embedded: list[str] = field(default_factory=list)
+
+    def appearance_model(self) -> str:
+        return self.appearance
+
+    def description_model(self) -> str:
+        return self.description
+
+    def logit_scale(self, model: str) -> float:
+        return self.scale
+
+    async def encode(self, model: str, text: str) -> Sequence[float]:
+        self.texts.append(text)
+        vector = next((v for word, v in self.words.items() if word in text.split()), self.neutral)
+        if vector is None:
+            raise EventsUnavailable(f"model {model}: it is broken")
+        return vector
+
+    async def embed(self, tenant: str, event: Event, model: str) -> EmbeddingOutcome | None:
+        self.embedded.append(event.id)
+        if self.problem:
+            raise EventsUnavailable(self.problem)
+        vector = self.pictures.get(event.id)
+        return None if vector is None else EmbeddingOutcome(vector=vector, model=model, cost_us=1)
+
+
+class PictureSearches:
+    """Missing embeddings are made only within `missing.serving`."""
+
+    def __init__(self, database: TenantDatabase, embedder=None, clock=None) -> None:
+        self.database, self.embedder = database, embedder or FakeEmbedder()
+        clock = clock or SystemClock()
+        self.events = EventQueries(database, clock)
+        self.missing = OnDemandEmbeddings(database, self.embedder, clock)
+        self.same_objects = SameObjectSearch(database, self.missing)
+        descriptions = DescriptionSearch(database, self.embedder, self.missing, clock)
+        self.hybrid = HybridSearch(self.events, descriptions)
+
+    def operations(
+        self, cameras: CameraLookup, problem: Callable[[], Awaitable[str]], encode: EncodeImage
+    ) -> SimilarityOperations:
+        return SimilarityOperations(
+            index=SimilarityIndex(self.database), same_objects=self.same_objects,
+            events=self.events, cameras=cameras, problem=problem, encode=encode,
+            documents=DocumentStore(self.database),
+        )  # fmt: skip
