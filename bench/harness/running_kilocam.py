@@ -68,6 +68,7 @@ class RunningKilocam(ProcessTree):
         super().__init__(folder / "data", folder / "up.log")
         self.names = names or [f"cam{n}" for n in range(played.count)]
         self.folder = folder
+        self.python = sys.executable
         self.output = folder / "up.out"
         self._played = played
         self._ledger: Ledger | None = None
@@ -87,7 +88,7 @@ class RunningKilocam(ProcessTree):
             for n, name in enumerate(self.names)
         ]
         self.config.write_text(extra + "".join(entries))
-        argv = [sys.executable, "-m", "kilocam", "up", "--config", str(self.config),
+        argv = [self.python, "-m", "kilocam", "up", "--config", str(self.config),
                 "--data", str(self.data), "--http", "127.0.0.1:0",
                 *(["--roles", roles] if roles else [])]  # fmt: skip
         with self.log.open("ab") as log, self.output.open("wb") as output:
@@ -321,6 +322,7 @@ def running_kilocam(
     extra: str = "",
     roles: str = "",
     gather_s: float = 0.0,
+    python: str = sys.executable,
 ) -> Iterator[RunningKilocam]:
     """Cameras that play, and Kilocam that was just started on them.
 
@@ -331,6 +333,7 @@ def running_kilocam(
         extra: Is added to the configuration file.
         roles: Which roles run; all when none is named.
         gather_s: See `run_simulator`.
+        python: Runs Kilocam; that of another checkout runs its code.
     """
     folder = Path(tempfile.mkdtemp(prefix="kilocam-test-"))
     folder.chmod(0o755)
@@ -338,6 +341,7 @@ def running_kilocam(
     try:
         with simulated(played, folder, gather_s=gather_s) as playing:
             it = RunningKilocam(folder, playing, names)
+            it.python = python
             it.data.mkdir()
             if prepare is not None:
                 prepare(it.data)

@@ -5,6 +5,7 @@ from typing import Protocol, TypeVar
 
 from kilocam.analysis.detection.motion_detection import Grey
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.bus import LeaseChange, StreamBacklog, StreamPosition
 from kilocam.core import CameraKey, GopRef, Window
 from kilocam.core.light_values import light_value
@@ -90,6 +91,8 @@ class AnalysisSummary:
     """Object detection is short of time, so less urgent services should pause."""
     objects: tuple[Contribution, ...] = ()
     """Contributions to events: of this window, and of the previous one if it was analysed whole."""
+    unexplained: UnexplainedMotion | None = None
+    """Motion of the key frame in which no object was found."""
 
 
 class AnalysisObserver(Protocol):

@@ -143,6 +143,7 @@ class AnalysisService:
         clock: Clock,
         learnt: Mapping[CameraKey, ActivityBaseline] = MappingProxyType({}),
         companions: Sequence[AnalysisObserver] = (),
+        states: DetectionStateStore | None = None,
     ) -> None:
         self._source = source
         self._storage = sink
@@ -151,7 +152,7 @@ class AnalysisService:
         self._clock = clock
         self._observers = companions
         self._scheduler = Scheduler(options.scheduler, learnt)
-        self._states = DetectionStateStore()
+        self._states = states or DetectionStateStore()
         self._sub_streams: dict[CameraKey, StreamMeasurement] = {}
         worker_count = options.scheduler.workers
         self._detection_budget = TokenBucket(
@@ -482,6 +483,7 @@ class AnalysisService:
             changed=outcome.findings.changed,
             has_moving_object=outcome.has_moving_object,
             objects=(*(previous.objects if previous else ()), *outcome.findings.objects),
+            unexplained=outcome.unexplained,
             grey=outcome.grey,
             blocks=outcome.blocks,
             has_audio=outcome.audible,

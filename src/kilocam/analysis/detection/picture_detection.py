@@ -12,7 +12,7 @@ import numpy as np
 from kilocam.analysis.detection.appearance import measure_appearance, measure_quality
 from kilocam.analysis.detection.colours import Pixels, is_monochrome, measure_colours
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.motion_detection import HEIGHT, MIN_CELLS, WIDTH, Mask, cells_under
+from kilocam.analysis.detection.motion_detection import HEIGHT, MIN_CELLS, WIDTH, Mask
 from kilocam.analysis.detection.plugins import Detector, detector_pixels, has_fixed_size
 from kilocam.analysis.detection.tiling import (
     MIN_PICTURE_HEIGHT,
@@ -21,6 +21,7 @@ from kilocam.analysis.detection.tiling import (
     merge_detections,
     to_picture_boxes,
 )
+from kilocam.analysis.detection.unexplained_motion import unexplained_cells
 from kilocam.analysis.pictures import Picture, box_slices
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box
@@ -34,9 +35,6 @@ DISTANT_HEIGHT = 0.15
 """Share of the picture's height below which an object needs the larger input."""
 MIN_DISTANT_MOTION = 0.25
 """Share of a distant object's box that must have changed."""
-_MARGIN = 0.25
-"""An object also explains the motion beside its box, as a share of the box's width: its shadow,
-its arms and what it carries."""
 
 
 def detect_whole(
@@ -74,7 +72,7 @@ def detect_closer(
             inside = detector.detect(pixels, aspect * tile[2] / tile[3], picture.at_us)
             yield to_picture_boxes(add_colours(inside, pixels), tile)
         return
-    remaining = unexplained_motion(changed, found)
+    remaining = unexplained_cells(changed, found)
     if np.count_nonzero(remaining) >= MIN_CELLS:
         pixels = detector_pixels(detector, picture, DETAIL_ZOOM)
         distant = [
@@ -101,16 +99,6 @@ def add_new_objects(found: Sequence[Detection], more: Sequence[Detection]) -> li
     new = [each for each in more if not any(is_same_object(each, other) for other in certain)]
     doubtful = merge_detections([*new, *(each for each in found if each.score < THRESHOLD)])
     return sorted([*certain, *doubtful], key=lambda each: -each.score) if new else list(found)
-
-
-def unexplained_motion(changed: Mask, found: Sequence[Detection]) -> Mask:
-    """The changed cells that are not under or beside a certain object."""
-    boxes = (each.box for each in found if each.score >= THRESHOLD)
-    widened = (
-        (x - w * _MARGIN, y - 1 / HEIGHT, w * (1 + 2 * _MARGIN), h + 2 / HEIGHT)
-        for x, y, w, h in boxes
-    )
-    return changed & ~cells_under(widened)
 
 
 def changed_share(changed: Mask, box: Box) -> float:

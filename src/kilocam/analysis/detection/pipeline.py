@@ -39,6 +39,7 @@ from kilocam.analysis.detection.picture_detection import (
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks, sample_blocks
 from kilocam.analysis.detection.places import Scene
 from kilocam.analysis.detection.plugins import Detector, has_fixed_size
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion, find_unexplained_motion
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.pictures import TOLERANCE_US, Picture, PictureSource, StoredPieces
 from kilocam.analysis.streams.measurement import StreamMeasurement
@@ -143,6 +144,8 @@ class AnalysisOutcome:
     """The camera sends audio in a codec that can be decoded."""
     sub_stream: StreamMeasurement | None = None
     """For the camera's next task, if the sub stream was analysed."""
+    unexplained: UnexplainedMotion | None = None
+    """Motion of the key frame in which no object was found; only of live windows."""
 
     @property
     def cost_us(self) -> int:
@@ -261,6 +264,7 @@ class _Analysis:
         self._detected_us = task.state.detected_us if is_same_stream else 0
         self._changed: Box | None = None
         self._grey: Grey | None = None
+        self._unexplained: UnexplainedMotion | None = None
         self._blocks: PixelBlocks | None = None
         # The rest of the previous window continues the counts of its key frame.
         self._stages: StageCounts = (
@@ -362,6 +366,7 @@ class _Analysis:
             has_moving_object=self.tracker.moving,
             grey=self._grey,
             blocks=self._blocks,
+            unexplained=self._unexplained,
             audible=has_supported_audio(self._task.footage[-1][0]),  # it had a picture
         )
 
@@ -392,6 +397,8 @@ class _Analysis:
             paused_ns = self._stopwatch_ns()
             found = self._detect_closer(picture, changed, found)
             started_ns += self._stopwatch_ns() - paused_ns
+        if stage == "detector" and changed is not None and not self._task.is_complete:
+            self._unexplained = find_unexplained_motion(changed, found, pixels, picture.at_us)
         found, labels = add_appearances(found, pixels), self._task.labels
         selected = found if labels is None else [each for each in found if each.label in labels]
         self.tracker.update(selected, picture.at_us, picture.width / picture.height, scene)

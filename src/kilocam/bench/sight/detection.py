@@ -14,7 +14,11 @@ from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Mask, detect_motion
 from kilocam.analysis.detection.picture_detection import add_closer, detect_closer, detect_whole
 from kilocam.analysis.detection.plugins import Detector
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion, find_unexplained_motion
+from kilocam.analysis.errors import ModelError
+from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed
 from kilocam.analysis.pictures import Picture
+from kilocam.analysis.strong_look.engine import StrongLookEngine
 from kilocam.bench.sight.picture_sets import Figures, PictureSet, SetPicture
 from kilocam.core import Detection
 from kilocam.core.types.geometry import intersection, iou
@@ -24,19 +28,42 @@ MIN_OVERLAP = 0.5
 
 
 def score_detection(pictures: PictureSet, models: Path) -> Figures:
-    """`recall` and `precision` over the labelled kinds, and `ms` for a decoded picture."""
+    """`recall` and `precision` over the labelled kinds, and `ms` for a decoded picture.
+
+    If the strong detector is installed, they include its look at each picture with unexplained
+    motion. The figures without it then end in `_without_strong`.
+    """
     reference, detector = make_default_detector(models)
-    motion = _find_motion(pictures)
     found: list[list[Detection]] = []
+    motions: list[UnexplainedMotion | None] = []
     cost_s = 0.0
-    for each, changed in zip(pictures.pictures, motion, strict=True):
+    for each, changed in zip(pictures.pictures, _find_motion(pictures), strict=True):
         picture = each.decode()
         if not found:
             _detect(detector, picture, changed)  # the first run at a size loads the network
         begun_s = time.process_time()
-        found.append(_detect(detector, picture, changed))
+        objects, motion = _detect(detector, picture, changed)
         cost_s += time.process_time() - begun_s
-    return {**_judge(pictures, found, cost_s), "detector": reference}
+        found.append(objects)
+        motions.append(motion)
+    first = _judge(pictures, found, cost_s)
+    if not is_installed(STRONG_MODEL, models) or not any(motions):
+        return {**first, "detector": reference}
+    try:
+        engine = StrongLookEngine.load(models)
+    except ModelError as error:
+        return {**first, "detector": reference, "problem": f"no strong look: {error}"}
+    for each, objects, motion in zip(pictures.pictures, found, motions, strict=True):
+        if motion is not None:
+            picture, begun_s = each.decode(), time.process_time()
+            objects.extend(engine.find_missed(picture, motion))
+            cost_s += time.process_time() - begun_s
+    return {
+        **_judge(pictures, found, cost_s),
+        **{f"{name}_without_strong": value for name, value in first.items()},
+        "strong_looks": sum(motion is not None for motion in motions),
+        "detector": reference,
+    }
 
 
 def _find_motion(pictures: PictureSet) -> list[Mask | None]:
@@ -49,10 +76,16 @@ def _find_motion(pictures: PictureSet) -> list[Mask | None]:
     return [change.changed_cells if change.changed else None for change in changes]
 
 
-def _detect(detector: Detector, picture: Picture, changed: Mask | None) -> list[Detection]:
-    found, _ = detect_whole(detector, picture, changed)
-    runs = () if changed is None else detect_closer(detector, picture, changed, found)
-    return add_closer(detector, found, [each for run in runs for each in run])
+def _detect(
+    detector: Detector, picture: Picture, changed: Mask | None
+) -> tuple[list[Detection], UnexplainedMotion | None]:
+    """The steps of the pipeline for a key frame."""
+    found, pixels = detect_whole(detector, picture, changed)
+    if changed is None:
+        return found, None
+    runs = detect_closer(detector, picture, changed, found)
+    found = add_closer(detector, found, [each for run in runs for each in run])
+    return found, find_unexplained_motion(changed, found, pixels, picture.at_us)
 
 
 def _judge(

@@ -47,6 +47,9 @@ class AnalysisSettings(Section):
     """Share of the cameras on which the canary runs."""
     canary_least: Annotated[DurationUs, AfterValidator(_within_a_year)] = parse_duration("1d")
     """Shortest trial before the canary can be promoted; 365 days at most."""
+    strong_share: Annotated[float, Field(ge=0, le=1)] = 0.25
+    """Share of one core for a second look with `detr-resnet-50` where motion shows no object, if
+    that model is installed. 0 switches it off."""
     likeness: ModelReference = "likeness-mobilenet-v2"
     """Model that computes embeddings for similarity search. `""` switches similarity search off."""
     classes: tuple[str, ...] = ()

@@ -10,12 +10,13 @@ import logging
 from collections import defaultdict
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from datetime import date
 from operator import attrgetter
 from typing import TypeVar
 
 from kilocam.bus import StreamPosition
-from kilocam.core import CameraKey, Clock, ConfigError, SystemClock, check_id
+from kilocam.core import CameraKey, Clock, ConfigError, SystemClock, Window, check_id
 from kilocam.core.types.analysis_results import (
     Contribution,
     OfferedWindow,
@@ -40,6 +41,7 @@ from kilocam.database import (
     UnknownTenant,
 )
 from kilocam.events.columns import load_event_queries
+from kilocam.events.errors import map_storage_errors
 from kilocam.events.partitions import day_of, valid_day
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.ranking import use_custom_plans
@@ -47,6 +49,7 @@ from kilocam.events.store.contributions import (
     ContributionKind,
     add_contributions,
     load_last_objects,
+    replace_contributions,
 )
 from kilocam.events.store.unstorable_windows import UnstorableWindows
 from kilocam.events.store.window_rows import (
@@ -168,6 +171,26 @@ class WindowWriter:
         if failure is not None and len(later) == len(results):
             raise failure
         return alone, later
+
+    async def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
+        """Store the objects of a second look at a window, beside those of its analysis.
+
+        They count as a window that starts 1 µs later, so neither result replaces the other.
+
+        Raises:
+            ResultRejected: they can never be stored.
+            DatabaseError: nothing can be stored at the moment.
+        """
+        window = replace(window, start_us=window.start_us + 1)
+        with map_storage_errors():
+            async with self._database.for_tenant(window.tenant) as transaction:
+                await transaction.execute(_SQL["hold"], window.tenant, [window.key.partition])
+                await replace_contributions(
+                    transaction, window, ContributionKind.DETECTION, objects
+                )
+                if self._rules_of is not None:
+                    touched = sorted(each.event_id for each in objects)
+                    await apply_rules(transaction, self._rules_of, window, touched)
 
     async def skip(self, windows: Sequence[SkippedWindow]) -> list[SkippedWindow]:
         """Count windows as skipped, each once, with one transaction per tenant and day.

@@ -31,7 +31,10 @@ from kilocam.analysis import (
     WorkerError,
     models_directory,
 )
+from kilocam.analysis.detection.state_store import DetectionStateStore
+from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed
 from kilocam.analysis.scheduling.learned_thresholds import load_thresholds, save_thresholds
+from kilocam.analysis.strong_look.service import StrongLookService, StrongLookWorkers
 from kilocam.analysis.types import has_supported_audio
 from kilocam.analysis.workers.task_batcher import TaskBatcher
 from kilocam.bus import Bus, BusError, LeaseSet
@@ -56,6 +59,7 @@ from kilocam.roles.analyst.detector_selection import DetectorSelection
 from kilocam.roles.analyst.enrichments import Enrichments, enrichment_services
 from kilocam.roles.analyst.metrics import show_analysis_metrics
 from kilocam.roles.analyst.picture_health import picture_health_service
+from kilocam.roles.analyst.strong_look import show_strong_look_metrics, strong_look_workers
 from kilocam.roles.analyst.worker import analysis_worker_command, installation_worker_command
 from kilocam.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
@@ -115,6 +119,12 @@ class LiveResultStorage(WindowWriter):
         await self._disabled_classes.save([each.window for each in results])
         return await super().write_many(results)
 
+    @override
+    async def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
+        """Store the objects of a strong look, and pass them on like all others."""
+        await super().add_objects(window, objects)
+        self._on_saved(window, objects)
+
 
 async def main(child: RoleProcess) -> None:
     """Analyse windows until the process must stop."""
@@ -156,7 +166,10 @@ class _AnalystProcess:
                 enrichment_services(footage, sound, database, self._clock, self._settings)
             )
             await asyncio.to_thread(_save_lease_holder, lease_file, leases.name)
-            analyst, loops = await self._live_analysis(leases, pool, footage, enrichments)
+            strong_workers = await stack.enter_async_context(strong_look_workers())
+            analyst, strong, loops = await self._live_analysis(
+                leases, pool, strong_workers, footage, enrichments
+            )
             backfill = await stack.enter_async_context(self._backfill(analyst, enrichments))
             enrichments.show_metrics(child)
             models.show_metrics(child)
@@ -164,7 +177,12 @@ class _AnalystProcess:
             freeze_garbage_collector()
 
             def problems() -> Iterable[str]:
-                return enrichments.problem, models.problem, backfill.problem_report
+                return (
+                    enrichments.problem,
+                    models.problem,
+                    strong.problem_report,
+                    backfill.problem_report,
+                )
 
             async with asyncio.TaskGroup() as group:
                 for loop in backfill.run, *loops, enrichments.run:
@@ -178,10 +196,11 @@ class _AnalystProcess:
         self,
         leases: LeaseSet,
         pool: AnalysisPool,
+        strong_workers: StrongLookWorkers,
         footage: ArchiveFootage,
         enrichments: Enrichments,
-    ) -> tuple[AnalysisService, list[_Loop]]:
-        """The service that analyses new windows, and the loops that must run for it."""
+    ) -> tuple[AnalysisService, StrongLookService, list[_Loop]]:
+        """The services that analyse new windows, and the loops that must run for them."""
         database, settings = self._database, self._settings.analysis
         threshold_file = self._installation.data.learned_thresholds(self._child.name)
         labels = enabled_labels(settings.classes)
@@ -197,6 +216,12 @@ class _AnalystProcess:
         scheduler = SchedulerOptions(
             workers=self._workers, weight=by_camera.weight_of, duty=devices.duty_at
         )
+        states = DetectionStateStore()
+        strong = StrongLookService(
+            footage=footage, workers=strong_workers, sink=storage, states=states, clock=self._clock,
+            core_share=settings.strong_share, labels=by_camera.labels_of,
+            is_installed=partial(is_installed, STRONG_MODEL, models_directory()),
+        )  # fmt: skip
         analyst = AnalysisService(
             source=BusWindowSource(self._bus, leases),
             sink=storage,
@@ -204,17 +229,24 @@ class _AnalystProcess:
             options=AnalysisOptions(scheduler=scheduler, labels=by_camera.labels_of),
             clock=self._clock,
             learnt=await asyncio.to_thread(load_thresholds, threshold_file),
-            companions=[by_camera, health, *enrichments.companions, self._models],
+            companions=[by_camera, health, *enrichments.companions, self._models, strong],
+            states=states,
         )
         show_analysis_metrics(self._child, analyst, pool, storage)
-        return analyst, [
-            batcher.run,
-            analyst.run,
-            by_camera.run,
-            health.run,
-            partial(receive_device_reports, self._bus, devices, partial(_trigger, analyst)),
-            partial(_save_thresholds_regularly, analyst, threshold_file),
-        ]
+        show_strong_look_metrics(self._child, strong)
+        return (
+            analyst,
+            strong,
+            [
+                strong.run,
+                batcher.run,
+                analyst.run,
+                by_camera.run,
+                health.run,
+                partial(receive_device_reports, self._bus, devices, partial(_trigger, analyst)),
+                partial(_save_thresholds_regularly, analyst, threshold_file),
+            ],
+        )
 
     def _backfill(
         self, analyst: AnalysisService, enrichments: Enrichments

@@ -1,0 +1,66 @@
+"""Compares the CPU time of all processes with that of an earlier checkout, with large cameras.
+
+    git worktree add ../before COMMIT && (cd ../before && ./test tests/unit/core/test_settings.py)
+    python -m bench.release_cost ../before/.venv/bin/python [--cameras 200] [--seconds 90]
+
+The first argument is the Python of the other checkout, with its compiled modules built. Both read
+the same models folder; each uses its own default detector. Both get the same cameras of 1920x1080
+and 4 Mbit/s, one after the other. The share `--busy` shows a street with people, the others a quiet
+scene. A full machine costs the same whatever runs, so the analysed windows are compared too.
+"""
+
+import sys
+import time
+
+from bench.harness.measurements import recording_kilocam, stage_cost_s
+from bench.harness.report import at_least, at_most, load_average, parse_options, print_result
+from bench.sub_stream import MAIN, scenes
+
+from kilocam.bench.cpu_usage import UsageMeter
+from kilocam.simulate import CameraGroup
+
+
+def measure(python: str, groups: list[CameraGroup], settling_s: float, seconds: float) -> dict:
+    """The figures of one Kilocam that this Python runs."""
+    with recording_kilocam(groups=groups, python=python) as it:
+        time.sleep(settling_s)
+        meter, looked = UsageMeter([it.supervisor_pid]), it.figure("analyst-0", "looked")
+        time.sleep(seconds)
+        usage = meter.stop()
+        models = it.get_json("/v1/models")["items"]
+        return {
+            "percent_of_core": round(usage.cpu_percent_of_core, 1),
+            "rss_mb": round(usage.rss_mb),
+            "windows_analysed": it.figure("analyst-0", "looked") - looked,
+            "detector": [each["name"] for each in models if each["role"] == "current"],
+            "state": it.child("analyst-0").get("state"),
+            "stages_s": {name: round(cost, 1) for name, cost in stage_cost_s(it).items()},
+        }
+
+
+def main() -> int:
+    options = parse_options(__doc__, "python", cameras=200, busy=0.03, settling=60.0, seconds=90.0)
+    street, quiet = scenes(*MAIN)
+    busy = max(1, round(options.cameras * options.busy))
+    groups = [
+        CameraGroup(count=busy, source=street),
+        CameraGroup(count=options.cameras - busy, source=quiet),
+    ]
+    load = load_average()
+    before, now = (
+        measure(python, groups, options.settling, options.seconds)
+        for python in (options.python, sys.executable)
+    )
+
+    def ratio(name: str) -> float:
+        return round(now[name] / before[name], 3)
+
+    checks = [
+        at_most("CPU time, now / before", ratio("percent_of_core"), 1.1),
+        at_least("analysed windows, now / before", ratio("windows_analysed"), 0.9),
+    ]
+    return print_result({"before": before, "now": now}, checks, load_before=load)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,74 @@
+"""Motion in which the detector found no object: the input of the strong look."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from kilocam.analysis.detection.colours import Pixels, is_monochrome
+from kilocam.analysis.detection.detector import THRESHOLD
+from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Mask, cells_under
+from kilocam.core import Detection
+
+MIN_UNEXPLAINED_CELLS = 8
+MIN_SHARE_BY_DAY = 2 / 3
+"""Of all motion. By day, a smaller rest is mostly shadows and places that somebody has left."""
+NIGHT_LEVEL = 70
+"""A picture with a lower mean brightness was taken at night."""
+_MARGIN = 0.25
+"""An object also explains the motion beside its box, as a share of the box's width: its shadow,
+its arms and what it carries."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UnexplainedMotion:
+    """The changed cells of one picture that no object explains."""
+
+    at_us: int
+    bits: bytes
+    """One for each cell, because this travels with the result of an analysis."""
+    is_night: bool
+    """The picture is dark, or infra-red."""
+    is_all: bool
+    """No object lies in any of the picture's motion."""
+    found: tuple[Detection, ...]
+    """The certain objects of the picture, with label and box only."""
+
+    @property
+    def cells(self) -> Mask:
+        """The cells as `HEIGHT` x `WIDTH` values."""
+        return np.unpackbits(np.frombuffer(self.bits, np.uint8)).reshape(HEIGHT, WIDTH) > 0
+
+
+def unexplained_cells(changed: Mask, found: Sequence[Detection]) -> Mask:
+    """The changed cells that are not under or beside a certain object."""
+    boxes = (each.box for each in found if each.score >= THRESHOLD)
+    widened = (
+        (x - w * _MARGIN, y - 1 / HEIGHT, w * (1 + 2 * _MARGIN), h + 2 / HEIGHT)
+        for x, y, w, h in boxes
+    )
+    return changed & ~cells_under(widened)
+
+
+def find_unexplained_motion(
+    changed: Mask, found: Sequence[Detection], pixels: Pixels, at_us: int
+) -> UnexplainedMotion | None:
+    """The motion of a picture without an object; None if it is too little to be one."""
+    cells = unexplained_cells(changed, found)
+    if (count := np.count_nonzero(cells)) < MIN_UNEXPLAINED_CELLS:
+        return None
+    share = count / np.count_nonzero(changed)
+    is_night = float(pixels[::8, ::8].mean()) < NIGHT_LEVEL or is_monochrome(pixels)
+    if share < MIN_SHARE_BY_DAY and not is_night:
+        return None
+    return UnexplainedMotion(
+        at_us=at_us,
+        bits=np.packbits(cells).tobytes(),
+        is_night=is_night,
+        is_all=bool(share == 1),
+        found=tuple(
+            Detection(label=each.label, score=each.score, box=each.box, at_us=at_us)
+            for each in found
+            if each.score >= THRESHOLD
+        ),
+    )
