@@ -1,18 +1,25 @@
 """Phrases in quotation marks, which a text must contain word for word.
 
 Between letters and digits a space, a dash or nothing are equal: "ABC 123", "ABC-123" and "ABC123"
-are the same number plate.
+are the same. A phrase that may be a number plate can have gaps anywhere, and O for 0 and I for 1.
 """
 
 import itertools
 import re
+from collections.abc import Iterator
 from dataclasses import dataclass
+
+from kilocam.core.types.plates import looks_like_plate
 
 _QUOTED = re.compile(r'"([^"]*)"|[“„]([^“”]*)[“”]')
 _RUN = re.compile(r"[^\W\d_]+|\d+")
 _MAX_PHRASES = 4
 _MAX_JOINTS = 4
 """Joints that are expanded into all spellings; no number plate has more."""
+_ALIKE = {"o": "o0", "0": "o0", "i": "i1", "1": "i1"}
+_MIN_GROUP_LENGTH = 3
+"""Too many texts contain a shorter group of a plate."""
+_MAX_GROUP_SPELLINGS = 16
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,8 +29,17 @@ class Phrase:
     runs: tuple[str, ...]
 
     @property
+    def plate(self) -> str:
+        """Its characters if it may be a number plate; otherwise empty."""
+        text = "".join(self.runs)
+        return text if text.isascii() and looks_like_plate(text) else ""
+
+    @property
     def pattern(self) -> str:
         """The regular expression for Postgres that finds the phrase in a text."""
+        if self.plate:
+            characters = (f"[{_ALIKE[each]}]" if each in _ALIKE else each for each in self.plate)
+            return rf"\m{'[^[:alnum:]]*'.join(characters)}\M"
         parts = [self.runs[0]]
         for before, run in itertools.pairwise(self.runs):
             parts += ["[^[:alnum:]]*" if _joint(before, run) else "[^[:alnum:]]+", run]
@@ -40,7 +56,7 @@ class Phrase:
 
         Full-text search treats each spelling as different words.
         """
-        return " or ".join(self.quoted_spellings)
+        return " or ".join(dict.fromkeys([*self.quoted_spellings, *_plate_spellings(self.plate)]))
 
     @property
     def quoted_spellings(self) -> tuple[str, ...]:
@@ -61,6 +77,20 @@ def extract_phrases(text: str) -> tuple[str, tuple[Phrase, ...]]:
     runs = (tuple(_RUN.findall(one or other)) for one, other in _QUOTED.findall(text))
     phrases = dict.fromkeys(Phrase(each) for each in runs if each)
     return _QUOTED.sub(" ", text), tuple(phrases)[:_MAX_PHRASES]
+
+
+def _plate_spellings(plate: str) -> Iterator[str]:
+    """Words of which a text has one, if it is the plate with up to two gaps."""
+    for first, second in itertools.combinations_with_replacement(range(len(plate)), 2):
+        groups = [each for each in (plate[:first], plate[first:second], plate[second:]) if each]
+        rare = [each for each in groups if len(each) >= _MIN_GROUP_LENGTH and not each.isalpha()]
+        groups = [max(rare, key=len)] if rare else groups
+        letters = itertools.product(*(_ALIKE.get(each, each) for each in " ".join(groups)))
+        for words in map("".join, itertools.islice(letters, _MAX_GROUP_SPELLINGS)):
+            yield f'"{words}"'
+            # After a dash, full-text search reads digits as a negative number.
+            if (signed := re.sub(r"(?:^| )(?=\d)", " -", words)) != words:
+                yield f'"{signed.strip()}"'
 
 
 def _joint(before: str, run: str) -> bool:

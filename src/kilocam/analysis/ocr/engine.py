@@ -8,8 +8,13 @@ import math
 import time
 from collections.abc import Callable
 
+import numpy as np
 import rapidocr
+from numpy.typing import NDArray
+from rapidocr.ch_ppocr_det import TextDetOutput
+from rapidocr.ch_ppocr_rec import TextRecOutput
 from rapidocr.utils.output import RapidOCROutput
+from rapidocr.utils.process_img import get_rotate_crop_image
 
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import Model
@@ -28,6 +33,8 @@ MAX_LINES = 40
 """Per picture; the lines with the highest scores are used."""
 MIN_LETTERS = 2
 """Lines with fewer letters and digits are dropped."""
+Corners = NDArray[np.float32]
+"""Of a line of text: 4 x 2 pixels, clockwise from the top left."""
 
 
 class OcrEngine:
@@ -68,7 +75,7 @@ class OcrEngine:
         wide, high = round(picture.width * scale), round(picture.height * scale)
         rows, columns = box_slices(region, wide, high)
         part = picture.rgb(wide, high)[rows, columns, ::-1]  # RapidOCR expects BGR
-        found = self._engine(part.copy())
+        found = self._engine(part.copy(), use_det=True, use_rec=True)
         assert isinstance(found, RapidOCROutput)  # the type when detection and recognition are on
         if found.boxes is None or found.txts is None or found.scores is None:
             return ()
@@ -86,6 +93,19 @@ class OcrEngine:
             if score >= MIN_CONFIDENCE and sum(map(str.isalnum, clean)) >= MIN_LETTERS:
                 lines.append(TextLine(text=clean, score=float(score), box=_plain_floats(box)))
         return tuple(sorted(lines, key=lambda line: -line.score)[:MAX_LINES])
+
+    def locate_lines(self, bgr: NDArray[np.uint8]) -> list[Corners]:
+        """Find lines of text without recognising them."""
+        found = self._engine(bgr, use_det=True, use_rec=False)
+        boxes = found.boxes if isinstance(found, TextDetOutput) else None
+        return [] if boxes is None else [np.array(each, np.float32) for each in boxes]
+
+    def recognise_line(self, bgr: NDArray[np.uint8], corners: Corners) -> tuple[str, float]:
+        """The text of one line, and its score."""
+        found = self._engine(get_rotate_crop_image(bgr, corners), use_det=False, use_rec=True)
+        if not isinstance(found, TextRecOutput) or not found.txts:
+            return "", 0.0
+        return found.txts[0], float(found.scores[0])
 
 
 def _plain_floats(box: Box) -> Box:

@@ -20,6 +20,7 @@ from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Grey
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError
 from kilocam.analysis.interfaces import AnalysisSummary, CameraSwitch, TaskWorkers, always_on
 from kilocam.analysis.ocr.camera_clock import remove_clock
+from kilocam.analysis.ocr.plate_lines import VehiclePlaces, remove_plates
 from kilocam.analysis.ocr.text_tracker import TextTracker
 from kilocam.analysis.ocr.types import WHOLE_PICTURE, OcrOutcome, OcrTask
 from kilocam.analysis.pictures import PieceSource, box_slices
@@ -90,6 +91,8 @@ class OcrRequest:
     region: Box
     requested_us: int
     """On the monotonic clock, like all times in this file except those of windows."""
+    vehicles: tuple[Box, ...] = ()
+    """Their plates are left to `PlateService`."""
 
 
 @dataclass(slots=True)
@@ -107,6 +110,7 @@ class _Camera:
     failures: int = 0
     """Consecutive failures."""
     paused_until_us: int = 0
+    vehicles: VehiclePlaces = field(default_factory=VehiclePlaces)
 
 
 class OcrQueue:
@@ -125,6 +129,7 @@ class OcrQueue:
         if now_us < camera.paused_until_us:
             return False
         camera.texts.update_background(summary.window.start_us, summary.changed)
+        vehicles = camera.vehicles.update(summary.objects, summary.window.start_us)
         region = self._region(summary, camera, now_us)
         if region is None or not self._is_due(camera, summary, region, now_us):
             return False
@@ -132,9 +137,8 @@ class OcrQueue:
         waiting = [each for each in camera.requests if not _is_same_place(each.region, region)]
         waiting = waiting[-MAX_REQUESTS_PER_CAMERA + 1 :]
         self._counts["replaced"] += len(camera.requests) - len(waiting)
-        camera.requests = deque(
-            [*waiting, OcrRequest(summary=summary, region=region, requested_us=now_us)]
-        )
+        request = OcrRequest(summary=summary, region=region, requested_us=now_us, vehicles=vehicles)
+        camera.requests = deque([*waiting, request])
         return True
 
     def take(self, now_us: int) -> OcrRequest | None:
@@ -167,10 +171,11 @@ class OcrQueue:
         if camera is None:
             return ()  # another process owns the camera now
         summary = request.summary
+        lines = remove_clock(outcome.lines, outcome.at_us, request.region)
         contributions = camera.texts.add_lines(
             summary.window.start_us,
             outcome.at_us,
-            remove_clock(outcome.lines, outcome.at_us, request.region),
+            remove_plates(lines, request.vehicles),
             region=request.region,
             changed=summary.changed,
         )
@@ -201,7 +206,7 @@ class OcrQueue:
 
     def _region(self, summary: AnalysisSummary, camera: _Camera, now_us: int) -> Box | None:
         if summary.changed is not None:
-            return _region_around(summary.changed, self._options)
+            return region_around(summary.changed, self._options)
         if (
             camera.whole_us is not None
             and now_us - camera.whole_us < self._options.whole_picture_interval_us
@@ -332,7 +337,7 @@ def _is_same_place(one: Box, other: Box) -> bool:
     return iou(one, other) >= 0.5
 
 
-def _region_around(changed: Box, options: OcrOptions) -> Box:
+def region_around(changed: Box, options: OcrOptions) -> Box:
     """The changed region with a margin, or the whole picture if that is large."""
     left, top = (max(0.0, part - options.margin) for part in changed[:2])
     right = min(1.0, changed[0] + changed[2] + options.margin)

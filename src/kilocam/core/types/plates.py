@@ -8,14 +8,18 @@ import re
 import string
 import unicodedata
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Literal
+from typing import Literal, Self
 
+from kilocam.core.types.object_classes import OBJECT_GROUPS, VEHICLE
+
+PLATE_LABELS = frozenset(OBJECT_GROUPS[VEHICLE])
+"""The objects whose plates are read. Detectors take some cars for trains or boats."""
 MIN_KEY_LENGTH, MAX_KEY_LENGTH = 2, 10
-MIN_READ_LENGTH = 4
-"""Shorter texts on a vehicle are mostly its model: A4, 320."""
+MIN_READ_LENGTH = 5
+"""Shorter texts on a vehicle are mostly its model: A4, F150."""
 MIN_NEAR_LENGTH = 5
 """A shorter plate is near too many others."""
 PLATE_PATTERN = "^[A-Z0-9 ]{0,20}$"
@@ -35,8 +39,7 @@ _GROUP = re.compile("[A-Z0-9]+")
 
 def normalise_plate(text: str) -> str:
     """A plate as it is stored: capitals without accents and digits, one space for each gap."""
-    letters = unicodedata.normalize("NFKD", text).upper().translate(_LOOK_ALIKES)
-    return " ".join(_GROUP.findall("".join(c for c in letters if not unicodedata.combining(c))))
+    return " ".join(_GROUP.findall(_without_accents(text).upper().translate(_LOOK_ALIKES)))
 
 
 def plate_key(text: str) -> str:
@@ -87,6 +90,11 @@ class KnownPlate:
     list_id: str
     list_name: str
 
+    @property
+    def key(self) -> str:
+        """The `plate_key` of its plate, which is normalised already."""
+        return self.plate.translate(_KEY_OF)
+
 
 @dataclass(frozen=True)
 class KnownPlates:
@@ -109,7 +117,7 @@ class KnownPlates:
         """The entries of each key."""
         found = defaultdict(list)
         for each in self.entries:
-            found[plate_key(each.plate)].append(each)
+            found[each.key].append(each)
         return dict(found)
 
     @cached_property
@@ -134,12 +142,59 @@ class KnownPlates:
 
 def name_words(name: str) -> list[str]:
     """The words of a name without case, accents and the ending of "Anna's"."""
-    letters = unicodedata.normalize("NFKD", name).casefold()
-    plain = "".join(each for each in letters if not unicodedata.combining(each))
-    return re.findall(r"[^\W_]+", re.sub(r"['\u2019]s\b", "", plain))
+    return re.findall(r"[^\W_]+", re.sub(r"['\u2019]s\b", "", _without_accents(name).casefold()))
+
+
+def _without_accents(text: str) -> str:
+    if text.isascii():
+        return text
+    return "".join(c for c in unicodedata.normalize("NFKD", text) if not unicodedata.combining(c))
 
 
 def _halves(key: str, length: int) -> Iterator[tuple[int, str]]:
     """The start and the end of a key, as long as the halves of a key of `length`."""
     yield length, f"{key[: length // 2]}*"
     yield length, f"*{key[length // 2 - length :]}"
+
+
+_NO_PLATES = KnownPlates()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlateFilter:
+    """Which plates are wanted: one, those on lists, those on no list, or by default any."""
+
+    keys: frozenset[str] | None = None
+    """The wanted plates. None: all that are not `known`, and not near a known one."""
+    known: KnownPlates = _NO_PLATES
+    """With `keys`: the lists that these are from. A plate counts for its own entries only."""
+    only: PlateMatch | None = None
+    """Leave out the other kind of match."""
+
+    @classmethod
+    def of_plate(cls, plate: str) -> Self:
+        """One plate, and those near it."""
+        return cls(keys=frozenset({plate_key(plate)}))
+
+    @classmethod
+    def listed(cls, entries: Iterable[KnownPlate], known: KnownPlates) -> Self:
+        """Some of the known plates, and those near them."""
+        return cls(keys=frozenset(each.key for each in entries), known=known)
+
+    def restrict(self, only: PlateMatch) -> Self:
+        """The filter for one kind of match."""
+        return replace(self, only=only)
+
+    def match(self, plate: str) -> PlateMatch | None:
+        """How a plate matches; None if it does not."""
+        found = self._match(plate_key(plate)) if plate else None
+        return found if self.only in (None, found) else None
+
+    def _match(self, key: str) -> PlateMatch | None:
+        if self.keys is None:
+            return None if self.known.find(key) else "exact"
+        if key in self.keys:
+            return "exact"
+        if self.known.entries:
+            return "near" if any(each.key in self.keys for each in self.known.find(key)) else None
+        return "near" if any(is_near(key, each) for each in self.keys) else None

@@ -1,11 +1,14 @@
-"""Tells an analyst for which cameras OCR or speech recognition is switched off."""
+"""Tells an analyst for which cameras OCR, plates or speech recognition are switched off."""
 
 from collections.abc import Mapping
 
 from kilocam.core import CameraKey, Clock
 from kilocam.core.types.analysis_results import SPEECH, TEXT
+from kilocam.core.types.camera_rules import Redactions
 from kilocam.database import TenantDatabase
-from kilocam.fleet import FleetNotFound
+from kilocam.fleet import DocumentStore, FleetNotFound
+from kilocam.fleet.privacy import load_privacy_switches
+from kilocam.fleet.rules import CameraRuleStore
 from kilocam.fleet.watched_cameras import load_enrichment_switches
 
 _FRESH_US = 3_000_000
@@ -29,6 +32,18 @@ class EnrichmentSwitches:
         """Whether OCR is switched on."""
         await self._refresh(key)
         return TEXT not in self.disabled_of(key)
+
+    async def reads_plates(self, key: CameraKey) -> bool:
+        """Whether OCR is switched on, and the tenant's administrator allows plates."""
+        try:
+            switches = await load_privacy_switches(DocumentStore(self._database), key.tenant)
+        except FleetNotFound:
+            return False
+        return switches.plates and await self.reads_text(key)
+
+    async def masks(self, key: CameraKey) -> Redactions:
+        """The masks of a camera."""
+        return await CameraRuleStore(self._database).masks(key.tenant, key.camera)
 
     async def transcribes(self, key: CameraKey) -> bool:
         """Whether speech recognition is switched on."""

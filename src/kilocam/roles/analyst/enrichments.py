@@ -1,6 +1,6 @@
-"""Wires OCR, audio analysis, captions and embeddings to the database.
+"""Wires OCR, plates, audio analysis, captions and embeddings to the database.
 
-Each service has a worker of its own, which starts with the first task. Installations without audio
+Each model has a worker of its own, which starts with the first task. Installations without audio
 or text in the pictures do not pay for them.
 """
 
@@ -8,6 +8,7 @@ import asyncio
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
+from typing import Any
 
 from kilocam.analysis import (
     AnalysisObserver,
@@ -17,7 +18,6 @@ from kilocam.analysis import (
     Contribution,
     EmbeddingService,
     ObjectEmbeddingPool,
-    OcrPool,
     OcrService,
     PieceSource,
     PoolOptions,
@@ -25,6 +25,8 @@ from kilocam.analysis import (
     worker_command,
 )
 from kilocam.analysis.models.manifest import has_sound_model
+from kilocam.analysis.plates.service import PlateService
+from kilocam.analysis.workers.worker_pool import WorkerPool
 from kilocam.core import Clock, Window
 from kilocam.core.metrics import counts_by_label
 from kilocam.core.settings import Settings
@@ -44,23 +46,27 @@ class Enrichments:
     def __init__(
         self,
         ocr: OcrService,
+        plates: PlateService,
         audio: AudioService,
         captions: CaptionService | None,
         embeddings: EmbeddingService | None,
+        *,
         switches: EnrichmentSwitches,
     ) -> None:
         self.switches = switches
         self._ocr = ocr
+        self._plates = plates
         self._audio = audio
         self._captions = captions
         self.embeddings = embeddings
-        self._all: list[OcrService | AudioService | CaptionService | EmbeddingService] = [
-            each for each in (ocr, audio, captions, embeddings) if each is not None
-        ]
+        self._all: list[
+            OcrService | PlateService | AudioService | CaptionService | EmbeddingService
+        ] = [each for each in (ocr, plates, audio, captions, embeddings) if each is not None]
         self.companions: Sequence[AnalysisObserver] = self._all
 
     def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
-        """Queue the objects of a stored window for embedding."""
+        """Queue the objects of a stored window for their plates and embeddings."""
+        self._plates.add_objects(window, objects)
         if self.embeddings is not None:
             self.embeddings.add_objects(window, objects)
 
@@ -78,6 +84,12 @@ class Enrichments:
             "OCR: pictures by result, lines of text, and CPU time.",
             ("what",),
             lambda: counts_by_label(ocr.counts),
+        )
+        metrics.watch_counters(
+            "plates",
+            "Number plates: vehicles and pictures by result, and CPU time.",
+            ("what",),
+            lambda: counts_by_label(self._plates.counts),
         )
         metrics.watch_counters(
             "listening",
@@ -131,7 +143,8 @@ async def enrichment_services(
     store, models = EnrichmentStore(database), models_directory()
     embedding_model = settings.analysis.likeness
     async with AsyncExitStack() as stack:
-        ocr_pool = OcrPool(worker_command(models, "read"), _OPTIONS)
+        # `Any`: this worker takes the tasks of OCR and those of plates.
+        ocr_pool = WorkerPool[Any, Any](worker_command(models, "read"), _OPTIONS)
         audio_pool = AudioPool(worker_command(models, "listen"), _OPTIONS)
         embedding_pool = ObjectEmbeddingPool(
             worker_command(models, "embed", embedding_model), _OPTIONS
@@ -146,11 +159,12 @@ async def enrichment_services(
         index, switches = SimilarityIndex(database), EnrichmentSwitches(database, clock)
         yield Enrichments(
             OcrService(footage, ocr_pool, store, clock, is_on=switches.reads_text),
+            PlateService(footage, ocr_pool, store, clock, switches.reads_plates, switches.masks),
             AudioService(
                 sound, audio_pool, store, clock, transcribes=switches.transcribes,
                 finds_sounds=partial(has_sound_model, models),
             ),
             captions,
             EmbeddingService(footage, embedding_pool, index, clock) if embedding_model else None,
-            switches,
+            switches=switches,
         )  # fmt: skip

@@ -1,0 +1,1 @@
+"""Number plates: read from the pictures of a vehicle, and settled by a vote."""
