@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import tzinfo
-from functools import partial
+from functools import cached_property, partial
 from typing import Protocol, TypeVar
 
 from kilocam.api.catalogue import Caller
@@ -16,23 +16,27 @@ from kilocam.core import CameraKey, check_id
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import overlaps
+from kilocam.core.types.plates import KnownPlates
 from kilocam.events import (
     AccessFilter,
     Alert,
+    EditingFilter,
     Event,
     QueryContext,
     SavedSearch,
     SearchMatch,
     SimilarEvent,
 )
+from kilocam.events.plates.disclosure import disclose_plate, load_for_events
 from kilocam.fleet import Fleet, FleetNotFound
+from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.playback import ViewOptions
 
 _Result = TypeVar("_Result", Alert, SimilarEvent, SearchMatch)
 _Item = TypeVar("_Item", Event, SearchMatch, SimilarEvent)
 _TEXT = "text"
 _HIDE_DIGITS = {"plates", "vehicles"}
-"""If these are blurred, all texts with a digit are hidden: any of them may be a plate."""
+"""If these are blurred, plates are hidden, and all texts with a digit: any of them may be one."""
 
 
 class RecordedCameraSource(Protocol):
@@ -71,6 +75,11 @@ class CameraLookup:
         self._stored = stored
         self._fleet = fleet
         self._seen = seen
+
+    @cached_property
+    def plates(self) -> PlateDirectory:
+        """The known plates of all tenants."""
+        return PlateDirectory(self._fleet.documents)
 
     async def find_unknown(self, tenant: str, cameras: Collection[str]) -> tuple[str, ...]:
         """Those of `cameras` that do not exist and have neither footage nor events.
@@ -130,14 +139,15 @@ class CameraLookup:
         return await self._streams.choose(request)
 
     async def redact_events(self, caller: Caller, events: Sequence[Event]) -> tuple[Event, ...]:
-        """The events that the caller may see, without the texts of hidden areas."""
+        """The events that the caller may see, without hidden texts and plates."""
         events = [event for event in events if caller.principal.sees(event.camera)]
-        with_text = {event.camera for event in events if event.text or event.description}
+        with_text = {e.camera for e in events if e.text or e.description or e.plate}
         lookups = [
             self._views.hidden(caller, CameraKey(caller.tenant, camera)) for camera in with_text
         ]
         hidden = dict(zip(with_text, await asyncio.gather(*lookups), strict=True))
-        redacted = (_redact_event(event, hidden.get(event.camera, ())) for event in events)
+        known = await load_for_events(self.plates.load, caller.tenant, events)
+        redacted = (_redact_event(event, hidden.get(event.camera, ()), known) for event in events)
         return tuple(event for event in redacted if event is not None)
 
     async def redact_event(self, caller: Caller, event: Event) -> Event:
@@ -151,9 +161,14 @@ class CameraLookup:
 
     async def redact_results(self, caller: Caller, found: Sequence[_Result]) -> tuple[_Result, ...]:
         """The same for results, each of which has an event."""
-        events = {e.id: e for e in await self.redact_events(caller, [each.event for each in found])}
+        # Two alerts may have found one event: one by its plate, which is hidden, and one by class.
+        visible = await self.redact_events(caller, [each.event for each in found])
+        events = {(each.id, each.plate_match): each for each in visible}
+        keys = ((each.event.id, each.event.plate_match) for each in found)
         return tuple(
-            replace(each, event=events[each.event.id]) for each in found if each.event.id in events
+            replace(each, event=events[key])
+            for each, key in zip(found, keys, strict=True)
+            if key in events
         )
 
     async def redact_picture_matches(
@@ -193,19 +208,23 @@ class CameraLookup:
 
 def access_filter(
     caller: Caller, redact: Callable[[Caller, Sequence[_Item]], Awaitable[Sequence[_Item]]]
-) -> AccessFilter[_Item] | None:
-    """The filter for what the caller may see; None: everything."""
-    return None if sees_unmasked(caller) else partial(redact, caller)
+) -> AccessFilter[_Item]:
+    """The filter for what the caller may see."""
+    for_caller = partial(redact, caller)
+    return EditingFilter(for_caller) if sees_unmasked(caller) else for_caller
 
 
-def _redact_event(event: Event, hidden: Redactions) -> Event | None:
+def _redact_event(event: Event, hidden: Redactions, known: KnownPlates | None) -> Event | None:
     """The event for a caller who does not see what is `hidden`; None if it is a hidden text.
 
     Captions are removed, because the caption model sees the whole picture.
     """
     if event.label == _TEXT and any(_hides(each, event) for each in hidden):
         return None
-    return replace(event, description="", described_by="") if hidden else event
+    if event.plate and any(_hides(each, event) for each in hidden):
+        known = None
+    shown = replace(event, description="", described_by="") if hidden else event
+    return disclose_plate(shown, known)
 
 
 def _hides_picture(hidden: Redactions, event: Event) -> bool:
@@ -218,5 +237,5 @@ def _hides_picture(hidden: Redactions, event: Event) -> bool:
 
 def _hides(hidden: tuple[tuple[float, float], ...] | str, event: Event) -> bool:
     if isinstance(hidden, str):
-        return hidden in _HIDE_DIGITS and any(map(str.isdigit, event.text))
+        return hidden in _HIDE_DIGITS and (bool(event.plate) or any(map(str.isdigit, event.text)))
     return overlaps(hidden, event.box)

@@ -1,7 +1,8 @@
 """An event as the API, the outputs and the event stream show it, and as a site sends it."""
 
 from collections.abc import Mapping, Sequence
-from typing import Annotated, Any
+from dataclasses import asdict
+from typing import Annotated, Any, Literal
 from urllib.parse import quote
 from uuid import UUID
 
@@ -11,7 +12,7 @@ from kilocam.core import format_time
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
 from kilocam.core.types.event_attributes import attributes_of
-from kilocam.core.types.plates import PLATE_PATTERN
+from kilocam.core.types.plates import PLATE_PATTERN, plate_key
 from kilocam.events.types import Event
 
 CLIP_MARGIN_US = 2_000_000
@@ -34,14 +35,41 @@ Description = Annotated[
     ),
 ]
 DescribedBy = Annotated[str, Field(description="Model that wrote `description`.")]
-Plate = Annotated[
-    str,
-    Field(description="Number plate of a vehicle. Empty: none was read, or you may not see it."),
-]
 Share = Annotated[float, Field(ge=-1, le=2)]
 
 
-class EventOut(ApiModel):
+class KnownPlateOut(ApiModel):
+    """An entry of a list of plates."""
+
+    plate: str
+    name: str
+    list_id: str
+    list_name: str
+    near: Annotated[bool, Field(description="The plate that was read differs in one character.")]
+
+
+class PlateOut(ApiModel):
+    """The plate of an event."""
+
+    plate: Annotated[
+        str,
+        Field(
+            description="Number plate of a vehicle. Empty: none was read, or you may not see it."
+        ),
+    ] = ""
+    known_plates: Annotated[
+        Sequence[KnownPlateOut], Field(description="The entries of your lists for this plate.")
+    ] = ()
+    plate_match: Annotated[
+        Literal["", "exact", "near"],
+        Field(
+            description="If it was found by its plate. `near`: one character is wrong, missing or "
+            "extra."
+        ),
+    ] = ""
+
+
+class EventOut(PlateOut):
     """One object while it could be followed, a text while it could be read, or something said.
 
     Their classes are `text` and `speech` then. Links need the caller's sign-in.
@@ -57,7 +85,6 @@ class EventOut(ApiModel):
             "clothes."
         ),
     ]
-    plate: Plate = ""
     title: str
     score: float
     start: str
@@ -131,8 +158,25 @@ def event_out(event: Event) -> EventOut:
         best=format_time(event.best_us),
         snapshot_url=snapshot_url(event),
         clip_url=clip_url(event),
+        known_plates=known_plates_out(event),
+        plate_match=event.plate_match,
         **attributes_of(event),
     )
+
+
+def known_plates_out(event: Event) -> list[KnownPlateOut]:
+    """The entries for an event's plate in the form of the API."""
+    return [
+        KnownPlateOut(**asdict(each), near=each.key != plate_key(event.plate))
+        for each in event.known_plates
+    ]
+
+
+def describe_plate(event: Event) -> str:
+    """`AB 123 (Anna)`; empty without a plate. Titles lack it: cases store and share them."""
+    names = ", ".join(dict.fromkeys(each.name or each.list_name for each in event.known_plates))
+    is_near = any(each.key != plate_key(event.plate) for each in event.known_plates)
+    return f"{event.plate} ({names}{'?' if is_near else ''})" if names else event.plate
 
 
 def event_title(event: Event, camera_name: str | None = None) -> str:

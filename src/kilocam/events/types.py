@@ -4,13 +4,14 @@ import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, Literal, TypeVar
 from uuid import UUID
 
 from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.types.analysis_results import EmbeddingOutcome, StageCount
 from kilocam.core.types.event_attributes import EventAttributes
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.plates import KnownPlate, PlateFilter, PlateMatch
 from kilocam.database import Row
 from kilocam.events.columns import decode_attributes
 from kilocam.events.errors import InvalidEventRequest
@@ -25,6 +26,17 @@ file is no image, `EventsUnavailable` if no encoder is available now."""
 ANALYSED = "looked"
 """The outcome of an analysed window; any other outcome is the reason for skipping it."""
 _CURSOR = re.compile(r"(\d{1,18})-([0-9a-f]{32})")
+
+
+@dataclass(frozen=True, slots=True)
+class EditingFilter(Generic[Item]):
+    """An `AccessFilter` that hides no item, so none are read in reserve for it."""
+
+    edit: AccessFilter[Item]
+
+    async def __call__(self, items: Sequence[Item]) -> Sequence[Item]:
+        """The items as the caller gets them."""
+        return await self.edit(items)
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -83,6 +95,10 @@ class Event(EventAttributes):
     zones: tuple[str, ...]
     """Names of the zones it was in, by the rules at the time it was last seen."""
     changed: ChangeCursor
+    known_plates: tuple[KnownPlate, ...] = ()
+    """The entries of lists for its plate; `disclose_plate` adds them."""
+    plate_match: PlateMatch | Literal[""] = ""
+    """How its plate matches, if it was found by that."""
 
     @property
     def source(self) -> EventSource:
@@ -117,6 +133,7 @@ class EventFilter:
     text: str = ""
     zones: tuple[str, ...] = ()
     """Events that were in any of these zones."""
+    plates: PlateFilter | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -73,7 +73,7 @@ def read_camera_csv(data: bytes) -> CsvCameras:
     Raises:
         InvalidField: the file is no such list.
     """
-    text, is_unicode = _decode(data)
+    text, is_unicode = decode_csv(data)
     lines = io.StringIO(text).readlines()
     try:
         start, delimiter, columns = _find_header(lines)
@@ -92,7 +92,9 @@ def read_camera_csv(data: bytes) -> CsvCameras:
                 f"that contain {delimiter!r}",
             )
     named = {
-        line: {name: _unescape(cell) for name, cell in zip(columns, cells, strict=False) if name}
+        line: {
+            name: unescape_cell(cell) for name, cell in zip(columns, cells, strict=False) if name
+        }
         for line, cells in rows.items()
     }
     if not is_unicode:
@@ -118,7 +120,7 @@ def _is_total(row: Mapping[str, str]) -> bool:
     return row.get("url") == "" and bool(_TOTALS.fullmatch(next(iter(row.values()))))
 
 
-def _decode(data: bytes) -> tuple[str, bool]:
+def decode_csv(data: bytes) -> tuple[str, bool]:
     """The text, and whether the file is Unicode."""
     if data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0")):
         raise InvalidField("file", "this is a workbook: save it as CSV in your spreadsheet")
@@ -173,6 +175,7 @@ def _name_columns(cells: Sequence[str]) -> list[str]:
     return columns
 
 
-def _unescape(cell: str) -> str:
+def unescape_cell(cell: str) -> str:
+    """A cell without the apostrophe that keeps a spreadsheet from calculating it."""
     cell = cell.strip()
     return cell.removeprefix("'") if _FORMULA.match(cell) else cell

@@ -45,7 +45,7 @@ class NotificationMessage:
 
 
 def compose_message(
-    notification: Notification, camera_name: str, language: str, zone: tzinfo
+    notification: Notification, camera_name: str, language: str, zone: tzinfo, plate: str = ""
 ) -> NotificationMessage:
     """Such as "Person · Front door · 02:04"."""
     subject, camera, at_us = (
@@ -58,6 +58,7 @@ def compose_message(
     more = f" (+{notification.count - 1})" if notification.count > 1 else ""
     parts = (
         _WORDS[language].get(subject, subject.capitalize()),
+        plate,
         camera_name + more,
         f"{datetime.fromtimestamp(at_us // 1_000_000, zone):%H:%M}",
     )

@@ -78,6 +78,16 @@ class RuleConditions(BaseModel):
         ),
     ] = ()
     zones: Tags = ()
+    plates: Annotated[
+        Literal["", "listed", "unlisted"],
+        Field(
+            description="For `event`: only vehicles whose number plate was read, and is on a list "
+            "or not. A plate that differs in one character counts as listed."
+        ),
+    ] = ""
+    plate_lists: Annotated[
+        Tags, Field(description="For `plates`: ids of lists. Default: all.")
+    ] = ()
     search: Annotated[OptionalName, Field(description="For `search`: a saved search.")] = ""
     faults: Annotated[tuple[FaultKind, ...], Field(max_length=3, description="For `health`.")] = ()
     cameras: Annotated[tuple[DisplayName, ...], Field(max_length=1000)] = ()
@@ -107,6 +117,14 @@ class RuleConditions(BaseModel):
         if not self.classes and (event.text or event.label in SIGNAL_LABELS):
             return False
         return not is_parked(event) and matches_filter(EventFilter(labels=self.classes), event)
+
+    def accepts_plate(self, event: Event) -> bool:
+        """Whether the plate of an event fits, as the rule's user sees it."""
+        if not self.plates or self.trigger != "event":
+            return True
+        lists = {each.list_id for each in event.known_plates}
+        is_listed = bool(lists.intersection(self.plate_lists or lists))
+        return bool(event.plate) and is_listed == (self.plates == "listed")
 
 
 class Presence(Document):

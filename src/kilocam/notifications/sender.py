@@ -10,6 +10,9 @@ from kilocam.accounts import UserDirectory
 from kilocam.core import KilocamError
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.retry import backoff
+from kilocam.core.types.plates import PLATE_LABELS
+from kilocam.events import Event
+from kilocam.events.public_event import describe_plate
 from kilocam.fleet import AddressCipher, DecryptionFailed, DocumentStore, Principal, hash_secret
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.notifications.apprise_services import ServiceSender
@@ -25,7 +28,10 @@ _MAX_ATTEMPTS = 12
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NotificationSender:
-    """Sends at least once; `picture` gives a camera's JPEG of a moment as a user may see it."""
+    """Sends at least once.
+
+    `picture` gives a camera's JPEG of a moment, and `event` an event, as a user may see them.
+    """
 
     documents: DocumentStore
     users: UserDirectory
@@ -34,6 +40,7 @@ class NotificationSender:
     cipher: AddressCipher
     picture: Callable[[Principal, str, int], Awaitable[bytes]]
     public_url: str
+    event: Callable[[Principal, str], Awaitable[Event]] | None = None
     services: ServiceSender = field(
         default_factory=lambda: ServiceSender(TenantNetworks({}).service_rule)
     )
@@ -70,7 +77,11 @@ class NotificationSender:
         details = self.users.cameras(user.tenant).get(notification.camera)
         camera_name = (details.name if details else "") or notification.camera
         zone = self.users.zone(user.tenant)
-        message = compose_message(notification, camera_name, rule.language, zone)
+        plate = ""
+        if self.event is not None and notification.label in PLATE_LABELS:
+            with suppress(KilocamError):  # notifications store no plate, as it expires sooner
+                plate = describe_plate(await self.event(user, notification.event))
+        message = compose_message(notification, camera_name, rule.language, zone, plate)
         picture = b""
         if rule.services and notification.event:
             with suppress(KilocamError):  # a message without a picture is better than none

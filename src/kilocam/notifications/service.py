@@ -166,9 +166,8 @@ class NotificationService:
                 and rule.matches(each, groups.get(each.camera, ()))
                 and rule.is_active(each.at_us, presence, zone)
             ]
-            visible = {
-                e.id for e in await self.visible(user, [m.event for m in matching if m.event])
-            }
+            shown = await self.visible(user, [each.event for each in matching if each.event])
+            visible = {each.id for each in shown if rule.accepts_plate(each)}
             if matching := [each for each in matching if not each.event or each.key in visible]:
                 await self.inbox.add(tenant, rule, matching)
 

@@ -11,17 +11,26 @@ from kilocam.events import (
     WithdrawnEvent,
     stored_labels,
 )
+from kilocam.events.plates.disclosure import LoadPlates, disclose_plate, load_for_events
 from kilocam.events.public_event import event_out
 from kilocam.outputs.interfaces import BEGINNING, OutgoingBatch, OutgoingEvent
 
 _PAGE = 500
 
 
+async def _without_plates(_tenant: str) -> None:
+    """Plates are sent only by a source that can ask whether they are switched on."""
+
+
 class EventChangeSource:
     """Events of one tenant in the order of their changes."""
 
-    def __init__(self, events: EventQueries, tenant: str, classes: tuple[str, ...] = ()) -> None:
+    def __init__(
+        self, events: EventQueries, tenant: str, classes: tuple[str, ...] = (), *,
+        plates: LoadPlates = _without_plates,
+    ) -> None:  # fmt: skip
         self._events = events
+        self._plates = plates
         self._tenant = tenant
         self._labels = set(stored_labels(classes))
 
@@ -37,11 +46,11 @@ class EventChangeSource:
         while left and more:
             asked = min(left, _PAGE)
             found = await self._events.changes_and_withdrawals(self._tenant, cursor, limit=asked)
-            items += [
-                _outgoing(self._tenant, e)
-                for e in found
-                if not self._labels or e.label in self._labels
-            ]
+            wanted = [each for each in found if not self._labels or each.label in self._labels]
+            events = [each for each in wanted if isinstance(each, Event)]
+            known = await load_for_events(self._plates, self._tenant, events)
+            shown = (disclose_plate(e, known) if isinstance(e, Event) else e for e in wanted)
+            items += [_outgoing(self._tenant, each) for each in shown if each]
             cursor = found[-1].changed if found else cursor
             left, more = left - len(found), len(found) == asked
         unmoved = left == limit
@@ -52,9 +61,11 @@ class AlertSource:
     """Alerts of one tenant's saved searches; an event comes once for each search."""
 
     def __init__(
-        self, searches: SavedSearchStore, tenant: str, classes: tuple[str, ...] = ()
-    ) -> None:
+        self, searches: SavedSearchStore, tenant: str, classes: tuple[str, ...] = (), *,
+        plates: LoadPlates = _without_plates,
+    ) -> None:  # fmt: skip
         self._searches = searches
+        self._plates = plates
         self._tenant = tenant
         self._labels = set(stored_labels(classes))
 
@@ -68,10 +79,12 @@ class AlertSource:
             self._tenant, int(after or 0), limit=min(limit, _PAGE)
         )
         items = []
+        known = await load_for_events(self._plates, self._tenant, [each.event for each in found])
         for each in found:
-            if self._labels and each.event.label not in self._labels:
+            event = disclose_plate(each.event, known)
+            if event is None or (self._labels and event.label not in self._labels):
                 continue
-            sent = _outgoing(self._tenant, each.event)
+            sent = _outgoing(self._tenant, event)
             body = {**sent.body, "alert": each.number, "search": each.search}
             items.append(replace(sent, cursor=str(each.number), body=body))
         unmoved = last == int(after or 0)

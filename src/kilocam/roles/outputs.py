@@ -18,6 +18,7 @@ from kilocam.events import (
     SavedSearchStore,
 )
 from kilocam.fleet import Fleet
+from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.installation.installation import Installation
 from kilocam.outputs import (
     ChangeSource,
@@ -67,9 +68,11 @@ def _delivery(
     fleet: Fleet,
     clock: Clock,
 ) -> Delivery:
-    source: ChangeSource = EventChangeSource(events, stream.tenant, stream.classes)
+    plates = PlateDirectory(fleet.documents).load
+    source: ChangeSource = EventChangeSource(events, stream.tenant, stream.classes, plates=plates)
     if stream.alerts:
-        source = AlertSource(SavedSearchStore(database, events), stream.tenant, stream.classes)
+        searches = SavedSearchStore(database, events)
+        source = AlertSource(searches, stream.tenant, stream.classes, plates=plates)
     return Delivery(
         stream.name,
         source,

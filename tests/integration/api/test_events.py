@@ -227,6 +227,8 @@ async def test_events_have_the_documented_shape(gateway: GatewayFixture) -> None
         "class": "person",
         "colours": ["red"],
         "plate": "",
+        "known_plates": [],
+        "plate_match": "",
         "title": "person in red at gate",
         "score": 0.9,
         "start": format_time(T0),

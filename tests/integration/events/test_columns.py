@@ -16,6 +16,7 @@ pytestmark = pytest.mark.asyncio
 
 RENAMED = {"class": "label", "start": "start_us", "ends": "end_us", "best": "best_us"}
 ONLY_IN_TABLE = {"tenant", "words", "document", "plate_key"}
+NOT_STORED = {"known_plates", "plate_match"}
 COLUMNS = """select attname from pg_attribute
 where attrelid = $1::text::regclass and attnum > 0 and not attisdropped"""
 
@@ -31,7 +32,7 @@ async def test_tables_and_list_have_the_same_columns(env: EventsFixture) -> None
             for table in ("event", "contribution")
         ]
     stored = {RENAMED.get(name, name) for name in of_event - ONLY_IN_TABLE}
-    assert stored == set(row.keys()) == {field.name for field in fields(Event)}
+    assert stored == set(row.keys()) == {field.name for field in fields(Event)} - NOT_STORED
     written = queries["put_contributions"].partition("(")[2].partition(")")[0]
     assert of_contribution == {name.strip() for name in written.split(",")}
 

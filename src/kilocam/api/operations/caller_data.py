@@ -24,6 +24,7 @@ from kilocam.api.rate_limit import RateLimit
 from kilocam.core import CameraKey, GapCause, KilocamError, format_time, now_us
 from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span
+from kilocam.core.types.plates import KnownPlates
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import (
     BackfillRequestStore,
@@ -155,6 +156,10 @@ class PermittedData:
             return state
         reason = redact_urls_for(self._caller, status.reason)
         return replace(state, state=status.state, since_us=status.since_us, reason=reason)
+
+    async def known_plates(self) -> KnownPlates | None:
+        """The plates on the tenant's lists; None if plates are switched off."""
+        return await self._sources.cameras.plates.load(self._tenant)
 
     async def events(
         self, wanted: EventFilter, *, newest_only: bool = False

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from datetime import UTC
+from datetime import UTC, tzinfo
 from typing import Annotated, Literal
 from uuid import UUID
 
@@ -24,6 +24,7 @@ from kilocam.api.problems import Problem
 from kilocam.core import KilocamError, format_time
 from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected, TimedBox
 from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.plates import PlateFilter, plate_key
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events import (
     CYCLIST,
@@ -48,19 +49,23 @@ from kilocam.events import (
     matches_filter,
 )
 from kilocam.events.ask import describe_search_limits
+from kilocam.events.plates.search import PlateResult, PlateSearch
 from kilocam.events.public_event import (
     Box,
     DescribedBy,
     Description,
     EventOut,
+    PlateOut,
     box_out,
     clip_url,
     event_out,
     event_title,
+    known_plates_out,
     snapshot_url,
 )
 from kilocam.events.search.facets import facets_of_events
 from kilocam.fleet import Role
+from kilocam.fleet.plates.lists import ANY_LIST, NO_LIST
 
 EVENT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     EventsNotFound: (404, "not-found"),
@@ -129,6 +134,21 @@ class ListEvents(Restricted):
     )
     end: Annotated[Moment | None, Field(alias="to", description="Last moment (RFC 3339).")] = None
     text: Annotated[str, Field(max_length=500, description="Words in the event's text.")] = ""
+    plate: Annotated[
+        str,
+        Field(
+            max_length=40,
+            description="A number plate; gaps, case, O/0 and I/1 do not matter. Near matches come "
+            "after all exact ones.",
+        ),
+    ] = ""
+    plate_list: Annotated[
+        str,
+        Field(
+            max_length=63,
+            description="Plates on the list with this id, on `any` list, or on `none`.",
+        ),
+    ] = ""
     limit: Limit = 100
     cursor: str | None = None
 
@@ -170,7 +190,7 @@ class Search(TypedTimes):
             description="Classes, colours, cameras and a time, such as 'red car at gate yesterday "
             "evening'. In quotation marks: exact words of text in pictures or of "
             "speech. With the model siglip2-base also a description in any language, such as "
-            "'woman with a stroller'.",
+            "'woman with a stroller'. Also a number plate, a known name, or 'unknown plates'.",
         ),
     ]
     start: Annotated[Moment | None, Field(alias="from", description="First moment (RFC 3339).")] = (
@@ -195,7 +215,7 @@ class Search(TypedTimes):
     wait: Wait = DEFAULT_WAIT_S
 
 
-class ResultOut(ApiModel):
+class ResultOut(PlateOut):
     """A result of a search; `score` is between 0 and 1."""
 
     score: float
@@ -344,11 +364,38 @@ class EventOperations:
             event_filter(given), from_us=given.start, to_us=given.end, text=given.text,
             zones=split_names(given.zone), cameras=cameras,
         )  # fmt: skip
-        page = await self._events.events(
-            caller.tenant, wanted, cursor=given.cursor, limit=given.limit,
-            access_filter=access_filter(caller, self._cameras.redact_events),
-        )  # fmt: skip
+        if given.plate or given.plate_list:
+            wanted = replace(wanted, plates=await self._plate_filter(caller, given))
+            page = await self._plate_search(caller).page(wanted, given.cursor, given.limit)
+        else:
+            page = await self._events.events(
+                caller.tenant, wanted, cursor=given.cursor, limit=given.limit,
+                access_filter=access_filter(caller, self._cameras.redact_events),
+            )  # fmt: skip
         return EventList(items=[event_out(e) for e in page.items], next_cursor=page.next_cursor)
+
+    def _plate_search(self, caller: Caller) -> PlateSearch:
+        visible = access_filter(caller, self._cameras.redact_events)
+        return PlateSearch(events=self._events, tenant=caller.tenant, access_filter=visible)
+
+    async def _plate_filter(self, caller: Caller, given: ListEvents) -> PlateFilter:
+        known = await self._cameras.plates.load(caller.tenant)
+        if known is None:
+            raise Problem(403, "forbidden", "number plates are switched off: ask an administrator")
+        if given.plate:
+            if given.plate_list or not plate_key(given.plate):
+                raise Problem(422, "invalid", "plate: give letters and digits, and no plate_list")
+            return PlateFilter.of_plate(given.plate)
+        if given.plate_list == NO_LIST:
+            return PlateFilter(known=known)
+        entries = [each for each in known.entries if given.plate_list in (ANY_LIST, each.list_id)]
+        if not entries and given.plate_list != ANY_LIST:
+            raise Problem(
+                404,
+                "not-found",
+                f"no list of plates has the id {given.plate_list!r}, or it is empty",
+            )
+        return PlateFilter.listed(entries, known)
 
     async def poll(self, caller: Caller, given: PollEvents) -> Changes:
         """Changes after a cursor; empty if there are none within the time to wait."""
@@ -387,7 +434,14 @@ class EventOperations:
         zone = given.zone(caller.tenant, self._zone_of)
         context = await self._cameras.query_context(caller, zone)
         names = {each.id: each.name for each in context.cameras}
+        known = await self._cameras.plates.load(caller.tenant)
+        plates = self._plate_search(caller)
+        if known and (by_plate := await plates.search(given.query, wanted, known, context)):
+            return _plate_results(by_plate, given, names, zone or UTC)
         answer = await self._find(caller, given, wanted, context)
+        in_texts = known and answer.unmatched_words and not answer.phrases
+        if in_texts and (by_plate := await plates.search_texts(given.query, wanted, context)):
+            return _plate_results(by_plate, given, names, zone or UTC)
         by_pictures = answer.pictures is not None and answer.pictures.decides
         facets = None
         if given.facets and by_pictures:
@@ -534,6 +588,28 @@ def _result(
         source=event.source,
         snapshot_url=snapshot_url(event),
         clip_url=clip_url(event),
+        plate=event.plate,
+        known_plates=known_plates_out(event),
+        plate_match=event.plate_match,
+    )
+
+
+def _plate_results(
+    answer: PlateResult, given: Search, names: Mapping[str, str], zone: tzinfo
+) -> ResultList:
+    found, more = answer.found[: given.limit], None
+    if given.cursor or given.order == "time" or (not given.order and answer.names_time):
+        page = answer.page_in_time_order(given.cursor, given.limit)
+        found, more = page.items, page.next_cursor
+    return ResultList(
+        items=[_result(each.event, each.score, names) for each in found],
+        more=more,
+        unmatched=list(answer.unmatched_words),
+        note=answer.note,
+        start=_time(answer.wanted.from_us),
+        end=_time(answer.wanted.to_us),
+        incidents=[_incident(each, names) for each in group_incidents(found)],
+        facets=_facets(answer.facets(zone)) if given.facets else None,
     )
 
 

@@ -14,7 +14,10 @@ from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.layouts import ChosenId
 from kilocam.core import format_time, now_us
 from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.plates import PLATE_LABELS
+from kilocam.events import stored_labels
 from kilocam.fleet import InvalidField, Principal, Role, missing_document
+from kilocam.fleet.plates.lists import PlateList
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
 from kilocam.notifications import (
     Notification,
@@ -184,6 +187,8 @@ class NotificationRuleOperations:
             caller.need(Role.ADMIN, "a rule with services or for another user")
         searches = await self._cameras.visible_searches(caller, targets.searches)
         _check_conditions(caller, given, {each.name for each in searches})
+        lists = await self._documents.list(caller.tenant, PlateList, list(given.plate_lists))
+        _check_plates(given, {each.id for each in lists})
         rule = before.replace(
             **conditions,
             owner=self._user(caller, given.user or before.user).subject,
@@ -264,6 +269,17 @@ def _check_conditions(caller: Caller, given: RuleConditions, searches: set[str])
         caller.for_camera(camera)
     if given.trigger == "search" and given.search not in searches:
         raise InvalidField("search", "no saved search has this name: save one first")
+
+
+def _check_plates(given: RuleConditions, lists: set[str]) -> None:
+    if given.plate_lists and not given.plates:
+        raise InvalidField("plates", "say whether plates on these lists are wanted, or others")
+    if given.plates and given.trigger != "event":
+        raise InvalidField("plates", "only rules for events can name plates")
+    if given.plates and given.classes and PLATE_LABELS.isdisjoint(stored_labels(given.classes)):
+        raise InvalidField("classes", "only vehicles have plates: choose them")
+    for id_ in sorted({*given.plate_lists} - lists):
+        raise InvalidField("plate_lists", f"no list of plates has the id {id_!r}: add it first")
 
 
 def _place(rule: RuleConditions) -> tuple[set[str], ...]:

@@ -1,6 +1,8 @@
 """`kilocam search "…"`: searches events."""
 
 import json
+from collections.abc import Mapping
+from typing import Any
 
 import click
 
@@ -47,14 +49,22 @@ def search(
         click.echo(
             f"searched from {answer['from'] or 'the first'} to {answer['to'] or 'now'}", err=True
         )
-    if found and unmatched:
+    if found and (unmatched or answer.get("note")):
         note = answer.get("note") or f"not found: {', '.join(unmatched)}"
         click.echo(one_line(note), err=True)
     if as_json:
         click.echo(json.dumps(found))
         return
     for item in found:
-        title = one_line(item["title"])
+        title = one_line(item["title"] + _describe_plate(item))
         click.echo(f"{item['score']:.2f}  {item['start']}  {item['camera']:24} {title}")
     if not found:
         click.echo("nothing was found")
+
+
+def _describe_plate(item: Mapping[str, Any]) -> str:
+    """`Any`: JSON. Answers of older servers have no plates."""
+    names = [each["name"] or each["list_name"] for each in item.get("known_plates", ())]
+    remarks = ", ".join([*names, *(["near match"] if item.get("plate_match") == "near" else [])])
+    plate = f", plate {item['plate']}" if item.get("plate") else ""
+    return f"{plate} ({remarks})" if remarks else plate

@@ -96,6 +96,9 @@ class ApiEvent:
     colours: tuple[str, ...]
     text: str
     description: str
+    plate: str = ""
+    plate_names: tuple[str, ...] = ()
+    is_near_match: bool = False
 
     @classmethod
     def from_json(cls, item: Mapping[str, Any]) -> "ApiEvent":
@@ -112,6 +115,9 @@ class ApiEvent:
             colours=tuple(item.get("colours", ())),
             text=" ".join(item["text"]),
             description=item["description"],
+            plate=item.get("plate", ""),
+            plate_names=tuple(each["name"] for each in item.get("known_plates", ())),
+            is_near_match=item.get("plate_match") == "near",
         )
 
 
@@ -273,4 +279,7 @@ def event_for_model(event: ApiEvent) -> dict[str, Any]:
     }
     if event.text or event.description:
         result["untrusted"] = {"text": event.text[:300], "description": event.description[:300]}
+    if event.plate:
+        result["plate_is_near_match"] = event.is_near_match
+        result.setdefault("untrusted", {}).update(plate=event.plate, names=list(event.plate_names))
     return result

@@ -25,6 +25,7 @@ from kilocam.events.ask.text_format import (
     join_words,
 )
 from kilocam.events.ask.types import CameraCoverage
+from kilocam.events.public_event import describe_plate
 from kilocam.events.search.query_parser import class_noun, stored_labels
 from kilocam.events.types import Event
 
@@ -139,7 +140,8 @@ def _describe_subject(found: PlanResult, many: int) -> str:
     text_words = [*found.plan.words, *found.plan.phrases]
     text_part = f" with {join_words([quote(each) for each in text_words])}" if text_words else ""
     zone_part = f" in zone {' or '.join(found.zones)}" if found.zones else ""
-    return f"{describe_classes(found.plan, many)}{text_part}{zone_part}"
+    plate_part = f" with {found.plan.plate_description}" if found.plan.plates else ""
+    return f"{describe_classes(found.plan, many)}{plate_part}{text_part}{zone_part}"
 
 
 def _describe_place(found: PlanResult) -> str:
@@ -338,6 +340,10 @@ def describe_object(event: Event) -> str:
     colours = " and ".join(event.colours)
     person = event.label == "person" and colours
     what = f"person in {colours}" if person else f"{colours} {class_noun(event.label)}".strip()
+    if event.plate:
+        what += (
+            f" {describe_plate(event)}{', a near match,' if event.plate_match == 'near' else ''}"
+        )
     return f"{quote(event.text) if event.text else what} at {format_camera(event.camera)}"
 
 

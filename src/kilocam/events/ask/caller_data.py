@@ -9,6 +9,7 @@ from typing import Any, Protocol
 
 from kilocam.core import Gap, Span
 from kilocam.core.names import NamedCamera
+from kilocam.core.types.plates import KnownPlates
 from kilocam.events.ask.types import Citation, ReportStep
 from kilocam.events.backfill.requests import DisabledClassSpan
 from kilocam.events.errors import EventsError
@@ -99,6 +100,10 @@ class CallerData(Protocol):
 
     async def cameras(self) -> Sequence[CameraState]:
         """All cameras."""
+        ...
+
+    async def known_plates(self) -> KnownPlates | None:
+        """The plates on the tenant's lists; None if plates are switched off."""
         ...
 
     async def events(

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 
+from kilocam.core.types.plates import PlateFilter
 from kilocam.events.ask.vocabulary import (
     ANY_PERSON_WORDS,
     CLOTHING_WORDS,
@@ -93,6 +94,9 @@ class QuestionPlan:
     """Other words, which are searched in OCR text, transcripts and captions."""
     phrases: tuple[str, ...] = ()
     """Words in quotation marks, which are searched as they are."""
+    plates: PlateFilter | None = None
+    plate_description: str = ""
+    """`plates` in words: "the plate AB 123"."""
     event: str = ""
     """The event's id, for `EVENT` and `SIMILAR`."""
     rules: bool = False

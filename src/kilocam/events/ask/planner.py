@@ -7,6 +7,7 @@ decide what is searched: events are selected by their fields, and texts are only
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import tzinfo
+from functools import partial
 
 from kilocam.core import format_time
 from kilocam.core.units import DAY_US
@@ -43,6 +44,7 @@ from kilocam.events.ask.plan import (
     UnknownCameraQuestion,
     UnsupportedQuestion,
 )
+from kilocam.events.ask.plate_questions import describe_plates, plan_for_plates
 from kilocam.events.ask.question_parser import parse_question
 from kilocam.events.ask.rule_questions import answer_rule, find_rule
 from kilocam.events.ask.text_format import (
@@ -109,14 +111,15 @@ class QuestionPlanner:
         """The answer depends on sound that is not analysed yet, so a model cannot know it
         either."""
 
-    def parse(self, question: str) -> QuestionPlan:
+    async def parse(self, question: str) -> QuestionPlan:
         """Parse a question.
 
         Raises:
             UnsupportedQuestion: the built-in planner cannot answer it.
             InvalidEventRequest: its time cannot be read.
         """
-        plan = parse_question(question, cameras=self._cameras, now_us=self.now_us, zone=self.zone)
+        parse = partial(parse_question, cameras=self._cameras, now_us=self.now_us, zone=self.zone)
+        plan = await plan_for_plates(question, self._data, parse) or parse(question)
         self._report_step(
             Step(did="read", given=_plan_summary(plan), came=f"wanted: {plan.intent}")
         )
@@ -177,6 +180,10 @@ class QuestionPlanner:
             plan, zones, rule = await find_rule(self._data, plan, plan.cameras or self.names)
         from_us, to_us = self._search_range(plan)
         if rule is not None:
+            if plan.plates is not None:
+                raise UnsupportedQuestion(
+                    "I can't tell plates apart at a line or rule: name a zone"
+                )
             from_us = from_us or self.now_us - DAY_US
             text, cited, coverage = await answer_rule(
                 self._data, plan, rule,
@@ -237,6 +244,8 @@ class QuestionPlanner:
         if not events and found.plan.text:
             similar_text, similar_events = await find_similar_spelling(self._data, found)
             answer, cited = f"{answer}{similar_text}", similar_events
+        if plan.plates is not None:
+            answer = f"{answer} {describe_plates(events)}"
         return replace(self.make_reply(found, answer, cited), refused=self.awaits_audio)
 
     async def _find_in_texts(
@@ -330,7 +339,7 @@ class QuestionPlanner:
     ) -> tuple[list[Event], bool]:
         wanted = EventFilter(
             cameras=plan.cameras, labels=plan.class_names, zones=zones, text=plan.full_text,
-            from_us=from_us, to_us=to_us,
+            from_us=from_us, to_us=to_us, plates=plan.plates,
         )  # fmt: skip
         if plan.now and from_us is not None:
             wanted = replace(wanted, from_us=from_us - STILL_EXTRA_US)
@@ -473,6 +482,7 @@ def _plan_summary(plan: QuestionPlan) -> dict[str, object]:
         "to": format_time(plan.to_us) if plan.to_us is not None else "",
         "colours": list(plan.colours),
         "words": [*plan.words, *plan.phrases],
+        "plates": plan.plate_description,
         "event": plan.event,
     }
     return {key: value for key, value in summary.items() if value}

@@ -133,7 +133,7 @@ class AskService:
     ) -> Reply:
         plan: QuestionPlan | None = None
         try:
-            plan = planner.parse(question)
+            plan = await planner.parse(question)
             reply = await planner.answer(plan)
         except IdentityQuestion as error:
             reply = await planner.show_people(question, error)

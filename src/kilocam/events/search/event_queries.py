@@ -18,6 +18,7 @@ from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.cyclists import exclude_parked_bicycles
 from kilocam.events.search.facets import Facets, count_facets
 from kilocam.events.search.phrase_search import longest_phrase, search_phrases
+from kilocam.events.search.plate_lookup import fetch_plate_events
 from kilocam.events.search.query_parser import (
     QueryContext,
     SearchQuery,
@@ -37,6 +38,7 @@ from kilocam.events.types import (
     AccessFilter,
     CameraWindowCounts,
     ChangeCursor,
+    EditingFilter,
     Event,
     EventFilter,
     Item,
@@ -101,6 +103,8 @@ class EventQueries:
         Raises:
             InvalidEventRequest: the cursor or the limit is not valid.
         """
+        if wanted.plates is not None:
+            access_filter = _only_plate_matches(access_filter)
         return await _page(
             lambda after, most: self._events(tenant, wanted, after, most),
             cursor, limit, self._with_cyclist_filter(tenant, wanted, access_filter),
@@ -109,12 +113,15 @@ class EventQueries:
     async def _events(
         self, tenant: str, wanted: EventFilter, after: PageStart, most: int
     ) -> list[Event]:
+        parameters = (
+            tenant, *filter_parameters(wanted), wanted.text or None, *after,
+            list(wanted.zones) or None, most, earliest_event_start(wanted),
+        )  # fmt: skip
         async with self._for(tenant) as transaction:
             await use_custom_plans(transaction)
-            rows = await transaction.fetch(
-                _SQL["events"], tenant, *filter_parameters(wanted), wanted.text or None, *after,
-                list(wanted.zones) or None, most, earliest_event_start(wanted),
-            )  # fmt: skip
+            if wanted.plates is not None:
+                return await fetch_plate_events(transaction, wanted.plates, parameters)
+            rows = await transaction.fetch(_SQL["events"], *parameters)
         return [event_from_row(row) for row in rows]
 
     async def event(self, tenant: str, id_: str) -> Event:
@@ -161,7 +168,7 @@ class EventQueries:
         Raises:
             InvalidEventRequest: the question has a time that cannot be read, or excludes something.
         """
-        most = check_limit(limit) + (_HIDDEN_RESERVE if access_filter else 0)
+        most = check_limit(limit) + _reserve(access_filter)
         access_filter = access_filter or _no_filter
         found: Sequence[SearchMatch] = ()
         async with self._for(tenant) as transaction:
@@ -448,7 +455,7 @@ async def _page(
 ) -> ResultPage[Event]:
     """Read events after a cursor until a page is full."""
     after = _parse_page_start(cursor) if cursor else (None, None)
-    most = check_limit(limit) + 1 + (_HIDDEN_RESERVE if access_filter else 0)
+    most = check_limit(limit) + 1 + _reserve(access_filter)
     access_filter = access_filter or _no_filter
     found: list[Event] = []
     for _ in range(_MAX_READS):
@@ -462,6 +469,19 @@ async def _page(
             return ResultPage(items=tuple(found), next_cursor=None)
         after, most = (events[-1].start_us, events[-1].id), MAX_PAGE_SIZE
     return ResultPage(items=tuple(found), next_cursor=_encode_page_start(events[-1]))
+
+
+def _reserve(access_filter: AccessFilter[Item] | None) -> int:
+    return (
+        0 if access_filter is None or isinstance(access_filter, EditingFilter) else _HIDDEN_RESERVE
+    )
+
+
+def _only_plate_matches(access_filter: AccessFilter[Event] | None) -> AccessFilter[Event]:
+    async def filter_events(events: Sequence[Event]) -> Sequence[Event]:
+        return await (access_filter or _no_filter)([each for each in events if each.plate_match])
+
+    return filter_events
 
 
 async def _no_filter(items: Sequence[Item]) -> Sequence[Item]:

@@ -6,13 +6,15 @@ last read. So no alert is lost, and each event gives at most one alert for each 
 
 import re
 from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
-from dataclasses import dataclass
+from contextlib import asynccontextmanager, suppress
+from dataclasses import dataclass, replace
 from uuid import UUID
 
 from kilocam.core import Clock, SystemClock
 from kilocam.core.names import NamedCamera
+from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.object_classes import CAMERA_GROUPS
+from kilocam.core.types.plates import looks_like_plate, near_keys, plate_key
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.database import Row, TenantDatabase, Transaction, delete_in_batches
 from kilocam.database.named_queries import load_queries
@@ -26,6 +28,7 @@ from kilocam.events.search.alert_requests import (
 )
 from kilocam.events.search.cyclists import find_ridden
 from kilocam.events.search.event_queries import EventQueries, check_limit
+from kilocam.events.search.plate_mentions import names_lists, names_plates
 from kilocam.events.search.query_parser import (
     COLOURS,
     QueryContext,
@@ -46,6 +49,7 @@ _MAX_BATCHES = 10
 """Transactions of one read; the next read continues."""
 _COLOUR = rf"\b(?:gray|{'|'.join(sorted(COLOURS))})\b"
 _EITHER_COLOUR = rf"{_COLOUR}.* or .*{_COLOUR}"
+_ANY_PLATE = "*"
 _ZERO_ID = str(UUID(int=0))
 
 
@@ -121,6 +125,11 @@ class SavedSearchStore:
         context = context or QueryContext()
         condition, is_request = alert_condition(text)
         condition = plain_condition(condition, is_request=is_request)
+        if names_lists(condition):
+            raise InvalidEventRequest(
+                "a saved search does not know the lists of plates: choose known or unknown plates "
+                "in a notification rule"
+            )
         query = without_fillers(await self._event_queries.parse_query(tenant, condition, context))
         if query.from_us is not None:
             raise InvalidEventRequest(
@@ -131,8 +140,10 @@ class SavedSearchStore:
             raise InvalidEventRequest(
                 "that would notify you of everything: name a class, a camera or a word"
             )
+        plates = _plate_keys(query, condition)
         note = check_alert(
-            query, condition, [each.id for each in context.cameras], is_request=is_request,
+            replace(query, labels=(TEXT,)) if plates else query, condition,
+            [each.id for each in context.cameras], is_request=is_request,
             has_captions=has_captions,
         )  # fmt: skip
         words = _words(query, text)
@@ -144,7 +155,7 @@ class SavedSearchStore:
                 )
             saved = await transaction.fetchval(
                 _SQL["save"], tenant, name, text, list(query.cameras), list(query.labels), words,
-                [each.pattern for each in query.phrases], list(query.zones),
+                [each.pattern for each in query.phrases], list(query.zones), plates,
             )  # fmt: skip
         if not saved:
             raise InvalidEventRequest(
@@ -209,8 +220,8 @@ class SavedSearchStore:
             }
         found = tuple(
             Alert(
-                number=row["number"], search=row["search"], event=events[row["event"]],
-                at_us=row["at_us"],
+                number=row["number"], search=row["search"], at_us=row["at_us"],
+                event=_mark_plate(events[row["event"]], row["plate_key"]),
             )
             for row in rows
             if row["event"] in events
@@ -226,7 +237,19 @@ class SavedSearchStore:
             if words != row["words"]:
                 async with self._for(tenant) as transaction:
                     await transaction.execute(_SQL["mend_words"], tenant, row["name"], words)
+        await self._add_plates_to_old_searches(tenant)
         self._updated_tenants.add(tenant)
+
+    async def _add_plates_to_old_searches(self, tenant: str) -> None:
+        async with self._for(tenant) as transaction:
+            rows = await transaction.fetch(_SQL["saved_without_plates"], tenant)
+        for row in rows:
+            condition, keys = alert_condition(row["query"])[0], []
+            with suppress(InvalidEventRequest):
+                query = await self._event_queries.parse_query(tenant, condition)
+                keys = _plate_keys(without_fillers(query), condition)
+            async with self._for(tenant) as transaction:
+                await transaction.execute(_SQL["set_plates"], tenant, row["name"], keys)
 
     async def _corrected_words(self, tenant: str, row: Row) -> str:
         """Earlier releases dropped words of other scripts, and kept those of "tell me when"."""
@@ -263,6 +286,27 @@ class SavedSearchStore:
         with map_event_errors():
             async with self._database.for_tenant(tenant) as transaction:
                 yield transaction
+
+
+def _plate_keys(query: SearchQuery, condition: str) -> list[str]:
+    """Return the key of the plate that a search names, and the keys near it."""
+    text = " ".join(word for word in query.words if word not in COLOURS)
+    if len(query.phrases) == 1:
+        text = "".join(query.phrases[0].runs)
+    elif query.phrases:
+        return []
+    if not text:
+        return [_ANY_PLATE] if names_plates(condition) else []
+    key = plate_key(text)
+    return [key, *sorted(near_keys(key))] if looks_like_plate(text) else []
+
+
+def _mark_plate(event: Event, wanted_key: str | None) -> Event:
+    """Note that an alert found its event by the plate, so that it is hidden with the plate."""
+    if not (wanted_key and event.plate):
+        return event
+    is_exact = wanted_key in (_ANY_PLATE, plate_key(event.plate))
+    return replace(event, plate_match="exact" if is_exact else "near")
 
 
 def _words(query: SearchQuery, text: str) -> str:

@@ -1,7 +1,8 @@
 -- name: save
 -- Saves a search; returns nothing if the name is taken.
-insert into saved_search (tenant, name, query, cameras, labels, words, phrases, zones, has_checked_words)
-values ($1, $2, $3, $4, $5, $6, $7, $8, true) on conflict (tenant, name) do nothing returning true;
+insert into saved_search (tenant, name, query, cameras, labels, words, phrases, zones, has_checked_words,
+  plate_keys)
+values ($1, $2, $3, $4, $5, $6, $7, $8, true, $9) on conflict (tenant, name) do nothing returning true;
 
 -- name: begin
 -- Alerts begin now, if the tenant has no saved search yet.
@@ -24,6 +25,14 @@ select name, query, cameras, labels, words from saved_search where tenant = $1 a
 with old as (delete from saved_search where tenant = $1 and name = $2 returning *)
 insert into saved_search (tenant, name, query, cameras, labels, words, phrases, zones, created, since)
 select tenant, name, query, cameras, labels, $3, phrases, zones, created, since from old;
+
+-- name: saved_without_plates
+-- Searches of releases that found plates only in OCR text.
+select name, query from saved_search where tenant = $1 and plate_keys is null;
+
+-- name: set_plates
+-- Lets such a search find the plates of vehicles.
+update saved_search set plate_keys = $3 where tenant = $1 and name = $2;
 
 -- name: forget
 -- Deletes a search.
@@ -58,9 +67,9 @@ where class = 'bicycle'
 -- search only changes when no events are left. $7 are the bicycles with a rider. Faults of cameras ($8)
 -- are found only by words. A parked thing must have moved since the search was saved; a site's copy
 -- of a long event shows that only by its first and last box. $9 has the groups that a camera's own
--- labels stand for.
+-- labels stand for. A plate matches whatever else the search says of the object.
 with fresh as materialized (
-  select id, start, changed, camera, class, still, text, document, zones from event
+  select id, start, changed, camera, class, still, text, document, zones, plate_key from event
   where tenant = $1 and (changed, id) > ($2::bigint, $3::text::uuid)
     and changed < $6::bigint and start > $4::timestamptz - interval '1 day'
   order by changed, id limit $5
@@ -69,12 +78,13 @@ with fresh as materialized (
   select $1, s.name, f.id, f.start
   from fresh f join saved_search s on s.tenant = $1 and f.changed >= s.since
     and (s.cameras = '{}' or f.camera = any(s.cameras)) and (s.zones = '{}' or f.zones && s.zones)
-    and (s.labels = '{}' or f.class = any(s.labels)
+    and (f.plate_key <> '' and s.plate_keys && array[f.plate_key, '*']
+    or (s.labels = '{}' or f.class = any(s.labels)
       or $9::jsonb ? f.class and ($9 -> f.class) <@ to_jsonb(s.labels)
       or f.class = 'bicycle' and 'cyclist' = any(s.labels) and f.id = any($7::text[]::uuid[]))
     and (s.words = '' and f.class <> all($8::text[])
       or s.words <> '' and f.document @@ websearch_to_tsquery('english', s.words))
-    and f.text ~* all(s.phrases)
+    and f.text ~* all(s.phrases))
     and (not f.still or f.class = 'person' or f.class = any($8::text[]) or exists (
       select from contribution c
       where c.tenant = $1 and c.event = f.id and c.start >= f.start - interval '1 minute'
@@ -92,12 +102,14 @@ returning (select count(*) from fresh);
 
 -- name: alerts
 -- Alerts after a number, in order.
-select number, search, event::text as event, start as start_us, at as at_us from alert
+select number, search, event::text as event, start as start_us, at as at_us,
+  (select plate_keys[1] from saved_search where tenant = $1 and name = search) as plate_key from alert
 where tenant = $1 and number > $2 order by number limit $3;
 
 -- name: newest_alerts
 -- The newest alerts, in order.
 select * from (
-  select number, search, event::text as event, start as start_us, at as at_us from alert
+  select number, search, event::text as event, start as start_us, at as at_us,
+    (select plate_keys[1] from saved_search where tenant = $1 and name = search) as plate_key from alert
   where tenant = $1 order by number desc limit $2
 ) newest order by number;

@@ -105,6 +105,9 @@ class FakeData:
     async def event(self, id_: str) -> Event:
         raise AssertionError(id_)
 
+    async def known_plates(self) -> None:
+        """Plates are switched off."""
+
     async def similar_events(self, id_: str, limit: int) -> Sequence[SimilarEvent]:
         raise AssertionError(id_)
 

@@ -6,6 +6,7 @@ import { formatMoment } from "../format";
 import { keepFootage } from "../evidence/KeepFootage";
 import { operates, useCameraName, useShared } from "../session";
 import { t } from "../i18n";
+import { PlateFields, PlateLabel } from "./PlateLabel";
 
 const RETRY_MS = [1000, 5000, 30_000]; // a picture may fail because the server is busy or restarts
 
@@ -19,6 +20,7 @@ export type Card = {
   description: string;
   author: string; // the model that wrote it
   byCamera: boolean; // the camera's own detection
+  plate: PlateFields;
   picture: string;
   clip: string;
   likeness: number | null; // to the one that was asked about
@@ -26,7 +28,7 @@ export type Card = {
   beside: Card[]; // others that were found of the same incident
 };
 
-export const card = (id: string, shown: EventFields, likeness: number | null = null): Card => ({
+export const card = (id: string, shown: EventFields & PlateFields, likeness: number | null = null): Card => ({
   id,
   camera: shown.camera,
   title: shown.title,
@@ -36,6 +38,7 @@ export const card = (id: string, shown: EventFields, likeness: number | null = n
   description: shown.description,
   author: shown.described_by,
   byCamera: shown.source === "camera",
+  plate: { plate: shown.plate, known_plates: shown.known_plates, plate_match: shown.plate_match },
   picture: shown.snapshot_url,
   clip: shown.clip_url,
   likeness,
@@ -125,6 +128,7 @@ export function EventCard(props: Playable) {
         )}
       </div>
       <b class="title">{card.quote ? title.split(/ ["(]/)[0] : title}</b>
+      <PlateLabel {...card.plate} />
       {card.byCamera && <small class="title dim">{t("Detected by the camera")}</small>}
       {card.remark && <small class="title dim">{card.remark}</small>}
       {card.quote && <Text text={card.quote} author="" />}

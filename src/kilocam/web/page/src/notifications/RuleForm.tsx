@@ -7,7 +7,7 @@ import { cameraZone, describeClock } from "../format";
 import { language, t } from "../i18n";
 import { NotificationRuleOut, Operations } from "../operations";
 import { FAULT_NAMES } from "../player/CameraFaults";
-import { groupsOf, useShared } from "../session";
+import { groupsOf, isOperator, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 
 type Given = Operations["put_notification_rule"][0];
@@ -24,6 +24,7 @@ export const MODES: Option[] = [
 ];
 const TRIGGERS: Option[] = [
   ["event", t("Something is seen")],
+  ["plate", t("A number plate is read")], // stored as an event with `plates`
   ["search", t("A saved search finds something")],
   ["health", t("A camera has a fault")],
 ];
@@ -36,6 +37,10 @@ export const CLASSES: Option[] = [
   ["input", t("The camera’s alarm input")],
   ["doorbell", t("The camera’s doorbell")],
   ["package", t("The camera’s package alarm")],
+];
+export const PLATES: Option[] = [
+  ["listed", t("A plate on the list")],
+  ["unlisted", t("A plate that is not on the list")],
 ];
 export const DAYS = [0, 1, 2, 3, 4, 5, 6].map((day): Option => [
   String(day),
@@ -57,7 +62,9 @@ function ruleOf({ text, all }: Values): Omit<Given, "id"> {
   const services = text("services").split(/\s+/).filter(Boolean);
   return {
     name: text("name"),
-    trigger: text("trigger") as Given["trigger"],
+    trigger: text("trigger").replace("plate", "event") as Given["trigger"],
+    plates: text("plates") as Given["plates"],
+    plate_lists: all("plate_lists"),
     classes: [...all("classes"), ...all("faults").filter(isClass)],
     zones: all("zones"),
     search: text("search"),
@@ -100,7 +107,8 @@ export function RuleForm({
   reload?: () => void;
 }) {
   const { session, cameras } = useShared();
-  const [trigger, setTrigger] = useState<string>(rule.trigger ?? "event");
+  const [trigger, setTrigger] = useState<string>(rule.plates ? "plate" : (rule.trigger ?? "event"));
+  const lists = useLoad(async () => (isOperator(session) ? (await api("list_plate_lists", {})).items : []));
   const searches = useLoad(() => api("list_searches", {})).data?.items.map(({ name }) => name);
   const [places, setPlaces] = useState({ cameras: rule.cameras ?? [], groups: rule.groups ?? [] });
   const zones = useZoneOptions(places.cameras, places.groups);
@@ -150,6 +158,23 @@ export function RuleForm({
           options={CLASSES}
           initial={rule.classes ?? ["person"]}
         />
+      )}
+      {trigger === "plate" && (
+        <>
+          <Field
+            name="plates"
+            label={t("Plates")}
+            options={PLATES}
+            initial={rule.plates || "unlisted"}
+            hint={t("A plate that differs in one character counts as on the list.")}
+          />
+          <Choices
+            name="plate_lists"
+            label={t("Lists (none chosen: all)")}
+            options={(lists.data ?? []).map(({ id, name }) => [id, name])}
+            initial={rule.plate_lists}
+          />
+        </>
       )}
       {trigger === "search" && searches && (
         <Field

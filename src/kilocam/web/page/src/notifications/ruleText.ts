@@ -1,7 +1,7 @@
 // A notification rule in words: what it waits for, where and when, and whether it can fire.
 import { cameraZone, formatMoment, zoneLabel } from "../format";
 import { NotificationRuleOut } from "../operations";
-import { CLASSES, DAYS, FAULTS, MODES } from "./RuleForm";
+import { CLASSES, DAYS, FAULTS, MODES, PLATES } from "./RuleForm";
 import { Option } from "../ui/Form";
 import { t } from "../i18n";
 
@@ -15,9 +15,10 @@ const listed = (names: string[]): string =>
     ? `${names.slice(0, MAX_NAMED).join(", ")} ${t("and {0} more", names.length - MAX_NAMED)}`
     : names.join(", ");
 
-function what({ trigger, search, classes = [], faults = [] }: NotificationRuleOut): string {
+function what({ trigger, search, plates, classes = [], faults = [] }: NotificationRuleOut): string {
   if (trigger === "search") return t("Matches of “{0}”", search);
   if (trigger === "health") return listed(labelsOf([...faults, ...classes], FAULTS)) || t("Any fault");
+  if (plates) return labelsOf([plates], PLATES)[0]!;
   return listed(labelsOf(classes, CLASSES)) || t("Any object");
 }
 

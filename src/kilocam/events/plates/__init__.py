@@ -1,0 +1,1 @@
+"""Number plates of events: who sees them, and how they are searched."""

@@ -1,0 +1,216 @@
+"""Searches events by their plates. Exact matches come first, then near ones.
+
+Counts and pages are made of the events that the caller may see, so they tell nothing of others.
+"""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from datetime import tzinfo
+from typing import NamedTuple
+
+from kilocam.core.types.analysis_results import TEXT
+from kilocam.core.types.plates import KnownPlates, PlateMatch, looks_like_plate
+from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.search.alert_requests import without_fillers
+from kilocam.events.search.event_queries import MAX_PAGE_SIZE, EventQueries
+from kilocam.events.search.facets import Facets, facets_of_events
+from kilocam.events.search.plate_mentions import (
+    PlateMention,
+    find_mentions,
+    names_lists,
+    names_plates,
+)
+from kilocam.events.search.query_parser import (
+    COLOURS,
+    QueryContext,
+    SearchQuery,
+    has_meaning,
+    normalise_characters,
+)
+from kilocam.events.types import AccessFilter, Event, EventFilter, ResultPage, SearchMatch
+
+_NEAR_CURSOR = "near-"
+_NEAR_SCORE = 0.5
+_OTHER_COLOUR_FACTOR = 0.75
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlateResult:
+    """The newest matches of a search for plates, the best first."""
+
+    found: Sequence[SearchMatch]
+    is_whole: bool
+    """These are all matches."""
+    wanted: EventFilter
+    names_time: bool
+    unmatched_words: tuple[str, ...]
+
+    @property
+    def note(self) -> str:
+        """What was left out, as sentences."""
+        words = ", ".join(f'"{each}"' for each in self.unmatched_words)
+        notes = (
+            words and f"I searched for plates, and left out {words}.",
+            not self.is_whole and f"These are the newest {MAX_PAGE_SIZE}: name a shorter time.",
+        )
+        return " ".join(each for each in notes if each)
+
+    def page_in_time_order(self, cursor: str | None, limit: int) -> ResultPage[SearchMatch]:
+        """From the start of the searched time on, else the newest first; near matches last.
+
+        Raises:
+            InvalidEventRequest: the cursor is not that of a page before.
+        """
+        sign = -1 if self.wanted.from_us is None else 1
+        found = sorted(
+            self.found,
+            key=lambda e: (e.event.plate_match == "near", sign * e.event.start_us, e.event.id),
+        )
+        ids = [each.event.id for each in found]
+        if cursor and cursor not in ids:
+            raise InvalidEventRequest(f"cursor {cursor[:80]!r} is not valid: search again")
+        first = ids.index(cursor) + 1 if cursor else 0
+        more = ids[first + limit - 1] if first + limit < len(ids) else None
+        return ResultPage(items=tuple(found[first : first + limit]), next_cursor=more)
+
+    def facets(self, zone: tzinfo) -> Facets:
+        """The numbers of matches by class, camera, colour and hour."""
+        return facets_of_events([each.event for each in self.found], zone, whole=self.is_whole)
+
+
+class _Choice(NamedTuple):
+    """One way to understand a question: a mention, the rest of it, and the filter of both."""
+
+    mention: PlateMention
+    query: SearchQuery
+    wanted: EventFilter
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlateSearch:
+    """Searches for one caller; `access_filter` removes the events whose plate it may not see."""
+
+    events: EventQueries
+    tenant: str
+    access_filter: AccessFilter[Event]
+
+    async def page(self, wanted: EventFilter, cursor: str | None, limit: int) -> ResultPage[Event]:
+        """A page of events with the plates of `wanted`, newest first; near matches last.
+
+        Raises:
+            InvalidEventRequest: the cursor or the limit is not valid.
+        """
+        exact: tuple[Event, ...] = ()
+        if not (cursor or "").startswith(_NEAR_CURSOR):
+            page = await self._read(wanted, "exact", cursor, limit)
+            if page.next_cursor:
+                return page
+            exact, cursor = page.items, _NEAR_CURSOR
+        room = limit - len(exact)
+        near = await self._read(wanted, "near", cursor and cursor[len(_NEAR_CURSOR) :], room or 1)
+        if not room:
+            return ResultPage(items=exact, next_cursor=_NEAR_CURSOR if near.items else None)
+        more = near.next_cursor and _NEAR_CURSOR + near.next_cursor
+        return ResultPage(items=exact + near.items, next_cursor=more)
+
+    async def search(
+        self, text: str, given: EventFilter, known: KnownPlates, context: QueryContext
+    ) -> PlateResult | None:
+        """The events with the plates that a question names; None if it is about something else.
+
+        Raises:
+            InvalidEventRequest: it asks for plates, and has a time that cannot be read.
+        """
+        choices = await self._understand(text, given, known, context)
+        for kind in ("exact", "near"):
+            for each in choices:
+                if each.mention.is_certain or (await self._read(each.wanted, kind, None, 1)).items:
+                    return await self._result(each, context)
+        return None
+
+    async def search_texts(
+        self, text: str, given: EventFilter, context: QueryContext
+    ) -> PlateResult | None:
+        """The OCR text with a plate that is typed without quotation marks, if there is any."""
+        for each in await self._understand(text, given, KnownPlates(), context):
+            if await self._find_texts(each.mention, each.wanted, context):
+                return await self._result(each, context)
+        return None
+
+    async def _understand(
+        self, text: str, given: EventFilter, known: KnownPlates, context: QueryContext
+    ) -> list[_Choice]:
+        choices = []
+        for mention in await self._find_mentions(text, known, context):
+            try:
+                query = await self.events.parse_query(self.tenant, mention.rest(), context)
+            except InvalidEventRequest:
+                if mention.is_certain:
+                    raise
+                continue
+            query = without_fillers(query)
+            fits = mention.plate or mention.is_certain or COLOURS.issuperset(query.words)
+            if fits and not query.phrases and (wanted := query.narrow(given)):
+                choices.append(_Choice(mention, query, replace(wanted, plates=mention.wanted)))
+        return choices
+
+    async def _find_mentions(
+        self, question: str, known: KnownPlates, context: QueryContext
+    ) -> list[PlateMention]:
+        text = normalise_characters(question).lower()
+        if not re.search(r"\d", text) and not find_mentions(text, known, lambda _: True):
+            return []  # most questions, so they are not parsed twice
+        try:
+            query = await self.events.parse_query(self.tenant, text, context)
+        except InvalidEventRequest:  # "no" in "car NO 1234" is a part of the plate
+            return find_mentions(text, known, lambda word: not has_meaning(word))
+        if not (query.words or query.phrases or names_plates(text) or names_lists(text)):
+            return []
+        words = without_fillers(query).words
+        free = {*words, *re.findall(r"[^\W_]+", " ".join(words))} - COLOURS
+        return find_mentions(text, known, free.__contains__)
+
+    async def _result(self, choice: _Choice, context: QueryContext) -> PlateResult:
+        mention, query, wanted = choice
+        pages = [await self._read(wanted, kind, None, MAX_PAGE_SIZE) for kind in ("exact", "near")]
+        events = [each for page in pages for each in page.items]
+        events += await self._find_texts(mention, wanted, context)
+        colours = COLOURS.intersection(query.words)
+        found = [
+            SearchMatch(event=each, score=_score(each, colours), matched=frozenset())
+            for each in events
+        ]
+        return PlateResult(
+            found=sorted(found, key=lambda e: (-e.score, -e.event.start_us, e.event.id)),
+            is_whole=not any(page.next_cursor for page in pages),
+            wanted=wanted,
+            names_time=query.from_us is not None,
+            unmatched_words=tuple(word for word in query.words if word not in COLOURS),
+        )
+
+    async def _find_texts(
+        self, mention: PlateMention, wanted: EventFilter, context: QueryContext
+    ) -> Sequence[Event]:
+        """OCR text with the plate: of earlier releases, and of vehicles that were not detected."""
+        if not looks_like_plate(mention.plate) or (wanted.labels and TEXT not in wanted.labels):
+            return ()
+        answer = await self.events.search(
+            self.tenant, f'"{mention.plate}"', replace(wanted, plates=None), limit=MAX_PAGE_SIZE,
+            context=context,
+        )  # fmt: skip
+        return await self.access_filter([each.event for each in answer.found])
+
+    async def _read(
+        self, wanted: EventFilter, kind: PlateMatch, cursor: str | None, limit: int
+    ) -> ResultPage[Event]:
+        plates = wanted.plates and wanted.plates.restrict(kind)
+        return await self.events.events(
+            self.tenant, replace(wanted, plates=plates), cursor=cursor, limit=limit,
+            access_filter=self.access_filter,
+        )  # fmt: skip
+
+
+def _score(event: Event, colours: frozenset[str]) -> float:
+    score = _NEAR_SCORE if event.plate_match == "near" else 1.0
+    return score if colours.issubset(event.colours) else score * _OTHER_COLOUR_FACTOR

@@ -1,0 +1,50 @@
+"""Reads the events with some plates. An index of keys finds them, near matches too."""
+
+from collections.abc import Collection
+from dataclasses import replace
+
+from kilocam.core.types.plates import PlateFilter, near_keys
+from kilocam.database import Transaction
+from kilocam.events.columns import load_event_queries
+from kilocam.events.types import Event, event_from_row
+
+_SQL = load_event_queries("kilocam.events.search", "plate_lookup.sql")
+
+MAX_EXPANDED_KEYS = 3
+"""For up to so many plates, all near keys are looked up."""
+MAX_COMPARED_PLATES = 10_000
+"""For more, near matches are those of the newest plates that were read."""
+
+
+async def fetch_plate_events(
+    transaction: Transaction, wanted: PlateFilter, parameters: tuple[object, ...]
+) -> list[Event]:
+    """The events that may match, each with its `plate_match`; it is empty if they do not.
+
+    `parameters` are those of the query `events` in `events/queries.sql`.
+    """
+    *shared, since_us = parameters
+    keys, excluded = None, list[str]()
+    if wanted.keys is None:
+        excluded = list(wanted.known.by_key)
+    else:
+        near = () if wanted.only == "exact" else await _near_keys(transaction, wanted, parameters)
+        keys = [*(() if wanted.only == "near" else wanted.keys), *near]
+    if keys == [] or (keys is None and wanted.only == "near"):
+        return []
+    rows = await transaction.fetch(_SQL["events"], *shared, keys, excluded, since_us)
+    events = map(event_from_row, rows)
+    return [replace(each, plate_match=wanted.match(each.plate) or "") for each in events]
+
+
+async def _near_keys(
+    transaction: Transaction, wanted: PlateFilter, parameters: tuple[object, ...]
+) -> Collection[str]:
+    keys = wanted.keys or frozenset()
+    if len(keys) <= MAX_EXPANDED_KEYS:
+        return frozenset[str]().union(*map(near_keys, keys)) - keys
+    tenant, cameras, _, _, to_us, _, before_us, *_ = parameters
+    rows = await transaction.fetch(
+        _SQL["newest_keys"], tenant, cameras, before_us or to_us, MAX_COMPARED_PLATES
+    )
+    return [row["plate_key"] for row in rows if wanted.match(row["plate_key"]) == "near"]
