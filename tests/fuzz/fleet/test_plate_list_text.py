@@ -1,0 +1,41 @@
+"""Lists of plates give the same entries in each form, and damaged ones a refusal at worst."""
+
+import random
+from contextlib import suppress
+
+import pytest
+
+from kilocam.core.types.plates import KnownPlate, KnownPlates, is_near, near_keys
+from kilocam.fleet import InvalidField
+from kilocam.fleet.plates.list_text import read_plate_list
+
+TEXT = 'Cars\r\nHalter;Kennzeichen\r\n"Jörg; A";m-ab 12\r\n;;\r\nBo;K XY 77\r\n'
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
+@pytest.mark.parametrize(
+    "text", [TEXT, "m-ab 12\tJörg; A\nK XY 77\tBo", '"Jörg; A",M AB 12\nBo,K XY 77']
+)
+def test_forms_of_a_list_give_the_same_entries(text, encoding):
+    assert read_plate_list(text.encode(encoding)) == [("M AB 12", "Jörg; A"), ("K XY 77", "Bo")]
+
+
+def test_damaged_lists_are_read_or_refused():
+    chance = random.Random(1)
+    for _ in range(1000):
+        data = bytearray(TEXT.encode(chance.choice(["utf-8", "utf-16", "cp1252"])))
+        for _ in range(chance.randint(1, 4)):
+            at = chance.randrange(len(data))
+            data[at : at + chance.randrange(4)] = chance.randbytes(chance.randrange(4))
+        with suppress(InvalidField):
+            assert all(plate.isascii() for plate, _ in read_plate_list(bytes(data)))
+
+
+def test_all_ways_to_find_near_plates_agree():
+    chance = random.Random(2)
+    keys = sorted({"".join(chance.choices("AB1", k=chance.randint(4, 7))) for _ in range(300)})
+    listed = keys[::2]
+    known = KnownPlates([KnownPlate(plate=e, name="", list_id="a", list_name="A") for e in listed])
+    for key in keys[1::2]:
+        near = {each for each in listed if is_near(key, each)}
+        assert near == near_keys(key) & {*listed} == {each.plate for each in known.find(key)}
