@@ -10,6 +10,7 @@ setup() {
   want=$( (cat "$lock" pyproject.toml hatch_build.py tools/setup.sh src/kilocam/__init__.py
     find src/kilocam -name node_modules -prune -o -name "*.[ch]" -print | sort | xargs cat
     find src/kilocam/web/page src/kilocam/analysis/models/setup src/kilocam/cli/footage_download.py \
+      src/kilocam/analysis/model_catalogue/entries.py \
       -name node_modules -prune -o -name __pycache__ -prune -o -type f -print |
       sort | xargs cat) | sha256sum)
   [ "$(cat "$stamp" 2>/dev/null || true)" = "$want" ] && return 0
@@ -25,13 +26,31 @@ setup() {
     exit 1
   }
   echo "setting up .venv (first time: a few minutes)" >&2
-  .venv/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r "$lock" >&2
-  .venv/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation -e . >&2
+  step "installing packages" .venv/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r "$lock" >&2
+  step "building Kilocam" .venv/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation -e . >&2
   # pip hides the notice of the build.
   [ -e src/kilocam/ingest/_packet_loop.abi3.so ] ||
     echo "Kilocam uses slower code in place of its compiled modules; see docs/how-to/install.md" >&2
   # Otherwise each process of the first start compiles the same sources.
-  .venv/bin/python -m compileall -q -x node_modules src
+  step "compiling Kilocam" .venv/bin/python -m compileall -q -x node_modules src
   .venv/bin/kilocam setup
   echo "$want" > "$stamp"
+}
+
+# step TEXT COMMAND…: runs a quiet command, and says every five seconds that it still works.
+step() {
+  text=$1
+  shift
+  (
+    seconds=0
+    while sleep 1 && kill -0 $$ 2>/dev/null; do
+      seconds=$((seconds + 1))
+      [ $((seconds % 5)) != 0 ] || echo "$text ($seconds s)" >&2
+    done
+  ) &
+  ticker=$!
+  status=0
+  "$@" || status=$?
+  kill $ticker 2>/dev/null || true
+  return $status
 }

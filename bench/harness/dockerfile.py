@@ -91,6 +91,8 @@ def build(dockerfile: Path, context: Path, bases: Mapping[str, Path], work: Path
             case "COPY", [*sources, target]:
                 for source in sources:
                     _copy_from_context(context, source, image.path(target))
+            case "ARG", [pair] if pair.endswith("="):
+                pass  # empty by default, like a variable that is not set
             case "ENV", pairs if "$" not in text:
                 image.env |= dict(pair.split("=", 1) for pair in pairs)
             case "WORKDIR", [folder]:

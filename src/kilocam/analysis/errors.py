@@ -4,6 +4,7 @@ KilocamError
 └── AnalysisError
     ├── ModelError            a model is missing, damaged or does not match its manifest
     ├── SetupError            a model or the demo's footage cannot be downloaded or installed
+    │   └── DownloadError     the server does not give the expected file
     ├── FootageError          the footage of a window cannot be read or decoded
     │   └── FootageAwayError  the machine with the footage does not answer
     └── WorkerError           a worker process crashed, hung or sent an invalid answer
@@ -34,6 +35,10 @@ class ModelError(AnalysisError):
 
 class SetupError(AnalysisError):
     """A download, a conversion or the trial of a new model failed."""
+
+
+class DownloadError(SetupError):
+    """A server cannot be reached, or does not give the expected file."""
 
 
 class FootageError(AnalysisError):

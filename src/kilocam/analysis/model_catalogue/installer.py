@@ -14,7 +14,7 @@ import sys
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import astuple
+from dataclasses import astuple, replace
 from pathlib import Path
 
 from kilocam.analysis.errors import ModelError, SetupError
@@ -160,7 +160,11 @@ class ModelInstaller:
             check_space(self._staging, self._entry.installed_bytes)
         self._prepare("converting", ["convert", self._name, self._staging, *sources], lock)
         self._prepare("trying", ["try", self._name, self._staging], lock)
-        self._move_into_place()
+        manifest = load_manifest(self._name, self._staging)
+        if self._entry.accepts_other_exports and manifest.sha256 != self._entry.files[0].sha256:
+            origin = f"another export, from the file {sources[0].name!a}"
+            manifest = replace(manifest, version=f"export-{manifest.sha256[:8]}", source=origin)
+        self._move_into_place(manifest)
 
     def _prepare(self, step: str, arguments: Sequence[str | Path], lock: int) -> None:
         """Run `preparation`. It shares the lock, in case it outlives this process."""
@@ -181,13 +185,12 @@ class ModelInstaller:
         if child.returncode:
             raise SetupError(_preparation_failure(step, child.returncode, output))
 
-    def _move_into_place(self) -> None:
+    def _move_into_place(self, manifest: ModelManifest) -> None:
         folder = self._staging / self._name
         for file in folder.iterdir():
             with file.open("rb") as content:
                 os.fsync(content.fileno())
         sync_directory(folder)
-        manifest = load_manifest(self._name, self._staging)
         self._delete_model()
         folder.rename(self._directory / self._name)
         write_atomic(self._directory / f"{self._name}.json", manifest.to_json(), mode=0o644)

@@ -30,14 +30,13 @@ def convert_model(entry: CatalogueEntry, directory: Path, sources: Sequence[Path
     layout: ModelLayout = converter.convert(sources, folder)
     hashes = {f"{entry.name}/{file.name}": file_digest(file) for file in sorted(folder.iterdir())}
     sha256 = hashes.pop(layout.file)
-    is_other = entry.accepts_other_exports and sha256 != entry.files[0].sha256
     manifest = ModelManifest(
         name=entry.name,
-        version=f"export-{sha256[:8]}" if is_other else entry.version,
+        version=entry.version,
         file=layout.file,
         sha256=sha256,
         licence=entry.licence,
-        source=f"another export, from the file {sources[0].name!a}" if is_other else entry.source,
+        source=entry.source,
         input=layout.input,
         classes=layout.classes,
         others=hashes,

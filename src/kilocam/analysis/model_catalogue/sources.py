@@ -4,7 +4,7 @@ import shutil
 from collections.abc import Callable
 from pathlib import Path
 
-from kilocam.analysis.errors import SetupError
+from kilocam.analysis.errors import DownloadError, SetupError
 from kilocam.analysis.model_catalogue.entries import CatalogueEntry
 from kilocam.analysis.models.manifest import file_digest
 from kilocam.analysis.models.setup.http_download import DownloadOptions, RemoteFile, download_file
@@ -36,7 +36,7 @@ def download_sources(
             download_file(
                 remote, folder / remote.name, report, DownloadOptions(patience_s=patience_s)
             )
-        except SetupError as error:
+        except DownloadError as error:
             raise SetupError(
                 f"{error}; check the network and run kilocam models add {entry.name}, "
                 "or give that command the files with --from"

@@ -2,35 +2,14 @@
 
 import json
 import os
-from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal
 
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry
 from kilocam.analysis.models.install_state import InstallFiles, install_problem
 from kilocam.analysis.models.manifest import is_installed, load_manifest, repair_hint
 from kilocam.analysis.models.setup.progress import SetupProgress
-
-InstallState = Literal["available", "installing", "installed", "failed"]
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class CatalogueStatus:
-    """A model of the catalogue on this machine, as `kilocam models list` and the API show it."""
-
-    name: str
-    purpose: str
-    licence: str
-    source: str
-    version: str
-    download_bytes: int
-    installed_bytes: int
-    state: InstallState
-    step: str = ""
-    """While it is installed; `done_bytes` of `download_bytes` have arrived."""
-    done_bytes: int = 0
-    problem: str = ""
+from kilocam.core.types.model_states import CatalogueStatus, InstallState
 
 
 def catalogue_status(directory: Path) -> list[CatalogueStatus]:
@@ -65,7 +44,7 @@ def entry_status(entry: CatalogueEntry, directory: Path) -> CatalogueStatus:
 
 def is_writable(directory: Path) -> bool:
     """Whether this process may add models to a folder, which need not exist yet."""
-    existing = next(each for each in (directory, *directory.absolute().parents) if each.exists())
+    existing = next(filter(os.path.exists, (directory, *directory.absolute().parents)))
     return os.access(existing, os.W_OK)
 
 

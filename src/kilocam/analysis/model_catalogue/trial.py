@@ -5,24 +5,31 @@ The picture shows one man with a camera on a tripod (see `NOTICE`). Each functio
 """
 
 from importlib import resources
+from typing import cast
 
 import numpy as np
 from PIL import Image
 
 from kilocam.analysis.detection.detector import THRESHOLD, Pixels
 from kilocam.analysis.detection.detr import DetrDetector
-from kilocam.analysis.detection.plugins import make_detector
+from kilocam.analysis.detection.plugins import (
+    Detector,
+    ScalingDetector,
+    has_fixed_size,
+    make_detector,
+)
 from kilocam.analysis.embeddings.image_model import ObjectEmbedder
 from kilocam.analysis.embeddings.text_model import TextEmbedder
 from kilocam.analysis.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.picture_reader import PictureReader
-from kilocam.core import Detection
 from kilocam.core.types.geometry import iou
 
+_SIDE = 416
 _MAN = (0.0, 0.12, 0.64, 0.87)
-_MIN_OVERLAP = 0.5
+_MIN_OVERLAP = 0.7
+"""A box around the whole picture has 0.56."""
 _RIGHT_TEXT = "a man with a camera on a tripod"
 _WRONG_TEXTS = ("a red delivery van", "a woman with a stroller", "a cat")
 _MIN_LEAD = 0.05
@@ -31,14 +38,12 @@ _MIN_LEAD = 0.05
 
 def try_detector(model: Model) -> None:
     """The detector finds the man."""
-    detector = make_detector(model)
-    _expect_man(detector.detect(known_picture(detector.width, detector.height), 1.0, 0))
+    _expect_man(make_detector(model))
 
 
 def try_strong_detector(model: Model) -> None:
     """DETR finds the man."""
-    detector = DetrDetector(model)
-    _expect_man(detector.detect(known_picture(*detector.input_size(1, 1)), 1.0, 0))
+    _expect_man(DetrDetector(model))
 
 
 def try_joint_model(model: Model) -> None:
@@ -62,7 +67,12 @@ def known_picture(width: int, height: int) -> Pixels:
     return np.array(picture.resize((width, height), Image.Resampling.BILINEAR))
 
 
-def _expect_man(found: list[Detection]) -> None:
+def _expect_man(detector: Detector) -> None:
+    if has_fixed_size(detector):
+        size = detector.width, detector.height
+    else:
+        size = cast("ScalingDetector", detector).input_size(_SIDE, _SIDE)
+    found = detector.detect(known_picture(*size), 1.0, 0)
     people = [each for each in found if each.label == "person" and each.score >= THRESHOLD]
     if not any(iou(each.box, _MAN) >= _MIN_OVERLAP for each in people):
         raise ModelError("it does not find the person in a known picture")

@@ -1,6 +1,7 @@
 """Runs a model's network in ONNX Runtime, on one thread, because there is one worker per core."""
 
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 
 import numpy as np
 import onnxruntime  # type: ignore[import-untyped] # it ships no types
@@ -84,9 +85,19 @@ def _options(model: Model, file: str) -> onnxruntime.SessionOptions:
     # A large network keeps its weights in a file beside it.
     folder = model.path(file or model.manifest.file).parent.resolve()
     options.add_session_config_entry(_WEIGHTS_FOLDER, str(folder))
-    if model.manifest.vectors is not None:
+    if model.manifest.vectors is not None and not _has_vnni():
         options.add_session_config_entry(_NO_OVERFLOW, "1")
     return options
+
+
+def _has_vnni() -> bool:
+    """ONNX Runtime would choose the slower code also on CPUs that do not need it."""
+    try:
+        with Path("/proc/cpuinfo").open() as lines:
+            flags = next((line for line in lines if line.startswith("flags")), "")
+    except OSError:
+        return False
+    return not {"avx512_vnni", "avx_vnni"}.isdisjoint(flags.split())
 
 
 def _load(

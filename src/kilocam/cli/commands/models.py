@@ -8,9 +8,10 @@ import click
 
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.model_catalogue.installer import ModelInstaller
-from kilocam.analysis.model_catalogue.status import CatalogueStatus, catalogue_status, entry_status
+from kilocam.analysis.model_catalogue.status import catalogue_status, entry_status
 from kilocam.analysis.models.manifest import cache_directory
 from kilocam.cli.progress_line import ProgressLine
+from kilocam.core.types.model_states import CatalogueStatus
 from kilocam.core.units import format_size
 
 _name = click.argument(

@@ -1,10 +1,18 @@
-"""`kilocam setup`: downloads models and demo footage; no other command needs the internet."""
+"""`kilocam setup`: downloads the default models and the footage of the demo."""
 
 from pathlib import Path
 
 import click
 
+from kilocam.analysis.errors import SetupError
+from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry
+from kilocam.analysis.model_catalogue.installer import ModelInstaller
 from kilocam.analysis.models.manifest import cache_directory
+from kilocam.analysis.models.setup.progress import SetupProgress, ShowProgress
+from kilocam.cli.progress_line import ProgressLine
+
+_PATIENCE_S = 4.0
+"""A firewall that drops packets delays the first start by no more than this."""
 
 
 @click.command(epilog="\b\nExample:\n  kilocam setup --sounds")
@@ -18,15 +26,31 @@ from kilocam.analysis.models.manifest import cache_directory
     "--no-footage", is_flag=True, help="Download models only; `kilocam demo` then does not run."
 )
 def setup(*, cache: Path | None, sounds: bool, no_footage: bool) -> None:
-    """Download the models and the footage of the demo. Existing files stay."""
-    from kilocam.analysis.models.setup.model_download import fetch_models
-    from kilocam.cli.footage_download import fetch_footage
+    """Download the default models and the footage of the demo. Existing files stay.
 
-    directory = (cache or cache_directory()).absolute()
-    fetch_models(directory, _report, sounds=sounds)
-    if not no_footage:
-        fetch_footage(directory, _report)
+    `kilocam models` adds the large models.
+    """
+    with ProgressLine() as progress:
+        progress.show(SetupProgress("setup", "starting"))
+        from kilocam.analysis.models.setup.model_download import fetch_models
+        from kilocam.cli.footage_download import fetch_footage
+
+        directory = (cache or cache_directory()).absolute()
+        fetch_models(directory, progress.say, progress.show, sounds=sounds)
+        for entry in CATALOGUE.values():
+            if entry.is_default:
+                progress.say(_add_if_possible(entry, directory / "models", progress.show))
+        if not no_footage:
+            progress.show(SetupProgress("footage", "fetching"))
+            fetch_footage(directory, progress.say)
 
 
-def _report(line: str) -> None:
-    click.echo(line, err=True)
+def _add_if_possible(entry: CatalogueEntry, directory: Path, show: ShowProgress) -> str:
+    """Kilocam works without the model, so a failure is only reported; returns the line."""
+    installer = ModelInstaller(entry, directory, show)
+    try:
+        # An export that the user has added stays, too.
+        is_new = not installer.intact_manifest() and installer.add(patience_s=_PATIENCE_S)
+    except SetupError as error:
+        return f"{error}. Kilocam works without it."
+    return f"{entry.name}: {'installed in' if is_new else 'already in'} {directory}"

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from kilocam.api.draining import Drain
 from kilocam.api.operations.sites import FootageReceiver
 from kilocam.api.peers import ApiPeers
+from kilocam.bus import PeerGroup
 from kilocam.core import RetryDelay, SystemClock
 from kilocam.core.types.device_reports import DeviceReports
 from kilocam.database import TenantDatabase
@@ -28,6 +29,8 @@ class ApiServer:
     drain: Drain = field(default_factory=Drain)
     models: Callable[[], str | None] = lambda: None
     """The model status of an analyst on any machine."""
+    model_group: PeerGroup | None = None
+    """The processes that add and remove models on other machines."""
     devices: DeviceReports = field(default_factory=lambda: DeviceReports(SystemClock()))
     """The ONVIF devices of all machines."""
 

@@ -14,6 +14,7 @@ from kilocam.evidence import ClipFiles
 from kilocam.fleet import Fleet, token_subject
 from kilocam.installation.first_token import copy_first_token
 from kilocam.installation.installation import Installation
+from kilocam.installation.model_manager import model_group
 from kilocam.installation.shared_models import SharedModelStatus
 from kilocam.roles.api.application import ApiApplication
 from kilocam.roles.api.server import ApiServer, copy_remaining_clips
@@ -31,7 +32,9 @@ class SharedApiState:
         self._group = bus.peers("api")
         self._revocations = SharedRevocations(bus)
         self._models = SharedModelStatus(bus)
-        self.server = ApiServer(peers=ApiPeers(self._group), models=self._models.read)
+        self.server = ApiServer(
+            peers=ApiPeers(self._group), models=self._models.read, model_group=model_group(bus)
+        )
 
     def attach(
         self, installation: Installation, stores: ApiStores, application: ApiApplication

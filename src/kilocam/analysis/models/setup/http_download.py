@@ -23,7 +23,7 @@ from urllib.parse import unquote, urlsplit
 import certifi
 
 from kilocam import __version__
-from kilocam.analysis.errors import SetupError
+from kilocam.analysis.errors import DownloadError
 from kilocam.analysis.models.manifest import file_digest
 from kilocam.core.retry import backoff
 
@@ -83,7 +83,7 @@ def download_file(
         options: how to reach the server.
 
     Raises:
-        SetupError: the download failed, or gave another file.
+        DownloadError: the download failed, or gave another file.
         OSError: `target` cannot be written.
     """
     was_begun = _length(target) > 0
@@ -109,7 +109,7 @@ def _complete(
             failures = 1 if _length(target) > most else failures + 1
             most = max(most, _length(target))
             if most == first or failures > MAX_FAILURES:
-                raise SetupError(
+                raise DownloadError(
                     f"{remote.name} cannot be downloaded from {_host(remote)} ({error})"
                 ) from None
             time.sleep(backoff(failures, 0.5, 4))
@@ -205,8 +205,8 @@ def _reason(error: BaseException) -> str:
     return " ".join(str(getattr(error, "strerror", None) or error).split())
 
 
-def _wrong_file(remote: RemoteFile) -> SetupError:
-    return SetupError(
+def _wrong_file(remote: RemoteFile) -> DownloadError:
+    return DownloadError(
         f"{_host(remote)} sent another file than the expected {remote.name} (SHA-256 differs)"
     )
 

@@ -1,0 +1,180 @@
+"""Operations that list, add and remove the models that come from their makers.
+
+A caller names a model of the catalogue, never a file or an address.
+"""
+
+from collections.abc import Sequence
+from typing import Annotated, Protocol
+
+from pydantic import Field
+
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.problems import Problem
+from kilocam.core import KilocamError
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.model_states import CatalogueStatus, InstallState, MachineModels
+from kilocam.fleet import SYSTEM, Role
+
+_STATE_ORDER: tuple[InstallState, ...] = ("installing", "failed", "available", "installed")
+"""The first of these that any machine has is the state of the installation."""
+
+
+class ModelSource(Protocol):
+    """Reads and changes the models of all running machines."""
+
+    async def machines(self) -> Sequence[MachineModels]:
+        """This machine first."""
+        ...
+
+    async def add(self, name: str) -> None:
+        """Begin the installation, and return."""
+        ...
+
+    async def remove(self, name: str) -> None:
+        """Remove the model; raises `KilocamError` if it stays."""
+        ...
+
+
+class MachineModelOut(ApiModel):
+    """A model on one machine."""
+
+    machine: str
+    state: InstallState
+    version: str
+    source: str
+    step: Annotated[
+        str, Field(description="While installing: checking, downloading, converting or trying.")
+    ]
+    done_bytes: Annotated[int, Field(description="While downloading: bytes that have arrived.")]
+    problem: str
+
+
+class CatalogueModelOut(ApiModel):
+    """A model that can be added."""
+
+    name: str
+    purpose: str
+    licence: str
+    download_bytes: int
+    installed_bytes: int
+    state: Annotated[InstallState, Field(description="`installed` only if all machines have it.")]
+    machines: Annotated[
+        list[MachineModelOut], Field(description="The running machines with analysis or API.")
+    ]
+
+
+class CatalogueModelList(ApiModel):
+    """All models that can be added."""
+
+    items: list[CatalogueModelOut]
+    next_cursor: None = None
+    may_change: Annotated[bool, Field(description="The caller may add and remove models.")]
+    read_only_machines: Annotated[
+        list[str], Field(description="Machines whose models cannot be changed, as in a container.")
+    ]
+
+
+class CatalogueModelName(ApiModel):
+    """A model of the catalogue."""
+
+    name: Annotated[str, Field(max_length=80)]
+
+
+class ModelCatalogueOperations:
+    """The operations on the catalogue of models."""
+
+    def __init__(self, source: ModelSource) -> None:
+        self._source = source
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the operations to the catalogue."""
+        catalogue.add(Operation(
+            name="list_model_catalogue", summary="List the models that can be added, with state.",
+            method="GET", path="/v1/model-catalogue", needs=Role.ADMIN, in_system=True,
+            takes=Nothing, gives=CatalogueModelList, call=self.list,
+        ))  # fmt: skip
+        catalogue.add(Operation(
+            name="add_model", summary="Begin to download and install a model on all machines.",
+            method="PUT", path="/v1/model-catalogue/{name}", needs=Role.ADMIN, in_system=True,
+            takes=CatalogueModelName, gives=CatalogueModelOut, call=self.add, status=202,
+        ))  # fmt: skip
+        catalogue.add(Operation(
+            name="remove_model", summary="Remove a model from all machines, or stop adding it.",
+            method="DELETE", path="/v1/model-catalogue/{name}", needs=Role.ADMIN, in_system=True,
+            takes=CatalogueModelName, gives=Nothing, call=self.remove, status=204,
+        ))  # fmt: skip
+
+    async def list(self, caller: Caller, given: Nothing) -> CatalogueModelList:
+        """All models of the catalogue; further tenants do not see machines."""
+        del given
+        if not caller.is_owner:
+            raise _forbidden()
+        machines = await self._source.machines()
+        return CatalogueModelList(
+            items=[_model(each, machines) for each in machines[0].models],
+            may_change=caller.principal.tenant == SYSTEM,
+            read_only_machines=[each.machine for each in machines if not each.is_writable],
+        )
+
+    async def add(self, caller: Caller, given: CatalogueModelName) -> CatalogueModelOut:
+        """Begin an installation; the list shows its progress."""
+        model = await self._changeable(caller, given.name)
+        await self._source.add(given.name)
+        return _model(model, await self._source.machines())
+
+    async def remove(self, caller: Caller, given: CatalogueModelName) -> Nothing:
+        """Remove a model."""
+        await self._changeable(caller, given.name)
+        try:
+            await self._source.remove(given.name)
+        except KilocamError as error:
+            raise Problem(409, "conflict", str(error)) from None
+        return Nothing()
+
+    async def _changeable(self, caller: Caller, name: str) -> CatalogueStatus:
+        if caller.principal.tenant != SYSTEM:
+            raise _forbidden()
+        machines = await self._source.machines()
+        known = {each.name: each for each in machines[0].models}
+        if name not in known:
+            raise Problem(
+                404, "not-found", f"model {name!r} does not exist: use one of {', '.join(known)}"
+            )
+        if not any(each.is_writable for each in machines):
+            raise Problem(
+                409,
+                "conflict",
+                "the folder of models is read-only: run `kilocam models` as its owner, or build "
+                "the container's image with the models that you want",
+            )
+        return known[name]
+
+
+def _forbidden() -> Problem:
+    return Problem(
+        403,
+        "forbidden",
+        "models serve all tenants, so only the administrator of the installation manages them: "
+        "use the token in admin-token, or sign in with `kilocam link`",
+    )
+
+
+def _model(model: CatalogueStatus, machines: Sequence[MachineModels]) -> CatalogueModelOut:
+    states = [
+        MachineModelOut(
+            machine=machine.machine, state=each.state, version=each.version, source=each.source,
+            step=each.step, done_bytes=each.done_bytes, problem=each.problem,
+        )
+        for machine in machines
+        for each in machine.models
+        if each.name == model.name
+    ]  # fmt: skip
+    return CatalogueModelOut(
+        name=model.name,
+        purpose=model.purpose,
+        licence=model.licence,
+        download_bytes=model.download_bytes,
+        installed_bytes=model.installed_bytes,
+        state=min((each.state for each in states), key=_STATE_ORDER.index),
+        machines=states,
+    )

@@ -1,0 +1,34 @@
+"""The state of the catalogue's models on a machine, as the command line and the API show it."""
+
+from dataclasses import dataclass
+from typing import Literal
+
+InstallState = Literal["available", "installing", "installed", "failed"]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CatalogueStatus:
+    """A model of the catalogue on one machine."""
+
+    name: str
+    purpose: str
+    licence: str
+    source: str
+    version: str
+    download_bytes: int
+    installed_bytes: int
+    state: InstallState
+    step: str = ""
+    """While it is being installed; `done_bytes` of `download_bytes` have arrived."""
+    done_bytes: int = 0
+    problem: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MachineModels:
+    """All models of the catalogue on one machine."""
+
+    machine: str
+    is_writable: bool
+    """False if its folder of models is read-only, as in a container."""
+    models: tuple[CatalogueStatus, ...]

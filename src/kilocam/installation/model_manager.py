@@ -1,0 +1,164 @@
+"""Adds and removes models of the catalogue for the API, on every machine that uses models.
+
+Among several machines, each API server and each analyst has a manager. Their heartbeats say which
+models their machine has. An order reaches the managers that run at that moment; a machine that
+comes later is listed without the model.
+"""
+
+import asyncio
+import logging
+import sys
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Self
+
+from pydantic import TypeAdapter, ValidationError
+
+from kilocam.analysis import model_catalogue
+from kilocam.analysis.model_catalogue.entries import CATALOGUE
+from kilocam.analysis.model_catalogue.installer import ModelInstaller
+from kilocam.analysis.model_catalogue.status import catalogue_status, is_writable
+from kilocam.analysis.models.manifest import models_directory
+from kilocam.bus import Bus, PeerGroup
+from kilocam.core.child_process import start_process
+from kilocam.core.types.model_states import CatalogueStatus, MachineModels
+
+_EVERY_S = 1.0
+_log = logging.getLogger(__name__)
+
+
+def model_group(bus: Bus) -> PeerGroup:
+    """The group of the managers of all machines."""
+    return bus.peers("model-catalogue")
+
+
+async def manage_models(bus: Bus, machine: str) -> None:
+    """Report this machine's models and follow the orders of API servers, until cancelled."""
+    async with ModelManager(machine, model_group(bus)):
+        await asyncio.Event().wait()
+
+
+class ModelManager:
+    """Implements `ModelSource` of the API. Leaving its context interrupts its installations.
+
+    Args:
+        machine: the name of this machine.
+        group: see `model_group`; None on a single machine.
+        directory: this machine's folder of models; by default that of `KILOCAM_CACHE`.
+    """
+
+    def __init__(
+        self, machine: str, group: PeerGroup | None = None, directory: Path | None = None
+    ) -> None:
+        self._machine = machine
+        self._group = group
+        self._directory = directory or models_directory()
+        self._json = TypeAdapter(MachineModels)
+        self._sharing: list[asyncio.Task[None]] = []
+        self._installs: dict[str, asyncio.Task[None]] = {}
+
+    async def __aenter__(self) -> Self:
+        if (group := self._group) is not None:
+            group.handle("add", partial(self._receive, is_added=True))
+            group.handle("remove", partial(self._receive, is_added=False))
+            self._sharing = [
+                asyncio.create_task(each) for each in (group.run(), self._share(group))
+            ]
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await _stop([*self._sharing, *self._installs.values()])
+
+    async def machines(self) -> list[MachineModels]:
+        """The models of this machine, then those of the other running machines by name."""
+        others = {}
+        for state in self._group.others().values() if self._group else ():
+            with suppress(ValidationError):  # it has not read its folder yet
+                report = self._json.validate_json(state)
+                others[report.machine] = report
+        others.pop(self._machine, None)
+        return [await self._own_models(), *(others[name] for name in sorted(others))]
+
+    async def add(self, name: str) -> None:
+        """Begin to install a model of the catalogue wherever it is missing or damaged."""
+        await self._add_here(name)
+        if self._group is not None:
+            await self._group.ask("add", name.encode())
+
+    async def remove(self, name: str) -> None:
+        """Remove a model of the catalogue from all machines, or stop its installation.
+
+        Raises:
+            SetupError: this machine still has it.
+        """
+        if self._group is not None:
+            await self._group.ask("remove", name.encode())
+        await self._remove_here(name)
+
+    async def _receive(self, body: bytes, *, is_added: bool) -> None:
+        name = body.decode(errors="replace")
+        if name in CATALOGUE:  # a later release has more models
+            await (self._add_here if is_added else self._remove_here)(name)
+
+    async def _add_here(self, name: str) -> None:
+        if await asyncio.to_thread(is_writable, self._directory) and not self._is_installing(name):
+            self._installs[name] = asyncio.create_task(self._install(name))
+
+    async def _remove_here(self, name: str) -> None:
+        if name in self._installs:
+            await _stop([self._installs.pop(name)])
+        if await asyncio.to_thread(is_writable, self._directory):
+            await asyncio.to_thread(ModelInstaller(CATALOGUE[name], self._directory).remove)
+
+    async def _install(self, name: str) -> None:
+        command = [sys.executable, "-P", "-m", model_catalogue.__name__, name, str(self._directory)]
+        try:
+            child = await start_process(command)
+        except OSError as error:
+            _log.warning("model %s could not be installed: %s", name, error)
+            return
+        try:
+            reason = (await child.stdout.read()).decode(errors="replace")
+        except asyncio.CancelledError:
+            child.kill()
+            raise
+        finally:
+            status = await child.wait()
+        if status:
+            _log.warning("model %s", reason or f"{name} could not be installed (status {status})")
+        else:
+            _log.info("model %s is installed", name)
+
+    def _is_installing(self, name: str) -> bool:
+        return name in self._installs and not self._installs[name].done()
+
+    async def _own_models(self) -> MachineModels:
+        # A new process needs a moment until its lock shows it.
+        begun = {name for name in self._installs if self._is_installing(name)}
+
+        def current(status: CatalogueStatus) -> CatalogueStatus:
+            if status.name in begun and status.state in ("available", "failed"):
+                return replace(status, state="installing", step="checking", problem="")
+            return status
+
+        def read() -> MachineModels:
+            return MachineModels(
+                machine=self._machine,
+                is_writable=is_writable(self._directory),
+                models=tuple(map(current, catalogue_status(self._directory))),
+            )
+
+        return await asyncio.to_thread(read)
+
+    async def _share(self, group: PeerGroup) -> None:
+        while True:
+            group.state = self._json.dump_json(await self._own_models())
+            await asyncio.sleep(_EVERY_S)
+
+
+async def _stop(tasks: list[asyncio.Task[None]]) -> None:
+    for task in tasks:
+        task.cancel()
+    await asyncio.gather(*tasks, return_exceptions=True)
