@@ -38,7 +38,7 @@ SAME_APPEARANCE, APPEARANCE_WEIGHT = 0.5, 6.0
 MIN_APPEARANCE_COST, MAX_APPEARANCE_COST = -2.0, 4.0
 CUT_WEIGHT = 0.5
 """Size and appearance count less if the picture's edge cuts a box."""
-NEW_OBJECT_COST, NEW_AT_EDGE_COST = 8.5, 6.0
+NEW_OBJECT_COST, NEW_AT_EDGE_COST = 9.0, 7.0
 """Objects come into view at the picture's edge far more often than in its middle."""
 ENTERING_SPEED, MAX_ENTERING_S = 0.4, 2.0
 MISS_COST = 0.5
