@@ -18,8 +18,8 @@ TEXTS = (
     "do not stop the car here", "B-AB 123", "to be or not to be", "12-34", "Zoë's car",
 )  # fmt: skip
 ASKED = {
-    '"ABC 123"': {"ABC-123", "abc 123", "x ABC123"},
-    '"abc123" at the gate last hour': {"ABC-123", "abc 123", "x ABC123"},
+    '"ABC 123"': {"ABC-123", "abc 123", "x ABC123", "AB C123"},
+    '"abc123" at the gate last hour': {"ABC-123", "abc 123", "x ABC123", "AB C123"},
     'plate "ab-123"': {"B-AB 123"},
     '"123"': {"ABC-123", "abc 123", "B-AB 123"},
     '"stop here"': {"stop here", "Stop. Here!"},

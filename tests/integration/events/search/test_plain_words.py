@@ -26,7 +26,7 @@ DEAD = {
     "person with a ladder": "never fire",
     "let me know when the dog barks": "sound barking",
     "person at nosuch": "never fire",
-    'car "ABC 123"': "never fire",
+    'car "fresh bread"': "never fire",
     "Ping me if someone hangs around the gate for more than 2 minutes": "loitering",
     "tell me when somebody comes at night": "hours",
     "tell me when": "everything",
