@@ -33,7 +33,6 @@ def measure(python: str, groups: list[CameraGroup], settling_s: float, seconds: 
             "rss_mb": round(usage.rss_mb),
             "windows_analysed": it.figure("analyst-0", "looked") - looked,
             "detector": [each["name"] for each in models if each["role"] == "current"],
-            "state": it.child("analyst-0").get("state"),
             "stages_s": {name: round(cost, 1) for name, cost in stage_cost_s(it).items()},
         }
 

@@ -33,6 +33,8 @@ DETAIL_ZOOM = 5 / 3
 """Enlargement of the input for distant objects."""
 DISTANT_HEIGHT = 0.15
 """Share of the picture's height below which an object needs the larger input."""
+TINY_HEIGHT = 0.08
+"""Below this share, the usual input cannot even follow a known object."""
 MIN_DISTANT_MOTION = 0.25
 """Share of a distant object's box that must have changed."""
 

@@ -29,7 +29,7 @@ from kilocam.analysis.detection.motion_detection import (
 )
 from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.picture_detection import (
-    DISTANT_HEIGHT,
+    TINY_HEIGHT,
     add_appearances,
     add_closer,
     closer_stage,
@@ -299,9 +299,9 @@ class _Analysis:
             return
         grey = picture.grey(WIDTH, HEIGHT)
         change, _ = detect_motion(self._background, grey, picture.at_us)  # only key frames teach
-        # The larger input finds new distant objects in key frames, and follows them in between.
+        # The larger input finds distant objects in key frames, and follows tiny ones in between.
         closer = has_fixed_size(self._detector) or any(
-            track.box[3] < DISTANT_HEIGHT and not track.is_at_rest for track in self.tracker.tracks
+            track.box[3] < TINY_HEIGHT and not track.is_at_rest for track in self.tracker.tracks
         )
         self._detect(picture, "whole", change, Scene(lambda: grey, self._background), closer=closer)
 
