@@ -24,15 +24,14 @@ async def fetch_plate_events(
     `parameters` are those of the query `events` in `events/queries.sql`.
     """
     *shared, since_us = parameters
-    keys, excluded = None, list[str]()
     if wanted.keys is None:
-        excluded = list(wanted.known.by_key)
+        name, keys = "events_without_keys", list(wanted.known.by_key)
+        if wanted.only == "near":
+            return []
     else:
         near = () if wanted.only == "exact" else await _near_keys(transaction, wanted, parameters)
-        keys = [*(() if wanted.only == "near" else wanted.keys), *near]
-    if keys == [] or (keys is None and wanted.only == "near"):
-        return []
-    rows = await transaction.fetch(_SQL["events"], *shared, keys, excluded, since_us)
+        name, keys = "events_with_keys", [*(() if wanted.only == "near" else wanted.keys), *near]
+    rows = await transaction.fetch(_SQL[name], *shared, keys, since_us)
     events = map(event_from_row, rows)
     return [replace(each, plate_match=wanted.match(each.plate) or "") for each in events]
 

@@ -1,15 +1,31 @@
--- name: events
--- A page of events with a plate, newest first, after the last one of the page before. Their key is
--- one of $11 and none of $12. They began since $13, or last over a day.
-select {{event_columns}} from event
-where tenant = $1 and plate_key <> '' and ($2::text[] is null or camera = any($2))
+-- name: events_with_keys
+-- A page of events whose plate has one of the keys $11, newest first, after the last one of the page
+-- before. They began since $12, or last over a day. Each key is looked up by itself: for `= any`, the
+-- server may walk all plates in order of time, in the hope of an early match.
+select {{event_columns}} from unnest($11::text[]) wanted (key) cross join lateral (
+select * from event
+where tenant = $1 and plate_key <> '' and plate_key = wanted.key and ($2::text[] is null or camera = any($2))
   and ($3::text[] is null or class = any($3))
   and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
   and ($6::text is null or document @@ websearch_to_tsquery('english', $6))
   and ($7::timestamptz is null or (start, id) < ($7, $8::text::uuid))
   and ($9::text[] is null or zones && $9)
-  and ($11::text[] is null or plate_key = any($11)) and plate_key <> all($12::text[])
-  and ($13::timestamptz is null or start >= $13 or ends - start > interval '24 hours')
+  and ($12::timestamptz is null or start >= $12 or ends - start > interval '24 hours')
+offset 0
+) event
+order by start desc, event.id desc limit $10;
+
+-- name: events_without_keys
+-- The same for plates with none of the keys $11.
+select {{event_columns}} from event
+where tenant = $1 and plate_key <> '' and plate_key <> all($11::text[])
+  and ($2::text[] is null or camera = any($2))
+  and ($3::text[] is null or class = any($3))
+  and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
+  and ($6::text is null or document @@ websearch_to_tsquery('english', $6))
+  and ($7::timestamptz is null or (start, id) < ($7, $8::text::uuid))
+  and ($9::text[] is null or zones && $9)
+  and ($12::timestamptz is null or start >= $12 or ends - start > interval '24 hours')
 order by start desc, event.id desc limit $10;
 
 -- name: newest_keys
