@@ -28,8 +28,10 @@ from kilocam.events import (
     labels_of_class,
     thin_positions,
 )
+from kilocam.events.plates.disclosure import LoadPlates
 from kilocam.events.public_event import site_event_body
-from kilocam.fleet import CameraRuleStore
+from kilocam.fleet import CameraRuleStore, DocumentStore
+from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.installation.archives import open_archive, watch_machines
 from kilocam.installation.camera_status_reader import CameraStatusReader
 from kilocam.installation.installation import Installation
@@ -53,10 +55,10 @@ _HOURS_AT_ONCE = 2000
 class SiteEventSource:
     """Events in the short format of the central server, with the positions of each object."""
 
-    def __init__(self, events: EventQueries, tenant: str) -> None:
+    def __init__(self, events: EventQueries, tenant: str, plates: LoadPlates) -> None:
         self._events = events
         self._tenant = tenant
-        self._source = EventChangeSource(events, tenant)
+        self._source = EventChangeSource(events, tenant, plates=plates)
 
     async def now_at(self) -> str:
         """See `EventChangeSource`."""
@@ -206,8 +208,9 @@ async def main(child: RoleProcess) -> None:
             central, records, folder / "event", whole=_labels(settings), pictures=settings.pictures,
             free=sync.may_upload,
         )  # fmt: skip
+        plates = PlateDirectory(DocumentStore(database))
         events = Delivery(
-            "centre", SiteEventSource(queries, settings.tenant),
+            "centre", SiteEventSource(queries, settings.tenant, plates.load),
             OutputCursorStore(database, settings.tenant, "centre.events"),
             CentralEventOutput(central, sync.masks_are_reported), begins="all",
             clock=clock, rng=rng, sleep=central.wait,

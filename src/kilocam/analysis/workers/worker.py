@@ -153,8 +153,10 @@ def _load_analyse(
 def _load_ocr(models: Path) -> Callable[[Any], object]:
     from kilocam.analysis.ocr.engine import OcrEngine
     from kilocam.analysis.picture_reader import PictureReader
+    from kilocam.analysis.plates.reader import PlateReader
 
-    return OcrEngine(load_model(OCR_MODEL, models), PictureReader()).read
+    pictures = PictureReader()
+    return PlateReader(OcrEngine(load_model(OCR_MODEL, models), pictures), pictures).do
 
 
 def _load_audio(models: Path) -> Callable[[Any], object]:

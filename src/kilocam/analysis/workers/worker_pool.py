@@ -27,7 +27,6 @@ from kilocam.analysis.embeddings.types import (
     TextEmbeddingTask,
 )
 from kilocam.analysis.errors import ModelError, WorkerError, WorkerStartError
-from kilocam.analysis.ocr.types import OcrOutcome, OcrTask
 from kilocam.analysis.workers.ipc import (
     Answer,
     BatchDone,
@@ -227,7 +226,6 @@ class WorkerPool(Generic[Task, Outcome]):
 
 
 AnalysisPool = WorkerPool[AnalysisTask, AnalysisOutcome]
-OcrPool = WorkerPool[OcrTask, OcrOutcome]
 AudioPool = WorkerPool[AudioTask, AudioOutcome]
 ComparisonPool = WorkerPool[ComparisonTask, ComparisonOutcome]
 CropPool = WorkerPool[CropTask, CropOutcome]

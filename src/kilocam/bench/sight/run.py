@@ -6,6 +6,7 @@ from pathlib import Path
 from kilocam.bench.sight.detection import score_detection
 from kilocam.bench.sight.embeddings import score_descriptions, score_same_person
 from kilocam.bench.sight.picture_sets import LABEL_FILE, Figures, PictureSet, find_sets, read_set
+from kilocam.bench.sight.plates import score_plates
 from kilocam.core import ConfigError, KilocamError
 
 Scorer = Callable[[PictureSet, Path], Figures]
@@ -14,6 +15,7 @@ SCORERS: Mapping[str, Scorer] = {
     "detect": score_detection,
     "match": score_same_person,
     "describe": score_descriptions,
+    "read": score_plates,
 }
 """By the `task` of a label file."""
 

@@ -38,6 +38,7 @@ from kilocam.api.operations.machines import MachineOperations
 from kilocam.api.operations.models import ModelOperations
 from kilocam.api.operations.notification_rules import NotificationRuleOperations
 from kilocam.api.operations.outputs import OutputOperations
+from kilocam.api.operations.plate_lists import PlateListOperations
 from kilocam.api.operations.privacy import PrivacyOperations
 from kilocam.api.operations.retention import RetentionOperations
 from kilocam.api.operations.retention_preview import RetentionPreview
@@ -168,6 +169,7 @@ async def build_application(
         ),
         NotificationRuleOperations(notifications, stores.fleet.rules, stores.cameras),
         InboxOperations(notifications.sender),
+        PlateListOperations(documents, stores.cameras.plates),
         servers,
     )  # fmt: skip
     for operations in subjects:
@@ -231,6 +233,10 @@ def _notification_service(
             Caller(tenant=user.tenant, principal=user), events
         )
 
+    async def event(user: Principal, id_: str) -> Event:
+        found = await stores.events.event(user.tenant, id_)
+        return await stores.cameras.redact_event(Caller(tenant=user.tenant, principal=user), found)
+
     async def picture(user: Principal, camera: str, at_us: int) -> bytes:
         key, view = await stores.cameras.view(Caller(tenant=user.tenant, principal=user), camera)
         return (await stores.playback.snapshot(key, at_us, max_width=1280, view=view)).data
@@ -238,7 +244,7 @@ def _notification_service(
     settings, keyring = installation.settings, installation.keyring
     documents, inbox = stores.fleet.documents, Inbox(stores.database)
     sender = NotificationSender(
-        documents=documents, users=stores.users, inbox=inbox, picture=picture,
+        documents=documents, users=stores.users, inbox=inbox, picture=picture, event=event,
         push=PushSender(keyring, settings.push), cipher=AddressCipher(keyring),
         services=ServiceSender(networks.service_rule),
         public_url=settings.http.public_url,

@@ -4,6 +4,7 @@ import { AuditLog } from "./AuditLog";
 import { CameraSettings } from "./CameraSettings";
 import { MachineSettings } from "./MachineSettings";
 import { PeopleSettings } from "./PeopleSettings";
+import { PlateSettings } from "./PlateSettings";
 import { PrivacySettings } from "./PrivacySettings";
 import { StorageSettings } from "./StorageSettings";
 import { TimeZoneSettings } from "./TimeZoneSettings";
@@ -16,6 +17,7 @@ export function SettingsPage({ part }: { part: string }) {
   const parts = [
     { id: "cameras", title: t("Cameras"), Content: CameraSettings, allowed: isOperator(session) },
     { id: "storage", title: t("Storage"), Content: StorageSettings, allowed: isOperator(session) },
+    { id: "plates", title: t("Number plates"), Content: PlateSettings, allowed: isOperator(session) },
     // Users belong to a tenant; machines are for the administrator of the installation.
     { id: "machines", title: t("Machines"), Content: MachineSettings, allowed: isAdmin && !session.user },
     { id: "people", title: t("People"), Content: PeopleSettings, allowed: isAdmin },
