@@ -294,3 +294,20 @@ def test_shorter_rule_and_import_ask_before_they_delete_footage(opened: Open) ->
         page.get_by_role("button", name="Import", exact=True).click()
     assert ["deletes 2 h 0 min" in each and "3 GB" in each for each in asked] == [True, True]
     assert all("preview" in url or "dry_run=true" in url for url in changes)
+
+
+def test_missing_model_is_offered_once_and_shows_its_progress(opened: Open) -> None:
+    here = {"machine": "a", "state": "available", "step": "", "done_bytes": 0, "problem": ""}
+    model = {"name": "eye", "download_bytes": 2e9, "installed_bytes": 1e9, "state": "available"}
+
+    def add(_request: Request) -> dict[str, Any]:
+        here.update(state="installing", step="downloading", done_bytes=5e8)
+        return model
+
+    listed = {"items": [model | {"machines": [here]}], "may_change": True, "read_only_machines": []}
+    answers = {"model-catalogue": listed, "model-catalogue/eye": add}
+    page = opened("UTC", "UTC", "#/", session=ADMIN | {"user": "", "tenant": "default"}, **answers)
+    page.get_by_role("button", name="Download 2 GB").click()
+    expect(page.get_by_test_id("model-offer")).to_be_hidden()
+    page.goto(f"{SITE}/#/settings/models")
+    expect(page.get_by_test_id("model")).to_contain_text("25 %")

@@ -34,6 +34,8 @@ TABLE = [
     ({"site"}, None, "report_site tell_events tell_hours bring_footage"),
     (set(), None, "list_api_servers drain_api_server resume_api_server"),
     (set(), None, "list_machines drain_machine resume_machine remove_machine"),
+    (set(), None, "add_model remove_model"),
+    ({"admin"}, None, "list_model_catalogue"),
     ({"admin"}, None, """create_token list_tokens revoke_token create_link list_streams
         list_letters list_users invite_user renew_invitation change_user remove_user
         set_timezone list_audit_entries"""),

@@ -51,6 +51,7 @@ from kilocam.installation.archives import is_plain, open_archive
 from kilocam.installation.device_report_exchange import receive_device_reports
 from kilocam.installation.installation import RECORDER_NAME, Installation
 from kilocam.installation.message_schemas import create_bus
+from kilocam.installation.model_manager import manage_models
 from kilocam.installation.shared_models import share_models
 from kilocam.record import Archive
 from kilocam.roles.analyst.backfill import backfill_service, show_metrics
@@ -190,6 +191,7 @@ class _AnalystProcess:
                 group.create_task(models.run(lambda: enrichments.likeness_problem))
                 if self._installation.is_shared:
                     group.create_task(share_models(self._bus, self._model_file))
+                    group.create_task(manage_models(self._bus, self._installation.machine_name))
                 group.create_task(_report(child, self._bus, analyst, problems))
 
     async def _live_analysis(

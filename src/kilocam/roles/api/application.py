@@ -35,6 +35,7 @@ from kilocam.api.operations.footage import FootageOperations
 from kilocam.api.operations.inbox import InboxOperations
 from kilocam.api.operations.layouts import LayoutOperations
 from kilocam.api.operations.machines import MachineOperations
+from kilocam.api.operations.model_catalogue import ModelCatalogueOperations
 from kilocam.api.operations.models import ModelOperations
 from kilocam.api.operations.notification_rules import NotificationRuleOperations
 from kilocam.api.operations.outputs import OutputOperations
@@ -78,6 +79,7 @@ from kilocam.fleet import (
 from kilocam.fleet.reports import Report, ReportReader
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.installation import Installation
+from kilocam.installation.model_manager import ModelManager
 from kilocam.machines import MachinesUnavailable
 from kilocam.notifications import (
     HealthMonitor,
@@ -151,6 +153,9 @@ async def build_application(
     clips = open_clip_files(installation, stores.database)
     controls = open_camera_controls(installation, stores, peers, networks, stack)
     authors = LinkAuthors(documents, stores.users, stores.fleet.tokens)
+    model_manager = await stack.enter_async_context(
+        ModelManager(installation.machine_name, server.model_group)
+    )
     subjects: Sequence[_Operations] = (
         *_camera_operations(installation, stores, health, networks),
         *await _operations(installation, stores, services, server, stack),
@@ -163,6 +168,7 @@ async def build_application(
         CameraDeviceOperations(stores.fleet, server.devices),
         CameraCardOperations(stores.fleet, server.devices),
         MachineOperations(MachineAdmin(installation)),
+        ModelCatalogueOperations(model_manager),
         CaseOperations(
             documents=documents, files=clips, playback=stores.playback, cameras=stores.cameras,
             events=stores.events, users=stores.users, authors=authors,

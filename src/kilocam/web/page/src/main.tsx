@@ -13,6 +13,7 @@ import { language, t } from "./i18n";
 import { FirstAdministrator, Invitation } from "./account/Invitation";
 import { LiveVideo } from "./live/LiveView";
 import { Logo } from "./ui/Logo";
+import { ModelOffer } from "./settings/ModelOffer";
 import { NotificationsPage } from "./notifications/NotificationsPage";
 import { SessionOut } from "./operations";
 import { renewPush, turnPushOff } from "./notifications/push";
@@ -163,6 +164,7 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
         </p>
       )}
       <StorageWarning />
+      {place === "" && <ModelOffer />}
       {isFirst === false && <TimeZoneWarning />}
       <main data-role={place === "camera" && session.operated.includes(id) ? "operator" : session.role}>
         {content() ||

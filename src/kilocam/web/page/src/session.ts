@@ -10,6 +10,8 @@ export const SharedContext = createContext<Shared>(null!);
 export const useShared = (): Shared => useContext(SharedContext);
 
 export const isOperator = ({ role }: SessionOut): boolean => role !== "viewer";
+/** Further tenants are guests on the installation. */
+export const ownsInstallation = ({ tenant }: SessionOut): boolean => ["_system", "default"].includes(tenant);
 export const operates = (session: SessionOut, camera: string): boolean =>
   isOperator(session) || session.operated.includes(camera);
 

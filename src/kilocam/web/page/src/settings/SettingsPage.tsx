@@ -3,12 +3,13 @@ import { AccountSettings } from "../account/AccountSettings";
 import { AuditLog } from "./AuditLog";
 import { CameraSettings } from "./CameraSettings";
 import { MachineSettings } from "./MachineSettings";
+import { ModelSettings } from "./ModelSettings";
 import { PeopleSettings } from "./PeopleSettings";
 import { PlateSettings } from "./PlateSettings";
 import { PrivacySettings } from "./PrivacySettings";
 import { StorageSettings } from "./StorageSettings";
 import { TimeZoneSettings } from "./TimeZoneSettings";
-import { isOperator, useShared } from "../session";
+import { isOperator, ownsInstallation, useShared } from "../session";
 import { t } from "../i18n";
 
 export function SettingsPage({ part }: { part: string }) {
@@ -20,6 +21,7 @@ export function SettingsPage({ part }: { part: string }) {
     { id: "plates", title: t("Number plates"), Content: PlateSettings, allowed: isOperator(session) },
     // Users belong to a tenant; machines are for the administrator of the installation.
     { id: "machines", title: t("Machines"), Content: MachineSettings, allowed: isAdmin && !session.user },
+    { id: "models", title: t("Models"), Content: ModelSettings, allowed: isAdmin && ownsInstallation(session) },
     { id: "people", title: t("People"), Content: PeopleSettings, allowed: isAdmin },
     { id: "privacy", title: t("Privacy"), Content: PrivacySettings, allowed: isAdmin },
     { id: "time", title: t("Time zone"), Content: TimeZoneSettings, allowed: isAdmin },

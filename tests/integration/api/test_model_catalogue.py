@@ -1,0 +1,107 @@
+"""Adding and removing models over HTTP, with a mirror on this machine that never finishes."""
+
+import asyncio
+from collections.abc import Iterator
+from contextlib import AsyncExitStack
+
+import psutil
+import pytest
+from bench.harness.large_models import link_model
+from bench.harness.nats import Server
+from tests.fakes.file_server import FileServer
+from tests.fakes.whole_api import ok
+from tests.integration.api.test_several_servers import until
+
+from kilocam.analysis.model_catalogue.entries import CATALOGUE
+from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed
+from kilocam.bus import Bus
+from kilocam.installation.model_manager import ModelManager, model_group
+
+pytestmark = pytest.mark.asyncio
+LIST, DETR = "/v1/model-catalogue", f"/v1/model-catalogue/{STRONG_MODEL}"
+
+
+@pytest.fixture(autouse=True)
+def mirror(tmp_path, monkeypatch) -> Iterator[FileServer]:
+    with FileServer(b"") as server:
+        server.endless_bytes = CATALOGUE[STRONG_MODEL].download_bytes
+        monkeypatch.setenv("HF_ENDPOINT", f"{server.url}/")
+        monkeypatch.setenv("KILOCAM_CACHE", str(tmp_path / "cache"))
+        yield server
+
+
+async def detr(api) -> dict:
+    [model] = [e for e in ok(await api.admin().get(LIST))["items"] if e["name"] == STRONG_MODEL]
+    return model
+
+
+def installers() -> list[psutil.Process]:
+    children = psutil.Process().children()
+    return [e for e in children if e.status() != "zombie" and STRONG_MODEL in e.cmdline()]
+
+
+async def test_download_runs_in_the_background_until_it_is_removed(api, mirror):
+    answers = [await api.owner().put(DETR) for _ in range(2)]
+    assert [(e.status_code, e.json()["state"]) for e in answers] == [(202, "installing")] * 2
+
+    async def has_bytes() -> bool:
+        return (await detr(api))["machines"][0]["done_bytes"] > 0
+
+    await until(has_bytes)
+    assert [each.nice() for each in installers()] == [19]
+    assert mirror.requests[0].path.startswith("/facebook/detr-resnet-50/resolve/1d5f47bd")
+    ok(await api.owner().delete(DETR))
+    assert ((await detr(api))["state"], installers()) == ("available", [])
+    entries = {(each["action"], each["detail"]) for each in await api.audit("_model")}
+    assert entries == {(each, f'name="{STRONG_MODEL}"') for each in ("add_model", "remove_model")}
+
+
+async def test_failure_is_listed_with_its_cause(api, mirror):
+    mirror.status = 403
+    ok(await api.owner().put(DETR))
+
+    async def has_failed() -> bool:
+        return (await detr(api))["state"] == "failed"
+
+    await until(has_failed)
+    assert "403" in (await detr(api))["machines"][0]["problem"]
+
+
+async def test_refusals_name_their_cause(api, mirror, monkeypatch):
+    assert not ok(await api.admin().get(LIST))["may_change"]
+    assert (await api.admin().put(DETR)).status_code == 403
+    assert (await api.admin("other").get(LIST)).status_code == 403
+    unknown = await api.owner().put(f"{LIST}/detr")
+    assert (unknown.status_code, STRONG_MODEL in unknown.text) == (404, True)
+    monkeypatch.setattr("kilocam.installation.model_manager.is_writable", lambda _: False)
+    assert "read-only" in (await api.owner().put(DETR)).json()["detail"]
+    assert not mirror.requests
+
+
+async def test_orders_reach_other_machines_and_each_reports_its_own_state(tmp_path, monkeypatch):
+    monkeypatch.setattr("kilocam.bus.peers._GONE_US", 60_000_000)
+    monkeypatch.setattr("kilocam.installation.model_manager._EVERY_S", 0.05)
+    link_model(STRONG_MODEL, tmp_path / "a")
+    nats = Server(tmp_path)
+    await asyncio.to_thread(nats.start)
+    async with AsyncExitStack() as stack:
+        stack.callback(nats.close)
+
+        async def start(name: str) -> ModelManager:
+            bus = await stack.enter_async_context(Bus(nats.target, (), name=name))
+            manager = ModelManager(name, model_group(bus), tmp_path / name)
+            return await stack.enter_async_context(manager)
+
+        async def wait_for_states(**expected: str) -> None:
+            async def is_so() -> bool:
+                return expected == {e.machine: e.models[1].state for e in await a.machines()}
+
+            await until(is_so)
+
+        a, _ = await start("a"), await start("b")
+        await wait_for_states(a="installed", b="available")
+        await a.add(STRONG_MODEL)
+        await wait_for_states(a="installed", b="installing")
+        await a.remove(STRONG_MODEL)
+        await wait_for_states(a="available", b="available")
+    assert not is_installed(STRONG_MODEL, tmp_path / "a")
