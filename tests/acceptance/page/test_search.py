@@ -6,10 +6,11 @@ from functools import partial
 
 import numpy as np
 from PIL import Image
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Page, Route, expect
 from tests.acceptance.page.screen import (
     WIDER,
     hold_requests,
+    one_event,
     settle,
 )
 from tests.acceptance.page.shared_system import RunningSystem, see
@@ -184,3 +185,56 @@ def test_late_event_list_does_not_replace_search_results(page: Page, system: Run
         route.fulfill(response=route.fetch())
     settle(page)
     expect(page.get_by_test_id("event")).to_have_count(0)
+
+
+def test_description_is_asked_again_until_all_events_are_checked(
+    phone: Page, system: RunningSystem
+) -> None:
+    [event] = one_event(event_id="one", kind="event")["items"]
+    waits = []
+
+    def answer(route: Route) -> None:
+        waits.append(route.request.post_data_json["wait"])
+        unchecked = 7 if len(waits) == 1 else 0
+        pictures = {"unchecked": unchecked, "closest": [event], "problem": ""}
+        note = "No good match so far." if unchecked else "No good match."
+        route.fulfill(json=route.fetch().json() | {"pictures": pictures, "note": note})
+
+    phone.goto(f"{system.url}/#/events")
+    phone.get_by_role("searchbox").fill("Lieferwagen")
+    expect(phone.get_by_role("link", name="Add a model to search by description")).to_be_visible()
+    phone.route("**/v1/search", answer)
+    phone.get_by_role("searchbox").fill("Krankenwagen")
+    expect(phone.get_by_text("No good match.")).to_be_visible()
+    assert waits == [0, 3]
+    expect(phone.get_by_test_id("event")).to_be_hidden()
+    phone.get_by_text("Show the closest pictures anyway").click()
+    expect(phone.get_by_test_id("event")).to_contain_text("No good match")
+    assert phone.evaluate(WIDER) == []
+
+
+def test_route_is_shown_until_it_is_switched_off(page: Page, system: RunningSystem) -> None:
+    for second in (3300, 3400):
+        see(system, "sheep", system.hour.truth.spec.start_us + second * 1_000_000)
+
+    def show_route() -> None:
+        page.goto(f"{system.url}/#/events")
+        page.get_by_role("searchbox").fill("sheep")
+        expect(page.get_by_test_id("event")).to_have_count(2)
+        page.get_by_role("button", name="Route").first.click()
+
+    def switch(*, on: bool) -> None:
+        page.goto(f"{system.url}/#/settings/privacy")
+        page.get_by_label("Follow people and vehicles").set_checked(on)
+        page.get_by_role("button", name="Save").click()
+        expect(page.get_by_text("Saved.")).to_be_visible()
+
+    switch(on=False)
+    try:
+        show_route()
+        expect(page.get_by_role("alert")).to_contain_text("switched off")
+    finally:
+        switch(on=True)
+    show_route()  # the events get their embeddings now
+    expect(page.get_by_test_id("like")).to_contain_text("Route of sheep")
+    expect(page.get_by_test_id("event").last).to_contain_text("The chosen event")
