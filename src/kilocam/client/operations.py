@@ -17,6 +17,8 @@ from kilocam.client.schemas import (
     CardOut,
     CaseList,
     CaseOut,
+    CatalogueModelList,
+    CatalogueModelOut,
     Changes,
     CodeKeyOut,
     ControlsOut,
@@ -40,6 +42,7 @@ from kilocam.client.schemas import (
     LayoutOut,
     LetterList,
     LinkOut,
+    ListedPlate,
     MachineList,
     ModelList,
     NewShareLinkOut,
@@ -54,6 +57,8 @@ from kilocam.client.schemas import (
     PipelineOut,
     PlannedChange,
     PlanOut,
+    PlateListDetails,
+    PlateLists,
     PresenceMode,
     PresetList,
     PresetOut,
@@ -403,6 +408,8 @@ class ClientOperations:
         from_: str | None = ...,
         to: str | None = ...,
         text: str = ...,
+        plate: str = ...,
+        plate_list: str = ...,
         limit: int = ...,
         cursor: str | None = ...,
     ) -> EventList:
@@ -555,6 +562,18 @@ class ClientOperations:
     def remove_machine(self, *, name: str, force: bool = ...) -> None:
         """Forget a stopped machine, and the footage on it."""
 
+    @operation("GET", "/v1/model-catalogue")
+    def list_model_catalogue(self) -> CatalogueModelList:
+        """List the models that can be added, with state."""
+
+    @operation("PUT", "/v1/model-catalogue/{name}")
+    def add_model(self, *, name: str) -> CatalogueModelOut:
+        """Begin to download and install a model on all machines."""
+
+    @operation("DELETE", "/v1/model-catalogue/{name}")
+    def remove_model(self, *, name: str) -> None:
+        """Remove a model from all machines, or stop adding it."""
+
     @operation("GET", "/v1/models")
     def list_models(self) -> ModelList:
         """List the models, and the canary with its results."""
@@ -572,6 +591,8 @@ class ClientOperations:
         trigger: Literal["event", "search", "health"] = ...,
         classes: list[str] = ...,
         zones: list[str] = ...,
+        plates: Literal["", "listed", "unlisted"] = ...,
+        plate_lists: list[str] = ...,
         search: str = ...,
         faults: list[Literal["offline", "disk", "no_analysis"]] = ...,
         cameras: list[str] = ...,
@@ -610,6 +631,30 @@ class ClientOperations:
     @operation("GET", "/v1/streams/{name}/letters")
     def list_letters(self, *, name: str, limit: int = ...) -> LetterList:
         """List events that the receiver of an output refused, newest first."""
+
+    @operation("GET", "/v1/plate-lists")
+    def list_plate_lists(self) -> PlateLists:
+        """List the lists of known number plates."""
+
+    @operation("GET", "/v1/plate-lists/{id}")
+    def get_plate_list(self, *, id: str) -> PlateListDetails:
+        """Get the plates and names of a list."""
+
+    @operation("PUT", "/v1/plate-lists/{id}")
+    def put_plate_list(
+        self, *, id: str, name: str, entries: list[ListedPlate] | None = ...
+    ) -> PlateListDetails:
+        """Save a list of known number plates."""
+
+    @operation("DELETE", "/v1/plate-lists/{id}")
+    def remove_plate_list(self, *, id: str) -> None:
+        """Remove a list of known number plates."""
+
+    @operation("POST", "/v1/plate-lists/{id}/import")
+    def import_plates(
+        self, *, id: str, name: str = ..., replace: bool = ..., body: bytes
+    ) -> PlateListDetails:
+        """Add the plates of a CSV file or a text to a list."""
 
     @operation("GET", "/v1/privacy")
     def get_privacy(self) -> PrivacyOut:

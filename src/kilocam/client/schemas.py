@@ -463,14 +463,24 @@ class NewShareLinkOut(TypedDict):
     expires: str
 
 
+class KnownPlateOut(TypedDict):
+    plate: str
+    name: str
+    list_id: str
+    list_name: str
+    near: bool
+
+
 EventOut = TypedDict(
     "EventOut",
     {
+        "plate": NotRequired[str],
+        "known_plates": NotRequired[list[KnownPlateOut]],
+        "plate_match": NotRequired[Literal["", "exact", "near"]],
         "id": str,
         "camera": str,
         "class": str,
         "colours": list[str],
-        "plate": NotRequired[str],
         "title": str,
         "score": float,
         "start": str,
@@ -565,11 +575,13 @@ class SightOut(TypedDict):
 OneEventOut = TypedDict(
     "OneEventOut",
     {
+        "plate": NotRequired[str],
+        "known_plates": NotRequired[list[KnownPlateOut]],
+        "plate_match": NotRequired[Literal["", "exact", "near"]],
         "id": str,
         "camera": str,
         "class": str,
         "colours": list[str],
-        "plate": NotRequired[str],
         "title": str,
         "score": float,
         "start": str,
@@ -590,6 +602,9 @@ OneEventOut = TypedDict(
 
 
 class ResultOut(TypedDict):
+    plate: NotRequired[str]
+    known_plates: NotRequired[list[KnownPlateOut]]
+    plate_match: NotRequired[Literal["", "exact", "near"]]
     score: float
     kind: str
     camera: str
@@ -747,6 +762,33 @@ class MachineList(TypedDict):
     problems: list[str]
 
 
+class MachineModelOut(TypedDict):
+    machine: str
+    state: Literal["available", "installing", "installed", "failed"]
+    version: str
+    source: str
+    step: str
+    done_bytes: int
+    problem: str
+
+
+class CatalogueModelOut(TypedDict):
+    name: str
+    purpose: str
+    licence: str
+    download_bytes: int
+    installed_bytes: int
+    state: Literal["available", "installing", "installed", "failed"]
+    machines: list[MachineModelOut]
+
+
+class CatalogueModelList(TypedDict):
+    items: list[CatalogueModelOut]
+    next_cursor: NotRequired[None]
+    may_change: bool
+    read_only_machines: list[str]
+
+
 class AgreementOut(TypedDict):
     known: int
     missed: int
@@ -809,6 +851,8 @@ class NotificationRuleOut(TypedDict):
     trigger: NotRequired[Literal["event", "search", "health"]]
     classes: NotRequired[list[str]]
     zones: NotRequired[list[str]]
+    plates: NotRequired[Literal["", "listed", "unlisted"]]
+    plate_lists: NotRequired[list[str]]
     search: NotRequired[str]
     faults: NotRequired[list[Literal["offline", "disk", "no_analysis"]]]
     cameras: NotRequired[list[str]]
@@ -879,6 +923,30 @@ class LetterOut(TypedDict):
 class LetterList(TypedDict):
     items: list[LetterOut]
     next_cursor: NotRequired[None]
+
+
+class PlateListOut(TypedDict):
+    id: str
+    name: str
+    count: int
+
+
+class PlateLists(TypedDict):
+    items: list[PlateListOut]
+    next_cursor: NotRequired[None]
+    enabled: bool
+
+
+class ListedPlate(TypedDict):
+    plate: str
+    name: NotRequired[str]
+
+
+class PlateListDetails(TypedDict):
+    id: str
+    name: str
+    count: int
+    entries: list[ListedPlate]
 
 
 class PrivacyOut(TypedDict):
@@ -1056,11 +1124,13 @@ class LinkOut(TypedDict):
 SimilarOut = TypedDict(
     "SimilarOut",
     {
+        "plate": NotRequired[str],
+        "known_plates": NotRequired[list[KnownPlateOut]],
+        "plate_match": NotRequired[Literal["", "exact", "near"]],
         "id": str,
         "camera": str,
         "class": str,
         "colours": list[str],
-        "plate": NotRequired[str],
         "title": str,
         "score": float,
         "start": str,
@@ -1095,11 +1165,13 @@ class SimilarList(TypedDict):
 SightingOut = TypedDict(
     "SightingOut",
     {
+        "plate": NotRequired[str],
+        "known_plates": NotRequired[list[KnownPlateOut]],
+        "plate_match": NotRequired[Literal["", "exact", "near"]],
         "id": str,
         "camera": str,
         "class": str,
         "colours": list[str],
-        "plate": NotRequired[str],
         "title": str,
         "score": float,
         "start": str,

@@ -2,6 +2,7 @@
 
 import base64
 import io
+import re
 from functools import partial
 
 import numpy as np
@@ -65,7 +66,7 @@ def test_similar_events_are_shown_with_a_way_back(page: Page, system: RunningSys
             model="test@1", vector=vector,
         )  # fmt: skip
         system.write(partial(_keep, portrait))
-    see(system, "motorcycle", start_us + 82_000_000)  # how it looks is not known
+    see(system, "motorcycle", start_us + 82_000_000)  # it gets its embedding when asked for
     page.goto(f"{system.url}/#/events")
     cards = page.get_by_test_id("event")
     expect(cards.filter(has_text="motorcycle")).to_have_count(1)
@@ -76,7 +77,7 @@ def test_similar_events_are_shown_with_a_way_back(page: Page, system: RunningSys
     assert cards.locator(".likeness").all_inner_texts() == ["0.80", "0.60"]
     page.get_by_role("button", name="Back").click()
     cards.filter(has_text="motorcycle").get_by_role("button", name="Similar").click()
-    expect(page.get_by_role("alert")).to_contain_text("compare")
+    expect(page.get_by_text("Nothing was found.")).to_be_visible()
     expect(cards).to_have_count(0)
     page.get_by_role("searchbox").fill("suitcase")
     expect(page.get_by_test_id("like")).to_have_count(0)
@@ -111,7 +112,7 @@ def test_dropped_picture_finds_its_event(phone: Page, system: RunningSystem) -> 
     cards = phone.get_by_test_id("event")
     expect(phone.get_by_test_id("like")).to_contain_text("Like your picture")
     expect(phone.get_by_test_id("like").get_by_role("presentation")).to_be_visible()
-    expect(cards).to_have_count(3)
+    expect(cards.filter(has_text=re.compile("|".join(boxes)))).to_have_count(3)
     expect(cards.first.locator("b")).to_have_text("kite")
     assert float(cards.first.locator(".likeness").inner_text()) > 0.95
     assert phone.evaluate(WIDER) == []
@@ -215,11 +216,11 @@ def test_description_is_asked_again_until_all_events_are_checked(
 
 def test_route_is_shown_until_it_is_switched_off(page: Page, system: RunningSystem) -> None:
     for second in (3300, 3400):
-        see(system, "sheep", system.hour.truth.spec.start_us + second * 1_000_000)
+        see(system, "dog", system.hour.truth.spec.start_us + second * 1_000_000)
 
     def show_route() -> None:
         page.goto(f"{system.url}/#/events")
-        page.get_by_role("searchbox").fill("sheep")
+        page.get_by_role("searchbox").fill("dog")
         expect(page.get_by_test_id("event")).to_have_count(2)
         page.get_by_role("button", name="Route").first.click()
 
@@ -236,5 +237,5 @@ def test_route_is_shown_until_it_is_switched_off(page: Page, system: RunningSyst
     finally:
         switch(on=True)
     show_route()  # the events get their embeddings now
-    expect(page.get_by_test_id("like")).to_contain_text("Route of sheep")
+    expect(page.get_by_test_id("like")).to_contain_text("Route of dog")
     expect(page.get_by_test_id("event").last).to_contain_text("The chosen event")

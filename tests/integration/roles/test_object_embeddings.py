@@ -2,11 +2,16 @@
 
 import asyncio
 import json
+import os
+import shutil
 from collections.abc import AsyncIterator, Callable
+from functools import partial
 from pathlib import Path
 
 import pytest
 import pytest_asyncio
+from bench.harness.clock import FakeClock
+from bench.harness.large_models import link_model
 from bench.harness.postgres import Installation, PostgresServer
 from tests.fakes.encoded_footage import RATE, T0, Recording, encode, pictures_of, record
 from tests.fakes.picture_searches import PictureSearches
@@ -15,12 +20,14 @@ from kilocam.analysis import (
     EMBEDDING_MODEL,
     PIPELINE_VERSION,
     Contribution,
+    EmbeddingOptions,
     TimedBox,
     WindowResult,
     cache_directory,
     event_id,
     models_directory,
 )
+from kilocam.analysis.models.manifest import DESCRIPTION_MODEL
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import StoredPieces, picture_at
 from kilocam.bus import StreamPosition
@@ -29,6 +36,7 @@ from kilocam.core.settings import AnalysisSettings, Settings
 from kilocam.database import TenantDatabase
 from kilocam.events import DisabledClassLog, EventFilter, SimilarityIndex, create_partitions
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.roles.analyst import description_embeddings
 from kilocam.roles.analyst.enrichments import Enrichments, enrichment_services
 from kilocam.roles.analyst.main import LiveResultStorage
 from kilocam.roles.api.embedding_workers import embedding_workers
@@ -36,6 +44,7 @@ from kilocam.roles.api.embedding_workers import embedding_workers
 pytestmark = pytest.mark.asyncio
 S = 1_000_000
 PEOPLE = ("p2", "p3", "p4", "p5")
+IN_RED = "p2"
 LABELS = Path("bench/labels/campus.json")
 
 
@@ -147,6 +156,41 @@ async def test_person_in_an_uploaded_picture_is_found(
             assert first.event.id == seen.event_id
             assert first.likeness > 0.8
             assert len(others) == 7
+
+
+async def test_real_model_finds_a_description_among_new_and_older_events(
+    postgres: PostgresServer, street: Recording, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    models, footage, clock = tmp_path / "models", RecordedFootage(street), FakeClock(T0 + 60 * S)
+    shutil.copytree(models_directory(), models, copy_function=os.symlink)
+    monkeypatch.setenv("KILOCAM_CACHE", str(tmp_path))
+    monkeypatch.setattr(description_embeddings, "_OPTIONS", EmbeddingOptions(core_share=1.0))
+    installation = Installation(postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS))
+    await installation.prepare(partitions=True)
+    async with installation.database() as database, installation.control() as control:
+        await create_partitions(control, T0)
+        async with enrichment_services(footage, footage, database, clock, Settings()) as beside:
+            log = DisabledClassLog(database, lambda _: ())
+            storage = LiveResultStorage(database, log, beside.add_objects)
+            await storage.write_all([_result(street.key, 40)])
+            link_model(DESCRIPTION_MODEL, models)
+            await storage.write_all([_result(street.key, 50)])
+            working = asyncio.create_task(beside.descriptions.run())
+            await _until(beside, lambda: beside.descriptions.counts["kept"] == len(PEOPLE))
+            working.cancel()
+            await asyncio.wait([working])
+        async with embedding_workers(models, EMBEDDING_MODEL, footage, clock) as workers:
+            searches = PictureSearches(database, workers, clock)
+            search = partial(searches.hybrid.search, street.key.tenant, wanted=EventFilter())
+            assert (await search("person on an elephant")).pictures.progress.unchecked == 4
+            async with searches.missing.serving():
+                nothing = await search("Person auf einem Elefanten", wait_s=120)
+                red = await search("Person mit roter Jacke")
+    assert (nothing.found, nothing.pictures.progress.unchecked) == ((), 0)
+    assert len(nothing.pictures.closest) == 2 * len(PEOPLE)
+    assert {each.event.id for each in red.found} == {
+        _event(street.key, n, IN_RED) for n in (40, 50)
+    }
 
 
 async def test_embeddings_are_disabled_without_a_model(

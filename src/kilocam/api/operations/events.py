@@ -480,9 +480,7 @@ class EventOperations:
     async def _find(
         self, caller: Caller, given: Search, wanted: EventFilter, context: QueryContext
     ) -> SearchResult:
-        visible: AccessFilter[SearchMatch] | None = access_filter(
-            caller, self._cameras.redact_results
-        )
+        visible: AccessFilter[SearchMatch] = access_filter(caller, self._cameras.redact_results)
         if self._hybrid is None:
             return await self._events.search(
                 caller.tenant, given.query, wanted, limit=given.limit, context=context,

@@ -10,7 +10,7 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.camera_lookup import CameraLookup, access_filter
 from kilocam.api.catalogue import Body, Caller, Catalogue, Operation, Reach
 from kilocam.api.input_checks import REPEATABLE, check_time_order
 from kilocam.api.operations.events import (
@@ -25,6 +25,7 @@ from kilocam.api.operations.picture_matches import DEFAULT_WAIT_S, ProgressOut, 
 from kilocam.api.problems import Problem
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.plates import PlateFilter
 from kilocam.core.units import HOUR_US
 from kilocam.events import (
     EncodeImage,
@@ -38,6 +39,7 @@ from kilocam.events import (
 )
 from kilocam.events.embeddings.routes import Reason, Sighting, choose_sightings
 from kilocam.events.embeddings.same_object import SameObjects, SameObjectSearch
+from kilocam.events.errors import NoVectorSupport
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import Role
 from kilocam.fleet.documents import DocumentStore
@@ -220,14 +222,34 @@ class SimilarityOperations:
         to_us = given.end or max(event.end_us, given.start or 0) + ROUTE_RANGE_US
         from_us = given.start or min(event.start_us, to_us) - ROUTE_RANGE_US
         wanted = replace(wanted, from_us=from_us, to_us=to_us)
-        same = await self._find_same(caller, event, wanted, MAX_SIGHTINGS, given.wait)
+        same_plate = await self._find_same_plate(caller, event, wanted)
+        try:
+            same = await self._find_same(caller, event, wanted, MAX_SIGHTINGS, given.wait)
+        except (NoEmbedding, NoVectorSupport):
+            if not event.plate:
+                raise
+            same = SameObjects(found=(), likely=1.0)
+        sightings = choose_sightings(event, same.found, same.likely, same_plate)
         caller.audit("get_route", event.camera, f"id={event.id}", repeats=True)
         return RouteOut(
-            items=[_sighting(each) for each in choose_sightings(event, same.found, same.likely)],
+            items=[_sighting(each) for each in sightings],
             start=format_time(from_us),
             end=format_time(to_us),
             progress=progress_out(same.progress),
         )
+
+    async def _find_same_plate(
+        self, caller: Caller, event: Event, wanted: EventFilter
+    ) -> Sequence[Event]:
+        if not event.plate:
+            return ()
+        page = await self._events.events(
+            caller.tenant,
+            replace(wanted, plates=PlateFilter.of_plate(event.plate).restrict("exact")),
+            limit=MAX_SIGHTINGS,
+            access_filter=access_filter(caller, self._cameras.redact_events),
+        )
+        return [each for each in page.items if each.plate]
 
     async def _event_and_filter(
         self, caller: Caller, given: SimilarTo | RouteOf

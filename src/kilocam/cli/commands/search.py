@@ -49,13 +49,7 @@ def search(
         click.echo(
             f"searched from {answer['from'] or 'the first'} to {answer['to'] or 'now'}", err=True
         )
-<<<<<<< HEAD
-    if found and (unmatched or answer.get("note")):
-=======
-    if answer.get("pictures") and answer["note"]:
-        click.echo(one_line(answer["note"]), err=True)
-    elif found and unmatched:
->>>>>>> 1c501d60 (docs: describe search by description, routes and their switch)
+    if (found or answer.get("pictures")) and (answer.get("note") or (found and unmatched)):
         note = answer.get("note") or f"not found: {', '.join(unmatched)}"
         click.echo(one_line(note), err=True)
     if as_json:

@@ -95,7 +95,9 @@ class SameObjectSearch:
         async with read_vectors(self._database, tenant) as vectors:
             examples = await vectors.of_event(event.id)
         embedder = self._missing.embedder
-        models = {embedder.appearance_model(), embedder.description_model()} - {"", *examples}
+        large = embedder.description_model()
+        small = "" if examples.keys() - {large} else embedder.appearance_model()
+        models = {small, large} - {"", *examples}
         if models and event.label in KIND_OF:
             for model in models:
                 await self._missing.order_one(tenant, model, event).wait(EXAMPLE_WAIT_S)

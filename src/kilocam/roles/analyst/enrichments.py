@@ -33,6 +33,10 @@ from kilocam.core.settings import Settings
 from kilocam.database import TenantDatabase
 from kilocam.events import EnrichmentStore, SimilarityIndex
 from kilocam.roles.analyst.captions import caption_service
+from kilocam.roles.analyst.description_embeddings import (
+    DescriptionEmbeddings,
+    needs_description_embeddings,
+)
 from kilocam.roles.analyst.enrichment_switches import EnrichmentSwitches
 from kilocam.supervisor.role_process import RoleProcess
 
@@ -51,6 +55,7 @@ class Enrichments:
         captions: CaptionService | None,
         embeddings: EmbeddingService | None,
         *,
+        descriptions: EmbeddingService | None,
         switches: EnrichmentSwitches,
     ) -> None:
         self.switches = switches
@@ -59,16 +64,19 @@ class Enrichments:
         self._audio = audio
         self._captions = captions
         self.embeddings = embeddings
+        self.descriptions = descriptions
+        services = (ocr, plates, audio, captions, embeddings, descriptions)
         self._all: list[
             OcrService | PlateService | AudioService | CaptionService | EmbeddingService
-        ] = [each for each in (ocr, plates, audio, captions, embeddings) if each is not None]
+        ] = [each for each in services if each is not None]
         self.companions: Sequence[AnalysisObserver] = self._all
 
     def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
         """Queue the objects of a stored window for their plates and embeddings."""
         self._plates.add_objects(window, objects)
-        if self.embeddings is not None:
-            self.embeddings.add_objects(window, objects)
+        for service in self.embeddings, self.descriptions:
+            if service is not None:
+                service.add_objects(window, objects)
 
     async def run(self) -> None:
         """Run all services until cancelled."""
@@ -119,6 +127,13 @@ class Enrichments:
                 ("what",),
                 lambda: counts_by_label(embeddings.counts),
             )
+        if (descriptions := self.descriptions) is not None:
+            metrics.watch_counters(
+                "description_embeddings",
+                "Embeddings for search by description: pictures by result, and CPU time.",
+                ("what",),
+                lambda: counts_by_label(descriptions.counts),
+            )
 
     @property
     def likeness_problem(self) -> str:
@@ -157,6 +172,10 @@ async def enrichment_services(
             caption_service(settings.llm, footage, store, clock)
         )
         index, switches = SimilarityIndex(database), EnrichmentSwitches(database, clock)
+        descriptions = None
+        if needs_description_embeddings(embedding_model, models):
+            descriptions = DescriptionEmbeddings(models, footage, index, clock)
+            stack.push_async_exit(descriptions.pool)
         yield Enrichments(
             OcrService(footage, ocr_pool, store, clock, is_on=switches.reads_text),
             PlateService(footage, ocr_pool, store, clock, switches.reads_plates, switches.masks),
@@ -166,5 +185,5 @@ async def enrichment_services(
             ),
             captions,
             EmbeddingService(footage, embedding_pool, index, clock) if embedding_model else None,
-            switches=switches,
+            descriptions=descriptions, switches=switches,
         )  # fmt: skip

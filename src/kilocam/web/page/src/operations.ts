@@ -54,7 +54,8 @@ export type ShareLinkOut = { id: string; name: string; expires: string; has_pass
 export type CaseOut = { id: string; name: string; author: string; created: string; clips: Array<KeptClipOut>; events: Array<CaseEventOut>; notes: Array<CaseNoteOut>; links: Array<ShareLinkOut>; };
 export type CaseList = { items: Array<CaseOut>; next_cursor?: null; };
 export type NewShareLinkOut = { id: string; link: string; expires: string; };
-export type EventOut = { id: string; camera: string; class: string; colours: Array<string>; plate?: string; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
+export type KnownPlateOut = { plate: string; name: string; list_id: string; list_name: string; near: boolean; };
+export type EventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
 export type UnusualOut = { what: string; kind: string; camera: string; class: string; part: string; events: number; usual: number; event: EventOut | null; };
 export type ClassCount = { class: string; events: number; };
 export type CameraCount = { camera: string; events: number; };
@@ -65,8 +66,8 @@ export type DigestOut = { day: string; from: string; to: string; whole: boolean;
 export type EventList = { items: Array<EventOut>; next_cursor: string | null; };
 export type Changes = { items: Array<EventOut>; after: string; };
 export type SightOut = { at: string; score: number; box: Array<number>; };
-export type OneEventOut = { id: string; camera: string; class: string; colours: Array<string>; plate?: string; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; sights: Array<SightOut>; };
-export type ResultOut = { score: number; kind: string; camera: string; start: string; end: string; title: string; text: Array<string>; description: string; described_by: string; box: Array<number>; event_id: string; snapshot_url: string; clip_url: string; source?: string; by_picture?: boolean; };
+export type OneEventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; sights: Array<SightOut>; };
+export type ResultOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; score: number; kind: string; camera: string; start: string; end: string; title: string; text: Array<string>; description: string; described_by: string; box: Array<number>; event_id: string; snapshot_url: string; clip_url: string; source?: string; by_picture?: boolean; };
 export type IncidentOut = { camera: string; start: string; end: string; title: string; event_ids: Array<string>; best_event_id: string; snapshot_url: string; clip_url: string; };
 export type FacetOut = { value: string; events: number; };
 export type FacetsOut = { events: number; whole: boolean; classes: Array<FacetOut>; cameras: Array<FacetOut>; colours: Array<FacetOut>; hours: Array<FacetOut>; };
@@ -83,12 +84,15 @@ export type LayoutOut = { id: string; name: string; cameras: Array<string>; shar
 export type LayoutList = { items: Array<LayoutOut>; next_cursor?: null; };
 export type MachineOut = { name: string; state: "running" | "draining" | "drained" | "refused" | "away"; drain: boolean; roles: Array<string>; labels: Array<string>; address: string; version: string; recorders: number; cameras: number; recording: number; clock_offset_s: number; away_since: string | null; uncopied_bytes: number | null; uncopied: string; problems: Array<string>; };
 export type MachineList = { items: Array<MachineOut>; next_cursor?: null; problems: Array<string>; };
+export type MachineModelOut = { machine: string; state: "available" | "installing" | "installed" | "failed"; version: string; source: string; step: string; done_bytes: number; problem: string; };
+export type CatalogueModelOut = { name: string; purpose: string; licence: string; download_bytes: number; installed_bytes: number; state: "available" | "installing" | "installed" | "failed"; machines: Array<MachineModelOut>; };
+export type CatalogueModelList = { items: Array<CatalogueModelOut>; next_cursor?: null; may_change: boolean; read_only_machines: Array<string>; };
 export type AgreementOut = { known: number; missed: number; found: number; extra: number; };
 export type TrialOut = { beside: string; verdict: "undecided" | "promoted" | "rolled back"; why: string; begun: string; decided: string | null; looks: number; failed: number; kinds: Record<string, AgreementOut>; cost_us: number; candidate_cost_us: number; };
 export type ModelOut = { name: string; version: string; sha256: string; licence: string; source: string; runtime: string; input: Array<number>; classes: Array<string>; role: "current" | "canary" | "rolled back" | "promoted" | "replaced" | "reader" | "listener" | "likeness" | "idle"; trial: TrialOut | null; };
 export type ModelList = { items: Array<ModelOut>; next_cursor?: string | null; problem?: string; likeness_problem?: string; };
 export type ActiveHours = { start?: string; end?: string; days?: Array<number>; };
-export type NotificationRuleOut = { id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; user: string; paused_until: string | null; service_names: Array<string>; last_fired: string | null; obstacle: "no_camera" | "no_zone" | "other_objects" | "no_search" | null; };
+export type NotificationRuleOut = { id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; user: string; paused_until: string | null; service_names: Array<string>; last_fired: string | null; obstacle: "no_camera" | "no_zone" | "other_objects" | "no_search" | null; };
 export type NotificationRuleList = { mode: "home" | "away"; items: Array<NotificationRuleOut>; next_cursor?: null; };
 export type DeliveryOut = { reached: number; problem: string; };
 export type ZoneOut = { camera: string; name: string; rules: Array<string>; other_rules: number; };
@@ -98,6 +102,10 @@ export type StreamOut = { name: string; delivered: number; dead_letters: number;
 export type StreamList = { items: Array<StreamOut>; next_cursor?: null; };
 export type LetterOut = { event_id: string; camera: string; at: string; why: string; body: Record<string, unknown>; };
 export type LetterList = { items: Array<LetterOut>; next_cursor?: null; };
+export type PlateListOut = { id: string; name: string; count: number; };
+export type PlateLists = { items: Array<PlateListOut>; next_cursor?: null; enabled: boolean; };
+export type ListedPlate = { plate: string; name?: string; };
+export type PlateListDetails = { id: string; name: string; count: number; entries: Array<ListedPlate>; };
 export type PrivacyOut = { plates: boolean; routes: boolean; };
 export type MachineForecastOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machine: string; };
 export type RetentionOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machines: Array<MachineForecastOut>; has_object_store: boolean; object_store: string; object_store_problems: Array<string>; };
@@ -119,10 +127,10 @@ export type SavedList = { items: Array<SavedOut>; next_cursor?: null; };
 export type AlertOut = { id: number; search: string; at: string; event: EventOut; };
 export type AlertList = { items: Array<AlertOut>; after: number; };
 export type LinkOut = { link: string; expires: string; };
-export type SimilarOut = { id: string; camera: string; class: string; colours: Array<string>; plate?: string; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; likeness: number; };
+export type SimilarOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; likeness: number; };
 export type ProgressOut = { unchecked: number; whole: boolean; without_picture: number; };
 export type SimilarList = { items: Array<SimilarOut>; next_cursor?: null; progress?: ProgressOut | null; };
-export type SightingOut = { id: string; camera: string; class: string; colours: Array<string>; plate?: string; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; reason: "start" | "plate" | "appearance"; likeness: number | null; };
+export type SightingOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; reason: "start" | "plate" | "appearance"; likeness: number | null; };
 export type RouteOut = { items: Array<SightingOut>; next_cursor?: null; from: string; to: string; progress: ProgressOut; };
 export type FetchOut = { id: string; camera: string; start: string; end: string; state: string; come: number; size: number; problem: string; };
 export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
@@ -195,7 +203,7 @@ export type Operations = {
   share_case: [{ id: string; name: string; expires_in?: string; password?: string; }, NewShareLinkOut];
   revoke_share_link: [{ id: string; link: string; }, CaseOut];
   show_digest: [{ day?: string | null; }, DigestOut];
-  list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; limit?: number; cursor?: string | null; }, EventList];
+  list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; plate?: string; plate_list?: string; limit?: number; cursor?: string | null; }, EventList];
   poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; }, Changes];
   get_event: [{ id: string; }, OneEventOut];
   search: [{ timezone?: string; query: string; from?: string | null; to?: string | null; cameras?: Array<string>; classes?: Array<string>; limit?: number; facets?: boolean; order?: "" | "best" | "time"; cursor?: string | null; wait?: number; }, ResultList];
@@ -219,15 +227,23 @@ export type Operations = {
   drain_machine: [{ name: string; }, null];
   resume_machine: [{ name: string; }, null];
   remove_machine: [{ name: string; force?: boolean; }, null];
+  list_model_catalogue: [{ }, CatalogueModelList];
+  add_model: [{ name: string; }, CatalogueModelOut];
+  remove_model: [{ name: string; }, null];
   list_models: [{ }, ModelList];
   list_notification_rules: [{ }, NotificationRuleList];
-  put_notification_rule: [{ id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; user?: string; paused_until?: string | null; services?: Array<string> | null; }, NotificationRuleOut];
+  put_notification_rule: [{ id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; user?: string; paused_until?: string | null; services?: Array<string> | null; }, NotificationRuleOut];
   remove_notification_rule: [{ id: string; }, null];
   send_test_notification: [{ id: string; }, DeliveryOut];
   list_zones: [{ }, ZoneList];
   set_mode: [{ mode: "home" | "away"; }, PresenceMode];
   list_streams: [{ }, StreamList];
   list_letters: [{ name: string; limit?: number; }, LetterList];
+  list_plate_lists: [{ }, PlateLists];
+  get_plate_list: [{ id: string; }, PlateListDetails];
+  put_plate_list: [{ id: string; name: string; entries?: Array<ListedPlate> | null; }, PlateListDetails];
+  remove_plate_list: [{ id: string; }, null];
+  import_plates: [{ id: string; name?: string; replace?: boolean; body: Blob; }, PlateListDetails];
   get_privacy: [{ }, PrivacyOut];
   set_privacy: [{ plates?: boolean | null; routes?: boolean | null; }, PrivacyOut];
   get_retention: [{ }, RetentionOut];
@@ -353,6 +369,9 @@ export const ROUTES = {
   drain_machine: ["POST", "/v1/machines/{name}/drain"],
   resume_machine: ["POST", "/v1/machines/{name}/resume"],
   remove_machine: ["DELETE", "/v1/machines/{name}"],
+  list_model_catalogue: ["GET", "/v1/model-catalogue"],
+  add_model: ["PUT", "/v1/model-catalogue/{name}"],
+  remove_model: ["DELETE", "/v1/model-catalogue/{name}"],
   list_models: ["GET", "/v1/models"],
   list_notification_rules: ["GET", "/v1/notification-rules"],
   put_notification_rule: ["PUT", "/v1/notification-rules/{id}"],
@@ -362,6 +381,11 @@ export const ROUTES = {
   set_mode: ["PUT", "/v1/mode"],
   list_streams: ["GET", "/v1/streams"],
   list_letters: ["GET", "/v1/streams/{name}/letters"],
+  list_plate_lists: ["GET", "/v1/plate-lists"],
+  get_plate_list: ["GET", "/v1/plate-lists/{id}"],
+  put_plate_list: ["PUT", "/v1/plate-lists/{id}"],
+  remove_plate_list: ["DELETE", "/v1/plate-lists/{id}"],
+  import_plates: ["POST", "/v1/plate-lists/{id}/import"],
   get_privacy: ["GET", "/v1/privacy"],
   set_privacy: ["PUT", "/v1/privacy"],
   get_retention: ["GET", "/v1/retention"],
