@@ -44,7 +44,7 @@ from kilocam.roles.api.embedding_workers import embedding_workers
 pytestmark = pytest.mark.asyncio
 S = 1_000_000
 PEOPLE = ("p2", "p3", "p4", "p5")
-IN_RED = "p2"
+IN_RED = "p4"
 LABELS = Path("bench/labels/campus.json")
 
 
