@@ -58,6 +58,12 @@ class BusTarget:
         return "nats://" + ",".join(hosts)
 
 
+def _raise_if_cancelled() -> None:
+    """The client uses `asyncio.wait_for`, which can lose a cancellation in Python 3.11."""
+    if (task := asyncio.current_task()) is not None and task.cancelling():
+        raise asyncio.CancelledError
+
+
 class BusSession:
     """One connection; `lost` is set when it has ended."""
 
@@ -116,6 +122,7 @@ class BusConnection:
             try:
                 session = await self._open()
             except BusError as error:
+                _raise_if_cancelled()
                 self._note(error)
                 failures += 1
                 conflict = isinstance(error, BusConflict)
@@ -208,6 +215,7 @@ class BusConnection:
 
     async def _until_lost(self, session: BusSession) -> None:
         while not session.lost.is_set():
+            _raise_if_cancelled()
             with suppress(TimeoutError):
                 async with asyncio.timeout(_PING_EVERY_S):
                     await session.lost.wait()

@@ -38,11 +38,13 @@ TABLE = [
     ({"admin"}, None, "list_model_catalogue"),
     ({"admin"}, None, """create_token list_tokens revoke_token create_link list_streams
         list_letters list_users invite_user renew_invitation change_user remove_user
-        set_timezone list_audit_entries"""),
+        set_timezone set_privacy list_audit_entries"""),
     (OPERATORS, None, """add_camera list_brands probe_camera get_storage export_cameras set_mode
         import_cameras save_search remove_search begin_operation cancel_operation put_plan"""),
     (OPERATORS, None, "discover_cameras find_streams preview_retention"),
     (OPERATORS, None, "get_retention list_retention_rules change_retention_rule"),
+    (OPERATORS, None, """list_plate_lists get_plate_list put_plate_list import_plates
+        remove_plate_list"""),
     (OPERATORS, OPERATORS, "change_camera remove_camera restore_camera"),
     (GATE_OPERATORS, OPERATORS, """get_pipeline put_rule remove_rule evaluate_rule keep_footage
         remove_case add_case_note get_kept_clip export_case share_case revoke_share_link"""),

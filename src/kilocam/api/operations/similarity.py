@@ -286,7 +286,6 @@ class SimilarityOperations:
     async def like_picture(self, caller: Caller, given: LikePicture) -> SimilarList:
         """The most similar events."""
         check_time_order(given.start, given.end)
-        await self._check_switch(caller)
         wanted = replace(event_filter(given), from_us=given.start, to_us=given.end)
         wanted = replace(
             wanted, cameras=await permitted_cameras(self._cameras, caller, wanted.cameras)
@@ -294,6 +293,7 @@ class SimilarityOperations:
         box = _box(given.box)
         with self._count_upload(caller.tenant):
             encoded = await self._encode(await _receive_picture(given.body), box)
+        await self._check_switch(caller)
         found = await self._index.find_by_image_embedding(
             caller.tenant, encoded, wanted, limit=given.limit
         )

@@ -53,7 +53,7 @@ def list_models(*, cache: Path | None, as_json: bool) -> None:
 @click.option(
     "--from",
     "source",
-    type=click.Path(exists=True, path_type=Path),
+    type=click.Path(path_type=Path),
     help="File or folder with the makers' files, in place of the download.",
 )
 @_cache

@@ -12,6 +12,7 @@ from bench.harness.sample_windows import (
     make_result,
     window_at,
 )
+from tests.fakes.picture_searches import PictureSearches
 from tests.fakes.sql_injection import run_as_admin
 from tests.integration.events.conftest import EventsFixture
 
@@ -119,7 +120,9 @@ async def test_busy_past_day_gets_indexes_by_class(
     assert list((await indexes(env, "likeness%_label_%")).values()) == [True]
 
     await save(4, "eye's@1024", tuple(math.cos(n) for n in range(1_024)))  # a late window
-    similar = await _similar_to_first(env)
+    first = await env.queries.event("default", make_contribution(0, 0).event_id)
+    search = PictureSearches(env.database).same_objects
+    similar = (await search.find("default", first, EventFilter())).found
     assert [each.event.start_us for each in similar] == [window_at(n).start_us for n in (4, 1)]
     answer = await env.queries.search("default", "person at the gate", EventFilter())
     assert len(answer.found) == 5
