@@ -6,7 +6,8 @@ Each search is a new sentence, embedded by the real SigLIP2 in its worker proces
 from the typed text to the events, and include counting the events without an embedding. The events
 are those of `kilocam bench search`. Their embeddings are generated: like real ones they share one
 large part that no text has, and lean slightly towards one of the sentences. Storing and indexing a
-million takes half an hour and 9 GB; `--data` keeps them for the next run.
+million takes half an hour and 9 GB; `--data` keeps them for the next run. The database's files
+are read once before the searches, so the times are those of a machine with memory for them.
 
 The exit status is 1 if p95 is above 300 ms.
 """
@@ -17,7 +18,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Sequence
-from contextlib import AbstractAsyncContextManager, ExitStack
+from contextlib import AbstractAsyncContextManager, ExitStack, suppress
 from pathlib import Path
 from typing import ClassVar
 
@@ -123,6 +124,13 @@ async def _store(bench: BenchDatabase, folder: Path, fleet: _DescribedFleet) -> 
     return state.vectors
 
 
+def _read_files(folder: Path) -> None:
+    for file in folder.glob("base/*/*"):
+        with suppress(OSError), file.open("rb") as opened:
+            while opened.read(1 << 22):
+                pass
+
+
 def _workers() -> AbstractAsyncContextManager[EmbeddingWorkers]:
     return embedding_workers(large_models_directory(), DESCRIPTION_MODEL, _NoFootage(), _Clock())
 
@@ -156,6 +164,7 @@ async def _measure(folder: Path, vectors: int) -> list[Check]:
     fleet = _DescribedFleet(events=events, vectors=vectors, cameras=1_000, tenants=1)
     async with open_bench_database(folder) as bench:
         stored = await _store(bench, folder, fleet)
+        await asyncio.to_thread(_read_files, bench.cluster)
         async with _workers() as workers:
             checks = await _search(bench, workers, fleet.members[0].id)
     return [Check("embeddings", stored), Check("load", load_average()), *checks]

@@ -170,7 +170,7 @@ class EmbeddingProgress:
     unchecked: int = 0
     """They get one while the search is repeated."""
     is_whole: bool = True
-    """Whether all were counted; otherwise there are more."""
+    """Whether all were counted; otherwise there may be more."""
     without_picture: int = 0
     """Further events, whose footage cannot be read."""
 

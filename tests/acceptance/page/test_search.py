@@ -197,7 +197,7 @@ def test_description_is_asked_again_until_all_events_are_checked(
     def answer(route: Route) -> None:
         waits.append(route.request.post_data_json["wait"])
         unchecked = 7 if len(waits) == 1 else 0
-        pictures = {"unchecked": unchecked, "closest": [event], "problem": ""}
+        pictures = {"unchecked": unchecked, "whole": True, "closest": [event], "problem": ""}
         note = "No good match so far." if unchecked else "No good match."
         route.fulfill(json=route.fetch().json() | {"pictures": pictures, "note": note})
 

@@ -25,6 +25,7 @@ from kilocam.analysis.detection.unexplained_motion import unexplained_cells
 from kilocam.analysis.pictures import Picture, box_slices
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.object_classes import KIND_OF, VEHICLE
 
 MOVING_SCORE, MOVING_SHARE = 0.3, 0.5
 """A person from this score on counts as found if this share of the box has changed. False alarms
@@ -32,7 +33,8 @@ with low scores are mostly things that stand still."""
 DETAIL_ZOOM = 5 / 3
 """Enlargement of the input for distant objects."""
 DISTANT_HEIGHT = 0.15
-"""Share of the picture's height below which an object needs the larger input."""
+"""Share of the picture's height below which an object needs the larger input. Vehicles of any
+size count, because the usual input misses some that are cut off."""
 TINY_HEIGHT = 0.08
 """Below this share, the usual input cannot even follow a known object."""
 MIN_DISTANT_MOTION = 0.25
@@ -80,7 +82,7 @@ def detect_closer(
         distant = [
             each
             for each in detector.detect(pixels, aspect, picture.at_us)
-            if each.box[3] < DISTANT_HEIGHT
+            if (each.box[3] < DISTANT_HEIGHT or KIND_OF[each.label] == VEHICLE)
             and changed_share(changed, each.box) >= MIN_DISTANT_MOTION
         ]
         yield add_colours(distant, pixels)

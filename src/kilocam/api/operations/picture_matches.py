@@ -21,7 +21,7 @@ class ProgressOut(ApiModel):
     unchecked: Annotated[
         int, Field(description="They are being checked, the newest first. Ask again.")
     ]
-    whole: Annotated[bool, Field(description="False: more are unchecked than were counted.")]
+    whole: Annotated[bool, Field(description="False: not all were counted. Ask again.")]
     without_picture: Annotated[
         int, Field(description="Further events, whose footage cannot be read.")
     ]
@@ -43,10 +43,13 @@ def describe_picture_matches(answer: SearchResult) -> str:
         return ""
     progress, parts = pictures.progress, []
     if pictures.decides and not answer.found:
-        parts.append("No good match so far." if progress.unchecked else "No good match.")
+        is_final = progress.is_whole and not progress.unchecked
+        parts.append("No good match." if is_final else "No good match so far.")
     if progress.unchecked:
-        count = f"{'' if progress.is_whole else 'Over '}{_events_are(progress.unchecked)}"
+        count = f"{'' if progress.is_whole else 'At least '}{_events_are(progress.unchecked)}"
         parts.append(f"{count} not checked yet.")
+    elif not progress.is_whole:
+        parts.append("Older events may not be checked yet.")
     if progress.without_picture:
         parts.append(f"{_events_are(progress.without_picture)} without a picture to check.")
     if pictures.problem:

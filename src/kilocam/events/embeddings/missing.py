@@ -23,6 +23,8 @@ _SQL = load_event_queries("kilocam.events.embeddings")
 
 MAX_COUNTED = 20_000
 """Counting ends here."""
+MAX_COUNTING_US = 2_000_000
+"""No further day is begun after this time; the next search finds the earlier ones in memory."""
 MAX_LISTED = 500
 _MAX_CACHED_OF_DAY = 1_000
 _MAX_CACHED = 100_000
@@ -59,6 +61,8 @@ class MissingEmbeddings:
     """At most `MAX_LISTED`, the newest first."""
     count: int = 0
     """At most `MAX_COUNTED`."""
+    is_whole: bool = True
+    """Whether all days were counted."""
 
 
 class MissingEmbeddingFinder:
@@ -78,12 +82,15 @@ class MissingEmbeddingFinder:
             EventsUnavailable: the database cannot be reached.
         """
         found: list[EventWithoutEmbedding] = []
-        count = 0
+        count, until_us = 0, self._clock.monotonic_us() + MAX_COUNTING_US
         with map_event_errors():
             async with self._database.for_tenant(tenant) as transaction:
                 await use_custom_plans(transaction)
                 query = _DayQuery(transaction, tenant, model)
                 for day_us in _days(wanted, self._clock.wall_us()):
+                    if count >= MAX_COUNTED or self._clock.monotonic_us() > until_us:
+                        count = min(count, MAX_COUNTED)
+                        return MissingEmbeddings(newest=found, count=count, is_whole=False)
                     if (known := await self._of_past_day(query, day_us)) is None:
                         of_day = await query.fetch(day_us, wanted, excluded, MAX_COUNTED - count)
                     else:
@@ -91,9 +98,8 @@ class MissingEmbeddingFinder:
                         of_day = await query.recheck(day_us, passed)
                     found += of_day.newest[: MAX_LISTED - len(found)]
                     count += of_day.count
-                    if count >= MAX_COUNTED:
-                        break
-        return MissingEmbeddings(newest=found, count=min(count, MAX_COUNTED))
+        is_whole = count < MAX_COUNTED
+        return MissingEmbeddings(newest=found, count=min(count, MAX_COUNTED), is_whole=is_whole)
 
     async def _of_past_day(
         self, query: "_DayQuery", day_us: int
@@ -104,9 +110,11 @@ class MissingEmbeddingFinder:
             return None
         key = (query.tenant, query.model, day_us)
         if (missing := self._days.get(key)) is None:
+            await query.transaction.execute(_SQL["allow_nested_loops"], "off")
             missing = await query.fetch(
                 day_us, _NO_FILTER, (), _MAX_CACHED_OF_DAY, listed=_MAX_CACHED_OF_DAY
             )
+            await query.transaction.execute(_SQL["allow_nested_loops"], "on")
             if missing.count == _MAX_CACHED_OF_DAY:
                 missing = MissingEmbeddings(count=missing.count)
             size = len(missing.newest) + 1

@@ -17,7 +17,6 @@ from kilocam.core import Clock, KilocamError, Window
 from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultRejected
 from kilocam.database import TenantDatabase
 from kilocam.events.embeddings.missing import (
-    MAX_COUNTED,
     EventWithoutEmbedding,
     MissingEmbeddingFinder,
 )
@@ -129,7 +128,7 @@ class OnDemandEmbeddings:
         missing = await self._finder.find(tenant, model, wanted, set(unreadable))
         progress = EmbeddingProgress(
             unchecked=missing.count,
-            is_whole=missing.count < MAX_COUNTED,
+            is_whole=missing.is_whole,
             without_picture=sum(event.passes(wanted) for event, _ in unreadable.values()),
         )
         events = {each.id: each for each in (*map(_without_embedding, first), *missing.newest)}

@@ -61,6 +61,10 @@ select id::text as id, camera, class as label, zones, start as start_us, count(*
   order by start desc limit $9
 ) missing order by start desc limit $10;
 
+-- name: allow_nested_loops
+-- To look up the embedding of each event of a day would read all vectors, not only their index.
+select set_config('enable_nestloop', $1, true);
+
 -- name: with_embedding
 -- Those of some events that have an embedding of a model; they began since a time.
 select event::text as id from likeness

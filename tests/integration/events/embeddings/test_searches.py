@@ -109,6 +109,7 @@ async def test_missing_embeddings_are_counted_within_the_filter(
     assert await count() == (2, 0)
     monkeypatch.setattr(missing, "MAX_COUNTED", 1)
     assert await count() == (1, 0)
+    assert not (await order()).progress.is_whole
 
 
 async def test_broken_model_is_reported_and_tried_again_later(env: EventsFixture) -> None:

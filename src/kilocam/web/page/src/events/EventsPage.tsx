@@ -48,6 +48,8 @@ type List = {
   renew?: () => Promise<List>; // a model is checking further events
 };
 
+const isIncomplete = (progress?: Progress | null) => !!progress && (progress.unchecked > 0 || !progress.whole);
+
 async function newestList(cursor: string | null): Promise<List> {
   const page = await events(cursor);
   const cards = page.items.map((seen) => card(seen.id, seen));
@@ -64,7 +66,7 @@ async function searchList(
 ): Promise<List> {
   const answer = await search(query, only, signal, cursor, wait);
   const { more: next, facets, items, pictures } = answer;
-  const isChecking = cursor === undefined && pictures?.unchecked && !pictures.problem;
+  const isChecking = cursor === undefined && isIncomplete(pictures) && !pictures?.problem;
   const renew = isChecking ? () => searchList(query, only, signal, undefined, CHECK_WAIT_S) : undefined;
   const hits = items.map((hit) => card(hit.event_id, hit));
   const more = next
@@ -99,7 +101,7 @@ async function similarList(compare: (wait: number) => Promise<Compared>, wait = 
   return {
     cards: items.map((seen) => ({ ...card(seen.id, seen, seen.likeness), remark: remarks[seen.reason ?? ""] })),
     progress,
-    renew: progress?.unchecked ? () => similarList(compare, CHECK_WAIT_S) : undefined,
+    renew: isIncomplete(progress) ? () => similarList(compare, CHECK_WAIT_S) : undefined,
   };
 }
 
