@@ -21,8 +21,8 @@ from bench.harness.running_kilocam import RunningKilocam
 
 from kilocam.core import now_us
 
-CAMERAS = 6
-"""One of them shows a street."""
+CAMERAS = 14
+"""One of them shows a street. Partitions are leased at random, and each machine needs a camera."""
 OUTAGE_S = 21
 """The backlog is analysed in spans of 10 s, and this touches three of them."""
 pytestmark = pytest.mark.timeout(900)
