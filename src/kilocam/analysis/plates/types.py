@@ -28,6 +28,11 @@ class PlateTask:
     """Nothing is read in these areas."""
     footage: StoredPieces
 
+    @property
+    def what(self) -> str:
+        """Camera and time, for messages."""
+        return f"plate of camera {self.key}, picture {self.at_us}"
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlateReading:
