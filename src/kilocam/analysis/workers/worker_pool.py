@@ -22,7 +22,6 @@ from kilocam.analysis.canary.comparison import ComparisonOutcome, ComparisonTask
 from kilocam.analysis.captions.crop import CropOutcome, CropTask
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.embeddings.types import (
-    ImageEmbeddingTask,
     ObjectEmbeddingTask,
     TextEmbeddingTask,
 )
@@ -230,7 +229,6 @@ AudioPool = WorkerPool[AudioTask, AudioOutcome]
 ComparisonPool = WorkerPool[ComparisonTask, ComparisonOutcome]
 CropPool = WorkerPool[CropTask, CropOutcome]
 ObjectEmbeddingPool = WorkerPool[ObjectEmbeddingTask, EmbeddingOutcome]
-ImageEmbeddingPool = WorkerPool[ImageEmbeddingTask, EmbeddingOutcome]
 TextEmbeddingPool = WorkerPool[TextEmbeddingTask, EmbeddingOutcome]
 
 
