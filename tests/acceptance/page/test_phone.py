@@ -1,5 +1,6 @@
 """Each view on the narrow screen of a phone."""
 
+from bench.harness.recorder_harness import wait_until
 from playwright.sync_api import Page, expect
 from tests.acceptance.page.screen import WIDER, grab, open_camera, settle
 from tests.acceptance.page.shared_system import RunningSystem, see
@@ -22,6 +23,16 @@ def test_phone_page_scrolls_only_vertically(phone: Page, system: RunningSystem) 
     assert_fits("event", "skateboard")
     phone.goto(f"{system.url}/#/day")
     phone.get_by_role("link", name="Show today").click()
+
+    def has_new_digest() -> bool:
+        """The server keeps the digest of an earlier test for a minute."""
+        if "skateboard" in phone.get_by_test_id("digest").inner_text():
+            return True
+        phone.wait_for_timeout(2000)
+        phone.reload()
+        return False
+
+    wait_until(has_new_digest, 120, "a new digest")
     assert_fits("digest", "skateboard")
     open_camera(phone, system, "cam-0")
     grab(phone, "live-cam-0")
