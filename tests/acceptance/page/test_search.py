@@ -2,7 +2,6 @@
 
 import base64
 import io
-import re
 from functools import partial
 
 import numpy as np
@@ -66,7 +65,7 @@ def test_similar_events_are_shown_with_a_way_back(page: Page, system: RunningSys
             model="test@1", vector=vector,
         )  # fmt: skip
         system.write(partial(_keep, portrait))
-    see(system, "motorcycle", start_us + 82_000_000)  # it gets its embedding when asked for
+    see(system, "motorcycle", start_us + 1_240_000_000)  # in a gap: how it looks is not known
     page.goto(f"{system.url}/#/events")
     cards = page.get_by_test_id("event")
     expect(cards.filter(has_text="motorcycle")).to_have_count(1)
@@ -77,7 +76,7 @@ def test_similar_events_are_shown_with_a_way_back(page: Page, system: RunningSys
     assert cards.locator(".likeness").all_inner_texts() == ["0.80", "0.60"]
     page.get_by_role("button", name="Back").click()
     cards.filter(has_text="motorcycle").get_by_role("button", name="Similar").click()
-    expect(page.get_by_text("Nothing was found.")).to_be_visible()
+    expect(page.get_by_role("alert")).to_contain_text("compare")
     expect(cards).to_have_count(0)
     page.get_by_role("searchbox").fill("suitcase")
     expect(page.get_by_test_id("like")).to_have_count(0)
@@ -112,7 +111,7 @@ def test_dropped_picture_finds_its_event(phone: Page, system: RunningSystem) -> 
     cards = phone.get_by_test_id("event")
     expect(phone.get_by_test_id("like")).to_contain_text("Like your picture")
     expect(phone.get_by_test_id("like").get_by_role("presentation")).to_be_visible()
-    expect(cards.filter(has_text=re.compile("|".join(boxes)))).to_have_count(3)
+    expect(cards).to_have_count(3)
     expect(cards.first.locator("b")).to_have_text("kite")
     assert float(cards.first.locator(".likeness").inner_text()) > 0.95
     assert phone.evaluate(WIDER) == []

@@ -202,6 +202,7 @@ async def test_embeddings_are_disabled_without_a_model(
         installation.database() as database,
         enrichment_services(footage, footage, database, SystemClock(), nobody) as beside,
     ):
+        assert len(beside.companions) == 3  # OCR, plates and audio
         assert beside.embeddings is beside.descriptions is None
         result = _result(street.key, 40)
         beside.add_objects(result.window, result.objects)
