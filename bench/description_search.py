@@ -6,8 +6,8 @@ Each search is a new sentence, embedded by the real SigLIP2 in its worker proces
 from the typed text to the events, and include counting the events without an embedding. The events
 are those of `kilocam bench search`. Their embeddings are generated: like real ones they share one
 large part that no text has, and lean slightly towards one of the sentences. Storing and indexing a
-million takes half an hour and 9 GB; `--data` keeps them for the next run. The database's files
-are read once before the searches, so the times are those of a machine with memory for them.
+million takes half an hour and 9 GB; `--data` keeps them for the next run. The first search has
+the days copied into memory. Searches during that time are reported apart.
 
 The exit status is 1 if p95 is above 300 ms.
 """
@@ -18,9 +18,11 @@ import sys
 import tempfile
 import time
 from collections.abc import Sequence
-from contextlib import AbstractAsyncContextManager, ExitStack, suppress
+from contextlib import AbstractAsyncContextManager, ExitStack
+from functools import partial
 from pathlib import Path
 from typing import ClassVar
+from uuid import UUID
 
 import numpy as np
 from bench.harness.large_models import large_models_directory
@@ -40,12 +42,19 @@ from kilocam.bench.search.synthetic_events import (
 from kilocam.core import SystemClock
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.events import EventFilter, EventQueries, HybridSearch, warm_up_search
-from kilocam.events.embeddings.description_scores import NEUTRAL_TEXTS
-from kilocam.events.embeddings.description_search import DescriptionSearch
+from kilocam.events.embeddings.description_scores import NEUTRAL_TEXTS, Description
+from kilocam.events.embeddings.description_search import EXTRA_CANDIDATES, DescriptionSearch
+from kilocam.events.embeddings.nearest_vectors import PAGE, NearestVectors
 from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
+from kilocam.events.embeddings.stored_vectors import read_vectors
+from kilocam.events.search.similarity import MAX_RANGE_US
 from kilocam.roles.api.embedding_workers import EmbeddingWorkers, embedding_workers
 
 _LIMIT_MS = 300
+_MEMORY_BYTES = 1 << 30
+_EARLY_PAUSE_S = 3
+_RECALL_AT = 20
+_FROM_US = NOW_US - MAX_RANGE_US
 _WHO = ("man", "woman", "child", "person", "girl")
 _WHAT = (
     "with an umbrella", "with a stroller", "with a ladder", "with a guitar", "with a parcel",
@@ -124,39 +133,76 @@ async def _store(bench: BenchDatabase, folder: Path, fleet: _DescribedFleet) -> 
     return state.vectors
 
 
-def _read_files(folder: Path) -> None:
-    for file in folder.glob("base/*/*"):
-        with suppress(OSError), file.open("rb") as opened:
-            while opened.read(1 << 22):
-                pass
-
-
 def _workers() -> AbstractAsyncContextManager[EmbeddingWorkers]:
     return embedding_workers(large_models_directory(), DESCRIPTION_MODEL, _NoFootage(), _Clock())
+
+
+async def _time_search(search: HybridSearch, tenant: str, text: str) -> tuple[float, int]:
+    """Milliseconds, and the number of results."""
+    begun = time.perf_counter()
+    answer = await search.search(tenant, text, EventFilter(to_us=NOW_US))
+    took_ms = 1000 * (time.perf_counter() - begun)
+    assert answer.pictures and not answer.pictures.problem, answer.pictures  # noqa: PT018
+    assert not answer.pictures.progress.unchecked, text
+    return took_ms, len(answer.found)
 
 
 async def _search(bench: BenchDatabase, workers: EmbeddingWorkers, tenant: str) -> list[Check]:
     clock = _Clock()
     missing = OnDemandEmbeddings(bench.database, workers, clock)
-    pictures = DescriptionSearch(bench.database, workers, missing, clock)
+    nearest = NearestVectors(bench.database, clock, _MEMORY_BYTES)
+    pictures = DescriptionSearch(bench.database, workers, missing, nearest, clock)
     search = HybridSearch(EventQueries(bench.database, clock), pictures)
     await warm_up_search(bench.database, NOW_US)
-    times, hits = [], []
-    for number in np.random.default_rng(3).permutation(len(_SENTENCES)):
-        text = _SENTENCES[number] + _NARROWED[number % len(_NARROWED)]
-        begun = time.perf_counter()
-        answer = await search.search(tenant, text, EventFilter(to_us=NOW_US))
-        times.append(1000 * (time.perf_counter() - begun))
-        assert answer.pictures and not answer.pictures.problem, answer.pictures  # noqa: PT018
-        assert not answer.pictures.progress.unchecked, text
-        hits.append(len(answer.found))
+    async with nearest.copying():
+        begun, early = time.perf_counter(), []
+        while nearest.is_copying or not early:
+            early.append((await _time_search(search, tenant, f"number {len(early)} on a bag"))[0])
+            await asyncio.sleep(_EARLY_PAUSE_S)
+        copied_s = time.perf_counter() - begun
+        order = np.random.default_rng(3).permutation(len(_SENTENCES))
+        texts = [_SENTENCES[n] + _NARROWED[n % len(_NARROWED)] for n in order]
+        times, hits = zip(*[await _time_search(search, tenant, e) for e in texts], strict=True)
+        copies, index = await _recalls(bench, workers, nearest, tenant)
     return [
+        Check("first search, with loading the model, ms", round(early[0])),
+        Check("until all days are in memory, s", round(copied_s)),
+        Check("searches until then: median, ms", round(float(np.median(early)))),
+        Check("memory of the copies, MB", round(nearest.size / 1e6)),
         Check("searches", len(times)),
         Check("results, median", int(np.median(hits))),
-        Check("first search, with loading the model, ms", round(times[0])),
         Check("median, ms", round(float(np.median(times)))),
         at_most("p95, ms", round(float(np.percentile(times, 95))), _LIMIT_MS),
+        Check(f"share of the best {_RECALL_AT} that is found", round(copies, 2)),
+        Check("the same by the database's index", round(index, 2)),
     ]
+
+
+async def _recalls(
+    bench: BenchDatabase, workers: EmbeddingWorkers, nearest: NearestVectors, tenant: str
+) -> tuple[float, float]:
+    """With copies and without, against a comparison with all stored vectors."""
+    model, wanted = workers.description_model(), EventFilter(from_us=_FROM_US, to_us=NOW_US)
+    encode = partial(workers.encode, model)
+    texts = [await Description.encode(e, ["person"], encode, 1) for e in _SENTENCES[::6]]
+    queried = np.array([each.search_vector for each in texts])
+    ids, products, after = [], [], (_FROM_US, bytes(16))
+    async with read_vectors(bench.database, tenant) as vectors:
+        while page := await vectors.page(model, after, NOW_US, PAGE):
+            ids += page.ids
+            products.append(page.vectors() @ queried.T)
+            after = page.starts_us[-1], page.ids[-1]
+    shares = []
+    for vector, column in zip(queried, np.concatenate(products).T, strict=True):
+        best = {str(UUID(bytes=ids[n])) for n in np.argsort(-column)[:_RECALL_AT]}
+        async with read_vectors(bench.database, tenant) as vectors:
+            both = (
+                await nearest.find(vectors, model, vector, wanted, _RECALL_AT + EXTRA_CANDIDATES),
+                await vectors.nearest(model, vector, wanted, _RECALL_AT + EXTRA_CANDIDATES),
+            )
+        shares.append([len(best & {e.id for e in found}) / _RECALL_AT for found in both])
+    copies, index = np.mean(shares, axis=0).tolist()
+    return copies, index
 
 
 async def _measure(folder: Path, vectors: int) -> list[Check]:
@@ -164,7 +210,6 @@ async def _measure(folder: Path, vectors: int) -> list[Check]:
     fleet = _DescribedFleet(events=events, vectors=vectors, cameras=1_000, tenants=1)
     async with open_bench_database(folder) as bench:
         stored = await _store(bench, folder, fleet)
-        await asyncio.to_thread(_read_files, bench.cluster)
         async with _workers() as workers:
             checks = await _search(bench, workers, fleet.members[0].id)
     return [Check("embeddings", stored), Check("load", load_average()), *checks]

@@ -17,6 +17,7 @@ from kilocam.events import (
     SimilarityIndex,
 )
 from kilocam.events.embeddings.description_search import DescriptionSearch
+from kilocam.events.embeddings.nearest_vectors import NearestVectors
 from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
 from kilocam.events.embeddings.same_object import SameObjectSearch
 from kilocam.fleet.documents import DocumentStore
@@ -70,7 +71,8 @@ class PictureSearches:
         self.events = EventQueries(database, clock)
         self.missing = OnDemandEmbeddings(database, self.embedder, clock)
         self.same_objects = SameObjectSearch(database, self.missing)
-        descriptions = DescriptionSearch(database, self.embedder, self.missing, clock)
+        self.nearest = NearestVectors(database, clock, 1 << 30)
+        descriptions = DescriptionSearch(database, self.embedder, self.missing, self.nearest, clock)
         self.hybrid = HybridSearch(self.events, descriptions)
 
     def operations(

@@ -19,6 +19,7 @@ pytestmark = [pytest.mark.full, pytest.mark.timeout(1200)]
 
 ROOT = Path(__file__).parents[2]
 TESTS = {
+    "_code_products": ["property/events/test_coded_vectors.py"],
     "_convolutions": ["integration/analysis/detection/ssdlite/test_compiled_network.py"],
     "_grey": ["property/media/test_grey.py"],
     "_key_frame": ["property/analysis/test_key_frame.py"],

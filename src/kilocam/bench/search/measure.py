@@ -29,6 +29,7 @@ from kilocam.bench.search.synthetic_events import (
 from kilocam.core import SystemClock
 from kilocam.events import Event, EventQueries, HybridSearch, SimilarityIndex, warm_up_search
 from kilocam.events.embeddings.description_search import DescriptionSearch
+from kilocam.events.embeddings.nearest_vectors import NearestVectors
 from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
 
 _RECALL_AT = 10
@@ -176,7 +177,9 @@ async def _ask(
     clock = _Clock()
     queries, model = EventQueries(bench.database, clock), _QuestionModel()
     missing = OnDemandEmbeddings(bench.database, model, clock)
-    hybrid = HybridSearch(queries, DescriptionSearch(bench.database, model, missing, clock))
+    nearest = NearestVectors(bench.database, clock, 0)  # the database answers, as after a start
+    descriptions = DescriptionSearch(bench.database, model, missing, nearest, clock)
+    hybrid = HybridSearch(queries, descriptions)
     took = []
     for question in questions:
         model.vector = question.embedding.vector

@@ -9,6 +9,7 @@ from kilocam.core import Clock
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.database import TenantDatabase
 from kilocam.events.embeddings.description_scores import Description
+from kilocam.events.embeddings.nearest_vectors import NearestVectors
 from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
 from kilocam.events.embeddings.stored_vectors import read_vectors
 from kilocam.events.errors import EventsUnavailable
@@ -19,7 +20,7 @@ from kilocam.events.types import EventFilter, PictureMatches, SimilarEvent
 
 MAX_CLOSEST = 12
 """Bad matches that are returned beside the good ones."""
-_EXTRA_CANDIDATES = 60
+EXTRA_CANDIDATES = 60
 """The index ranks slightly differently, and the caller may not see all."""
 
 
@@ -43,8 +44,14 @@ class DescriptionSearch:
     """A `PictureSearch`. It covers the last 31 days of the wanted time."""
 
     def __init__(
-        self, database: TenantDatabase, texts: TextModel, missing: OnDemandEmbeddings, clock: Clock
+        self,
+        database: TenantDatabase,
+        texts: TextModel,
+        missing: OnDemandEmbeddings,
+        nearest: NearestVectors,
+        clock: Clock,
     ) -> None:
+        self._nearest = nearest
         self._database = database
         self._texts = texts
         self._missing = missing
@@ -91,8 +98,8 @@ class DescriptionSearch:
         limit: int,
     ) -> PictureMatches:
         async with read_vectors(self._database, tenant) as vectors:
-            found = await vectors.nearest(
-                empty.model, description.search_vector, wanted, limit + _EXTRA_CANDIDATES
+            found = await self._nearest.find(
+                vectors, empty.model, description.search_vector, wanted, limit + EXTRA_CANDIDATES
             )
             found = [each for each in found if each.label in description.neutral]
             ranks = {each.id: description.rank(each.vector, each.label) for each in found}

@@ -16,6 +16,52 @@ select event::text as id, camera, label, start as start_us, halfvec_send(vector)
   order by vector::halfvec(0) <=> $7::text::halfvec(0) limit $8
 ) near;
 
+-- name: of_events
+-- The embeddings of a model for some events ($7), each in the window that begins at a time ($8).
+select event::text as id, camera, label, start as start_us, halfvec_send(vector) as vector
+from unnest($7::text[]::uuid[], $8::timestamptz[]) wanted (id, start_us) cross join lateral (
+  select event, camera, label, start, vector from likeness
+  where tenant = $1 and model = $2 and ($3::text[] is null or camera = any($3))
+    and ($4::text[] is null or label = any($4)) and start >= $5 and start < $6
+    and start = wanted.start_us and event = wanted.id limit 1
+) one;
+
+-- name: count_new
+-- For those of some days ($3) that got embeddings of a model since a time ($4): how many, up to $5.
+-- With both ends of `stored`, the planner chooses its index.
+select day as day_us, count from unnest($3::timestamptz[], $4::timestamptz[]) each (day, since)
+cross join lateral (select count(*) from (
+  select from likeness
+  where tenant = $1 and model = $2 and start >= day and start < day + interval '24 hours'
+    and stored >= since and stored < 'infinity' limit $5
+) some_new) counted
+where count > 0;
+
+-- name: nearest_new
+-- Of the embeddings that some days ($7) got since a time ($8), those nearest to a vector.
+select event::text as id, camera, label, start as start_us, halfvec_send(vector) as vector from (
+  select new.* from unnest($7::timestamptz[], $8::timestamptz[]) each (day, since)
+  cross join lateral (
+    select event, camera, label, start, vector from likeness
+    where tenant = $1 and model = $2 and start >= day and start < day + interval '24 hours'
+      and stored >= since and stored < 'infinity' offset 0
+  ) new
+  where ($3::text[] is null or camera = any($3)) and ($4::text[] is null or label = any($4))
+    and start >= $5 and start < $6
+  order by vector <#> $9::text::halfvec limit $10
+) near;
+
+-- name: page
+-- The next embeddings of a model, after a start and an event, and before a time.
+select uuid_send(event), camera, label, start, halfvec_send(vector) from likeness
+where tenant = $1 and model = $2 and start >= $3 and start < $5
+  and (start, event) > ($3, encode($4, 'hex')::uuid)
+order by start, event limit $6;
+
+-- name: now
+-- The clock that `stored` is set by.
+select now();
+
 -- name: around
 -- The embeddings of a model that come right before a time ($7), and those right after it.
 select event::text as id, camera, label, start as start_us, halfvec_send(vector) as vector from (

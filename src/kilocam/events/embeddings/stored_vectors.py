@@ -1,9 +1,9 @@
 """Reads stored embeddings as arrays, for the comparisons that the database cannot make."""
 
-from collections.abc import AsyncIterator, Collection, Sequence
+from collections.abc import AsyncIterator, Collection, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
-from typing import Self
+from typing import NamedTuple, Self
 
 import numpy as np
 from numpy.typing import NDArray
@@ -57,17 +57,32 @@ class StoredVector:
         )  # fmt: skip
 
 
+class VectorPage(NamedTuple):
+    """Many embeddings in order of time, as columns."""
+
+    ids: Sequence[bytes]
+    cameras: Sequence[str]
+    labels: Sequence[str]
+    starts_us: Sequence[int]
+    sent: Sequence[bytes]
+
+    def vectors(self) -> Floats:
+        """One in each row."""
+        numbers = np.frombuffer(b"".join(self.sent), ">f2").reshape(len(self.sent), -1)
+        return numbers[:, _HEADER_BYTES // 2 :].astype(np.float32)
+
+
 class VectorReader:
     """Reads the embeddings of one tenant, in one transaction."""
 
     def __init__(self, transaction: Transaction, tenant: str) -> None:
         self._transaction = transaction
-        self._tenant = tenant
+        self.tenant = tenant
 
     async def of_event(self, id_: str) -> dict[str, StoredVector]:
         """The embeddings of an event by model, the newest first."""
         since_us = earliest_row_us([id_])
-        rows = await self._transaction.fetch(_SQL["of_event"], self._tenant, id_, since_us)
+        rows = await self._transaction.fetch(_SQL["of_event"], self.tenant, id_, since_us)
         return {row["model"]: StoredVector.from_row(row) for row in rows}
 
     async def nearest(
@@ -77,6 +92,41 @@ class VectorReader:
         await use_custom_plans(self._transaction, index_candidates(wanted))
         sql = _SQL["nearest"].replace("halfvec(0)", f"halfvec({len(vector)})")
         return await self._fetch(sql, model, wanted, vector_literal(vector.tolist()), limit)
+
+    async def of_events(
+        self, model: str, starts: Mapping[str, int], wanted: EventFilter
+    ) -> list[StoredVector]:
+        """The embeddings of events that pass a filter; `starts` has each one's `start_us`."""
+        await use_custom_plans(self._transaction)
+        return await self._fetch(_SQL["of_events"], model, wanted, [*starts], [*starts.values()])
+
+    async def count_new(self, model: str, since: Mapping[int, int], most: int) -> dict[int, int]:
+        """How many embeddings were stored since a time; both by the start of the day, without 0."""
+        rows = await self._transaction.fetch(
+            _SQL["count_new"], self.tenant, model, [*since], [*since.values()], most
+        )
+        return {row["day_us"]: row["count"] for row in rows}
+
+    async def nearest_new(
+        self, model: str, vector: Floats, since: Mapping[int, int], wanted: EventFilter, limit: int
+    ) -> list[StoredVector]:
+        """Like `nearest`, among those that `count_new` counts."""
+        if not since:
+            return []
+        days, literal = ([*since], [*since.values()]), vector_literal(vector.tolist())
+        return await self._fetch(_SQL["nearest_new"], model, wanted, *days, literal, limit)
+
+    async def page(
+        self, model: str, after: tuple[int, bytes], to_us: int, limit: int
+    ) -> VectorPage | None:
+        """The embeddings that follow a start and an id; None if there are no more before a time."""
+        await use_custom_plans(self._transaction)
+        rows = await self._transaction.fetch(_SQL["page"], self.tenant, model, *after, to_us, limit)
+        return VectorPage(*zip(*(row.values() for row in rows), strict=True)) if rows else None
+
+    async def now_us(self) -> int:
+        """The database's time."""
+        return int(await self._transaction.fetchval(_SQL["now"]))
 
     async def around(
         self, model: str, at_us: int, wanted: EventFilter, limit: int
@@ -95,7 +145,7 @@ class VectorReader:
             from_us=at_us - _MEAN_RANGE_US, to_us=at_us + _MEAN_RANGE_US,
         )  # fmt: skip
         rows = await self._transaction.fetch(
-            _SQL["camera_means"], self._tenant, model, *filter_parameters(wanted), at_us,
+            _SQL["camera_means"], self.tenant, model, *filter_parameters(wanted), at_us,
             MEAN_SAMPLE,
         )  # fmt: skip
         return CameraMeans(
@@ -105,14 +155,14 @@ class VectorReader:
     async def events(self, embeddings: Sequence[StoredVector]) -> dict[str, Event]:
         """The events of embeddings, by id."""
         starts = {each.id: each.start_us for each in embeddings}
-        found = await fetch_embedded_events(self._transaction, self._tenant, starts)
+        found = await fetch_embedded_events(self._transaction, self.tenant, starts)
         return {event.id: event for event in found}
 
     async def _fetch(
         self, sql: str, model: str, wanted: EventFilter, *more: object
     ) -> list[StoredVector]:
         rows = await self._transaction.fetch(
-            sql, self._tenant, model, *filter_parameters(wanted), *more
+            sql, self.tenant, model, *filter_parameters(wanted), *more
         )
         return [StoredVector.from_row(row) for row in rows]
 

@@ -7,12 +7,17 @@ from kilocam.analysis import models_directory
 from kilocam.api.operations.similarity import SimilarityOperations
 from kilocam.core import SystemClock
 from kilocam.core.settings import AnalysisSettings
+from kilocam.engines.postgres_settings import machine_memory
 from kilocam.events import HybridSearch, SimilarityIndex
 from kilocam.events.embeddings.description_search import DescriptionSearch
+from kilocam.events.embeddings.nearest_vectors import NearestVectors
 from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
 from kilocam.events.embeddings.same_object import SameObjectSearch
 from kilocam.roles.api.embedding_workers import embedding_workers
 from kilocam.roles.api.stores import ApiStores
+
+_MEMORY_DIVISOR = 16
+"""Copies of embeddings take at most this fraction of the memory: 1/16."""
 
 
 @asynccontextmanager
@@ -25,11 +30,13 @@ async def picture_searches(
         models_directory(), settings.likeness, stores.footage, clock
     ) as workers:
         missing = OnDemandEmbeddings(database, workers, clock)
-        hybrid = HybridSearch(stores.events, DescriptionSearch(database, workers, missing, clock))
+        nearest = NearestVectors(database, clock, machine_memory() // _MEMORY_DIVISOR)
+        descriptions = DescriptionSearch(database, workers, missing, nearest, clock)
+        hybrid = HybridSearch(stores.events, descriptions)
         similarity = SimilarityOperations(
             index=SimilarityIndex(database), same_objects=SameObjectSearch(database, missing),
             events=stores.events, cameras=stores.cameras, problem=problem,
             encode=workers.encode_picture, documents=stores.fleet.documents,
         )  # fmt: skip
-        async with missing.serving():
+        async with missing.serving(), nearest.copying():
             yield hybrid, similarity
