@@ -43,6 +43,7 @@ from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.events import EventOperations
 from kilocam.api.operations.footage import FootageOperations
 from kilocam.api.operations.rules import RuleOperations
+from kilocam.api.operations.searches.by_words import SearchOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, GapCause
@@ -189,6 +190,7 @@ async def question_gateway(
             ).register(catalogue)
             FootageOperations(playback, cameras).register(catalogue)
             EventOperations(events, feed, cameras).register(catalogue)
+            SearchOperations(events, cameras).register(catalogue)
             similarity = PictureSearches(database).operations(cameras, _nothing, no_picture)
             similarity.register(catalogue)
             backfills = BackfillRequestStore(database, share=0.5)

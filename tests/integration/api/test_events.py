@@ -40,8 +40,9 @@ from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.operations.analysis_stats import AnalysisOperations
 from kilocam.api.operations.events import EVENT_PROBLEMS, EventOperations
 from kilocam.api.operations.privacy import PrivacyOperations
-from kilocam.api.operations.saved_searches import SavedSearchOperations
-from kilocam.api.operations.similarity import (
+from kilocam.api.operations.searches.by_words import SearchOperations
+from kilocam.api.operations.searches.saved_searches import SavedSearchOperations
+from kilocam.api.operations.searches.similarity import (
     MAX_UPLOADS,
     MAX_UPLOADS_PER_TENANT,
 )
@@ -152,7 +153,8 @@ async def open_gateway(postgres: PostgresServer, folder: Path) -> AsyncIterator[
             likeness = SimilarityIndex(database)
             model = FakeEmbedder(description="eye@1", words={"umbrella": (1.0, 0.0)})
             pictures = PictureSearches(database, model)
-            EventOperations(insight, feed, cameras, pictures.hybrid).register(catalogue)
+            EventOperations(insight, feed, cameras).register(catalogue)
+            SearchOperations(insight, cameras, pictures.hybrid).register(catalogue)
             eye = FakeImageModel()
             pictures.operations(cameras, _likeness_problem, eye.encode).register(catalogue)
             PrivacyOperations(fleet).register(catalogue)

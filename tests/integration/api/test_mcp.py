@@ -36,6 +36,7 @@ from kilocam.api.mcp_tools import SCHEME
 from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.events import EventOperations
 from kilocam.api.operations.footage import FootageOperations
+from kilocam.api.operations.searches.by_words import SearchOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time
@@ -116,6 +117,7 @@ async def gateway(
             ).register(catalogue)
             FootageOperations(playback, cameras).register(catalogue)
             EventOperations(insight, feed, cameras).register(catalogue)
+            SearchOperations(insight, cameras).register(catalogue)
             identity = CallerAuthenticator(fleet.tokens, SessionManager(keyring), RateLimit())
             mount_operations(app, catalogue, identity)
             McpEndpoint(catalogue, identity, translator).mount(app)

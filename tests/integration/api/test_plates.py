@@ -113,6 +113,8 @@ async def test_lists_name_events_and_are_searched(api):
     rows = "Kennzeichen;Halter\r\n" + "".join(f"S-T {n}00{n};Kollege {n}\r\n" for n in range(1, 6))
     staff = await admin.post("/v1/plate-lists/staff/import?name=Visitors", content=rows)
     assert ok(staff)["count"] == 5
+    empty = await admin.post("/v1/plate-lists/staff/import?replace=true", content="Kennzeichen\n")
+    assert refused_field(empty) == "file"
     await drive_by(api, "MAB I23O", "M AB 1238", "K XY 77", "ST 2002", "ST 3008", "HH ZZ 999")
     events = ok(await admin.get("/v1/events", params={"plate_list": "family"}))["items"]
     entries = [each["known_plates"][0] for each in events]

@@ -18,7 +18,7 @@ from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue
 from kilocam.api.input_checks import call_operation, check_time_order
 from kilocam.api.mask_access import redact_urls_for
 from kilocam.api.operations.cameras import UNREPORTED, CameraStatusSource
-from kilocam.api.operations.similarity import SimilarityOperations, SimilarTo
+from kilocam.api.operations.searches.similarity import SimilarityOperations, SimilarTo
 from kilocam.api.problems import Problem, ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
 from kilocam.core import CameraKey, GapCause, KilocamError, format_time, now_us

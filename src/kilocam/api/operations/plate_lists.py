@@ -135,6 +135,8 @@ class PlateListOperations:
     async def import_text(self, caller: Caller, given: ImportPlates) -> PlateListDetails:
         """Add plates; one line that is no plate refuses the whole text."""
         entries = await asyncio.to_thread(read_plate_list, await given.body())
+        if not entries:
+            raise InvalidField("file", "the text has no plates: write one in each line")
         return await self._save(caller, given, tuple(entries), replace=given.replace)
 
     async def remove(self, caller: Caller, given: OnePlateList) -> Nothing:

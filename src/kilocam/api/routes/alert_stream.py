@@ -13,7 +13,7 @@ from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Reach
 from kilocam.api.input_checks import read_query
-from kilocam.api.operations.saved_searches import alert_out, visible_alerts
+from kilocam.api.operations.searches.saved_searches import alert_out, visible_alerts
 from kilocam.api.problems import Problem
 from kilocam.api.sse import (
     KEEPALIVE_S,

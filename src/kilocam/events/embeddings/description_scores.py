@@ -15,16 +15,20 @@ from numpy.typing import NDArray
 from kilocam.core.types.object_classes import ANIMAL, KIND_OF, VEHICLE
 
 NEUTRAL_TEXTS: Mapping[str, tuple[str, ...]] = {
-    "person": ("a person", "eine Person", "una persona", "一个人", "a man", "a woman"),
+    "person": (
+        "a person", "eine Person", "una persona", "一个人", "a man", "a woman",
+        "a person walking", "a man walking", "a woman walking", "a pedestrian", "a person standing",
+    ),
     VEHICLE: ("a vehicle", "ein Fahrzeug", "un vehículo", "an object"),
     ANIMAL: ("an animal", "an object"),
-}
-"""By kind; several languages, so that none is preferred."""
+}  # fmt: skip
+"""By kind; several languages, so that none is preferred. Cameras mostly see people walking;
+without that, a walker fits every text about what walkers carry."""
 _OTHER_NEUTRAL_TEXTS = ("an object",)
 NEUTRAL_WEIGHT = 0.5
 """Share of the neutral similarity that is subtracted for the ranking."""
-MIN_GOOD_LOGITS = 2.0
-"""The model's odds for the description are then seven times those for the neutral texts."""
+MIN_GOOD_LOGITS = 2.5
+"""The model's odds for the description are then twelve times those for the neutral texts."""
 
 Floats = NDArray[np.float32]
 

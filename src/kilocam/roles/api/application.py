@@ -44,7 +44,8 @@ from kilocam.api.operations.privacy import PrivacyOperations
 from kilocam.api.operations.retention import RetentionOperations
 from kilocam.api.operations.retention_preview import RetentionPreview
 from kilocam.api.operations.rules import RuleOperations
-from kilocam.api.operations.saved_searches import SavedSearchOperations
+from kilocam.api.operations.searches.by_words import SearchOperations
+from kilocam.api.operations.searches.saved_searches import SavedSearchOperations
 from kilocam.api.operations.sign_in_links import SignInLinkOperations
 from kilocam.api.operations.sites import SiteOperations
 from kilocam.api.operations.streams import StreamOperations
@@ -338,7 +339,8 @@ async def _operations(
         StreamOperations(fleet, stores.statuses, stores.streams),
         TokenOperations(fleet, stores.sessions),
         models,
-        EventOperations(events, stores.feed, cameras, hybrid, zone_of),
+        EventOperations(events, stores.feed, cameras),
+        SearchOperations(events, cameras, hybrid, zone_of),
         SavedSearchOperations(stores.searches, cameras, has_captions=settings.llm.describes),
         similarity,
         AnalysisOperations(events, cameras, backfills),

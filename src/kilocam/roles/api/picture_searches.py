@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 
 from kilocam.analysis import models_directory
-from kilocam.api.operations.similarity import SimilarityOperations
+from kilocam.api.operations.searches.similarity import SimilarityOperations
 from kilocam.core import SystemClock
 from kilocam.core.settings import AnalysisSettings
 from kilocam.engines.postgres_settings import machine_memory

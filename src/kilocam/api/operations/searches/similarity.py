@@ -21,7 +21,12 @@ from kilocam.api.operations.events import (
     split_names,
 )
 from kilocam.api.operations.footage import Moment, parse_picture_part
-from kilocam.api.operations.picture_matches import DEFAULT_WAIT_S, ProgressOut, Wait, progress_out
+from kilocam.api.operations.searches.picture_matches import (
+    DEFAULT_WAIT_S,
+    ProgressOut,
+    Wait,
+    progress_out,
+)
 from kilocam.api.problems import Problem
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel

@@ -1,0 +1,1 @@
+"""Operations that search events: by words, by similarity, and by saved searches."""

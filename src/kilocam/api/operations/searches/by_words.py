@@ -1,0 +1,387 @@
+"""The search for events by a query in words."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import UTC, tzinfo
+from typing import Annotated, Literal
+
+from pydantic import Field
+
+from kilocam.api.camera_lookup import CameraLookup, access_filter
+from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.input_checks import check_time_order
+from kilocam.api.operations.events import (
+    MAX_NAMES,
+    Limit,
+    check_labels,
+    permitted_cameras,
+    plate_search,
+)
+from kilocam.api.operations.footage import Moment
+from kilocam.api.operations.searches.picture_matches import (
+    DEFAULT_WAIT_S,
+    ProgressOut,
+    Wait,
+    describe_picture_matches,
+    progress_out,
+)
+from kilocam.api.operations.typed_times import TypedTimes, ZoneOf
+from kilocam.core import format_time
+from kilocam.core.types.api_model import ApiModel
+from kilocam.events import (
+    TEXT_AND_AUDIO_CLASSES,
+    AccessFilter,
+    Event,
+    EventFilter,
+    EventQueries,
+    Facets,
+    HybridSearch,
+    Incident,
+    QueryContext,
+    SearchMatch,
+    SearchResult,
+    group_incidents,
+)
+from kilocam.events.ask import describe_search_limits
+from kilocam.events.plates.search import PlateResult
+from kilocam.events.public_event import (
+    Box,
+    DescribedBy,
+    Description,
+    PlateOut,
+    box_out,
+    clip_url,
+    event_title,
+    known_plates_out,
+    snapshot_url,
+)
+from kilocam.events.search.facets import facets_of_events
+from kilocam.fleet import Role
+
+
+class Search(TypedTimes):
+    """A query in plain English, and further filters."""
+
+    query: Annotated[
+        str,
+        Field(
+            max_length=500,
+            description="Classes, colours, cameras and a time, such as 'red car at gate yesterday "
+            "evening'. In quotation marks: exact words of text in pictures or of "
+            "speech. With the model siglip2-base also a description in any language, such as "
+            "'woman with a stroller'. Also a number plate, a known name, or 'unknown plates'.",
+        ),
+    ]
+    start: Annotated[Moment | None, Field(alias="from", description="First moment (RFC 3339).")] = (
+        None
+    )
+    end: Annotated[Moment | None, Field(alias="to", description="Last moment (RFC 3339).")] = None
+    cameras: Annotated[tuple[str, ...], Field(max_length=MAX_NAMES)] = ()
+    classes: Annotated[tuple[str, ...], Field(max_length=MAX_NAMES)] = ()
+    limit: Limit = 20
+    facets: Annotated[
+        bool, Field(description="Also count all matches by class, camera, colour and hour.")
+    ] = False
+    order: Annotated[
+        Literal["", "best", "time"],
+        Field(
+            description="`best`: best matches first. `time`: all matches in order of time, in "
+            "pages, from the start of the time in the query, else the newest first. "
+            "Default: `time` if the query names a time."
+        ),
+    ] = ""
+    cursor: Annotated[str | None, Field(description="`more` of the page before.")] = None
+    wait: Wait = DEFAULT_WAIT_S
+
+
+class ResultOut(PlateOut):
+    """A result of a search; `score` is between 0 and 1."""
+
+    score: float
+    kind: Annotated[str, Field(description="`event`, `text`, `speech` or `sound`.")]
+    camera: str
+    start: str
+    end: str
+    title: str
+    text: Annotated[list[str], Field(description="Text in the picture, or the transcript.")]
+    description: Description
+    described_by: DescribedBy
+    box: Annotated[Box, Field(description="Position in the picture of `snapshot_url`.")]
+    event_id: str
+    snapshot_url: str
+    clip_url: str
+    source: Annotated[str, Field(description="As in the event.")] = "analysis"
+    by_picture: Annotated[
+        bool, Field(description="A model found that its picture fits the query. Check it.")
+    ] = False
+
+
+class PicturesOut(ProgressOut):
+    """How the query was compared with the pictures of events."""
+
+    model: str
+    start: Annotated[str, Field(alias="from", description="No earlier events were compared.")]
+    closest: Annotated[
+        list[ResultOut],
+        Field(description="Only if there is no good match: the best of the bad ones."),
+    ]
+    problem: Annotated[str, Field(description="Why pictures are not compared; empty if they are.")]
+
+
+class IncidentOut(ApiModel):
+    """Results of one camera with less than a minute between them."""
+
+    camera: str
+    start: str
+    end: str
+    title: str
+    event_ids: Annotated[list[str], Field(description="In order of time.")]
+    best_event_id: str
+    snapshot_url: str
+    clip_url: str
+
+
+class FacetOut(ApiModel):
+    """Number of events with a value."""
+
+    value: str
+    events: int
+
+
+class FacetsOut(ApiModel):
+    """Number of events that match as well as the best result."""
+
+    events: int
+    whole: Annotated[
+        bool, Field(description="False: there are more matches, and only the newest were counted.")
+    ]
+    classes: list[FacetOut]
+    cameras: list[FacetOut]
+    colours: list[FacetOut]
+    hours: Annotated[
+        list[FacetOut], Field(description="Hours of the day in the search's time zone.")
+    ]
+
+
+class ResultList(ApiModel):
+    """Results of a search: best first, or in order of time."""
+
+    items: list[ResultOut]
+    next_cursor: None = None
+    more: Annotated[
+        str | None,
+        Field(
+            description="In order of time: `cursor` of the next page. Null: this is the last page."
+        ),
+    ] = None
+    unmatched: Annotated[list[str], Field(description="Words of the query that match no result.")]
+    note: Annotated[
+        str,
+        Field(description="Parts of the query that were ignored, as a sentence."),
+    ]
+    start: Annotated[
+        str | None,
+        Field(alias="from", description="First moment of the time in the query. Null: no limit."),
+    ]
+    end: Annotated[str | None, Field(alias="to")]
+    incidents: Annotated[list[IncidentOut], Field(description="The same results, grouped.")]
+    facets: FacetsOut | None = None
+    pictures: Annotated[
+        PicturesOut | None,
+        Field(description="Null: the query describes nothing, or no model for it is installed."),
+    ] = None
+
+
+class SearchOperations:
+    """The operation `search`."""
+
+    def __init__(
+        self,
+        events: EventQueries,
+        cameras: CameraLookup,
+        hybrid_search: HybridSearch | None = None,
+        zone_of: ZoneOf | None = None,
+    ) -> None:
+        """`hybrid_search` also searches by embeddings; `zone_of` gives a tenant's time zone."""
+        self._events = events
+        self._cameras = cameras
+        self._hybrid = hybrid_search
+        self._zone_of = zone_of
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the operation to the catalogue."""
+        catalogue.add(Operation(
+            name="search", summary="Search events with a question in plain English.",
+            method="POST", path="/v1/search", needs=Role.VIEWER, tool=True,
+            takes=Search, gives=ResultList, call=self.search, reach=Reach.PERMITTED,
+        ))  # fmt: skip
+
+    async def search(self, caller: Caller, given: Search) -> ResultList:
+        """The best matches, or all matches in order of time."""
+        check_time_order(given.start, given.end)
+        cameras = await permitted_cameras(self._cameras, caller, given.cameras)
+        check_labels("classes", given.classes)
+        wanted = EventFilter(
+            cameras=cameras, labels=given.classes, from_us=given.start, to_us=given.end
+        )
+        zone = given.zone(caller.tenant, self._zone_of)
+        context = await self._cameras.query_context(caller, zone)
+        names = {each.id: each.name for each in context.cameras}
+        known = await self._cameras.plates.load(caller.tenant)
+        plates = plate_search(self._events, self._cameras, caller)
+        if known and (by_plate := await plates.search(given.query, wanted, known, context)):
+            return _plate_results(by_plate, given, names, zone or UTC)
+        answer = await self._find(caller, given, wanted, context)
+        in_texts = known and answer.unmatched_words and not answer.phrases
+        if in_texts and (by_plate := await plates.search_texts(given.query, wanted, context)):
+            return _plate_results(by_plate, given, names, zone or UTC)
+        by_pictures = answer.pictures is not None and answer.pictures.decides
+        facets = None
+        if given.facets and by_pictures:
+            events = [each.event for each in answer.found]
+            facets = facets_of_events(events, zone or UTC, whole=len(events) < given.limit)
+        elif given.facets:
+            masked_cameras = self._cameras.partly_masked_cameras(caller)
+            facets = await self._events.facets(caller.tenant, answer, masked_cameras, zone)
+        effective = answer.wanted or wanted
+        found, more = answer.found, None
+        if by_pictures:
+            found = _in_time_order(answer) if given.order == "time" else found
+        elif given.cursor or given.order == "time" or (not given.order and _sorts_by_time(answer)):
+            page = await self._events.matches_in_time_order(
+                caller.tenant, answer, cursor=given.cursor, limit=given.limit,
+                access_filter=access_filter(caller, self._cameras.redact_events),
+            )  # fmt: skip
+            more = page.next_cursor
+            found = tuple(
+                SearchMatch(event=each, score=round(each.score, 4), matched=answer.matched_words)
+                for each in page.items
+            )
+        good = {each.event.id for each in answer.pictures.good} if answer.pictures else set()
+        return ResultList(
+            pictures=_pictures(answer, names),
+            items=[_result(e.event, e.score, names, by_picture=e.event.id in good) for e in found],
+            more=more,
+            unmatched=[] if by_pictures and good else list(answer.unmatched_words),
+            note=describe_picture_matches(answer) or describe_search_limits(answer),
+            start=_time(effective.from_us),
+            end=_time(effective.to_us),
+            incidents=[_incident(each, names) for each in group_incidents(found)],
+            facets=_facets(facets) if facets else None,
+        )
+
+    async def _find(
+        self, caller: Caller, given: Search, wanted: EventFilter, context: QueryContext
+    ) -> SearchResult:
+        visible: AccessFilter[SearchMatch] = access_filter(caller, self._cameras.redact_results)
+        if self._hybrid is None:
+            return await self._events.search(
+                caller.tenant, given.query, wanted, limit=given.limit, context=context,
+                access_filter=visible,
+            )  # fmt: skip
+        return await self._hybrid.search(
+            caller.tenant, given.query, wanted, limit=given.limit, context=context,
+            access_filter=visible, wait_s=given.wait,
+            picture_filter=access_filter(caller, self._cameras.redact_picture_matches),
+        )  # fmt: skip
+
+
+def _sorts_by_time(answer: SearchResult) -> bool:
+    """Whether the query names a time, and pictures say no more about it than texts."""
+    has_pictures = answer.pictures is not None and bool(answer.pictures.good)
+    return answer.names_time and not (has_pictures and (answer.unmatched_words or not answer.words))
+
+
+def _in_time_order(answer: SearchResult) -> tuple[SearchMatch, ...]:
+    """The results from the start of the query's time on, else the newest first."""
+    found = sorted(answer.found, key=lambda each: each.event.start_us)
+    return tuple(found if answer.names_time else reversed(found))
+
+
+def _pictures(answer: SearchResult, names: Mapping[str, str]) -> PicturesOut | None:
+    if (pictures := answer.pictures) is None:
+        return None
+    closest = pictures.closest if pictures.decides and not answer.found else ()
+    return PicturesOut(
+        **progress_out(pictures.progress).model_dump(),
+        model=pictures.model,
+        start=format_time(pictures.from_us),
+        closest=[_result(each.event, 0.0, names) for each in closest],
+        problem=pictures.problem,
+    )
+
+
+def _result(
+    event: Event, score: float, names: Mapping[str, str], *, by_picture: bool = False
+) -> ResultOut:
+    return ResultOut(
+        by_picture=by_picture,
+        score=score,
+        kind=event.label if event.text and event.label in TEXT_AND_AUDIO_CLASSES else "event",
+        camera=event.camera,
+        start=format_time(event.start_us),
+        end=format_time(event.end_us),
+        title=event_title(event, names.get(event.camera)),
+        text=[event.text] if event.text else [],
+        description=event.description,
+        described_by=event.described_by,
+        box=box_out(event.box),
+        event_id=event.id,
+        source=event.source,
+        snapshot_url=snapshot_url(event),
+        clip_url=clip_url(event),
+        plate=event.plate,
+        known_plates=known_plates_out(event),
+        plate_match=event.plate_match,
+    )
+
+
+def _plate_results(
+    answer: PlateResult, given: Search, names: Mapping[str, str], zone: tzinfo
+) -> ResultList:
+    found, more = answer.found[: given.limit], None
+    if given.cursor or given.order == "time" or (not given.order and answer.names_time):
+        page = answer.page_in_time_order(given.cursor, given.limit)
+        found, more = page.items, page.next_cursor
+    return ResultList(
+        items=[_result(each.event, each.score, names) for each in found],
+        more=more,
+        unmatched=list(answer.unmatched_words),
+        note=answer.note,
+        start=_time(answer.wanted.from_us),
+        end=_time(answer.wanted.to_us),
+        incidents=[_incident(each, names) for each in group_incidents(found)],
+        facets=_facets(answer.facets(zone)) if given.facets else None,
+    )
+
+
+def _incident(incident: Incident, names: Mapping[str, str]) -> IncidentOut:
+    best = incident.best
+    return IncidentOut(
+        camera=best.camera,
+        start=format_time(incident.start_us),
+        end=format_time(incident.end_us),
+        title=event_title(best, names.get(best.camera)),
+        event_ids=[each.id for each in incident.events],
+        best_event_id=best.id,
+        snapshot_url=snapshot_url(best),
+        clip_url=clip_url(replace(best, start_us=incident.start_us, end_us=incident.end_us)),
+    )
+
+
+def _facets(facets: Facets) -> FacetsOut:
+    def out(counts: Sequence[tuple[str, int]]) -> list[FacetOut]:
+        return [FacetOut(value=value, events=events) for value, events in counts]
+
+    return FacetsOut(
+        events=facets.events,
+        whole=facets.whole,
+        classes=out(facets.classes),
+        cameras=out(facets.cameras),
+        colours=out(facets.colours),
+        hours=out(facets.hours),
+    )
+
+
+def _time(wall_us: int | None) -> str | None:
+    return None if wall_us is None else format_time(wall_us)
