@@ -157,7 +157,7 @@ async def _search(bench: BenchDatabase, workers: EmbeddingWorkers, tenant: str) 
     async with nearest.copying():
         begun, early = time.perf_counter(), []
         while nearest.is_copying or not early:
-            early.append((await _time_search(search, tenant, f"number {len(early)} on a bag"))[0])
+            early.append((await _time_search(search, tenant, f"man with {len(early)} flags"))[0])
             await asyncio.sleep(_EARLY_PAUSE_S)
         copied_s = time.perf_counter() - begun
         order = np.random.default_rng(3).permutation(len(_SENTENCES))

@@ -21,7 +21,7 @@ from kilocam.api.routes.user_sign_in import UserSignInRoutes
 @cache
 def describe_api() -> tuple[FastAPI, Catalogue]:
     catalogue = Catalogue()
-    for module in pkgutil.iter_modules(operations.__path__, f"{operations.__name__}."):
+    for module in pkgutil.walk_packages(operations.__path__, f"{operations.__name__}."):
         for _, kind in inspect.getmembers(importlib.import_module(module.name), inspect.isclass):
             if (
                 inspect.isfunction(getattr(kind, "register", None))

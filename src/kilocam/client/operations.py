@@ -425,24 +425,6 @@ class ClientOperations:
     def get_event(self, *, id: str) -> OneEventOut:
         """Get an event with the track of its object."""
 
-    @operation("POST", "/v1/search")
-    def search(
-        self,
-        *,
-        timezone: str = ...,
-        query: str,
-        from_: str | None = ...,
-        to: str | None = ...,
-        cameras: list[str] = ...,
-        classes: list[str] = ...,
-        limit: int = ...,
-        facets: bool = ...,
-        order: Literal["", "best", "time"] = ...,
-        cursor: str | None = ...,
-        wait: float = ...,
-    ) -> ResultList:
-        """Search events with a question in plain English."""
-
     @operation("GET", "/v1/cameras/{id}/footage")
     def get_footage(self, *, id: str, from_: str, to: str) -> FootageOut:
         """List the recorded ranges of a camera, and its gaps with their causes."""
@@ -745,6 +727,24 @@ class ClientOperations:
     def count_hits(self, *, id: str, from_: str, to: str, rule: str = ...) -> CountList:
         """Count the results of a camera's rules by direction and class."""
 
+    @operation("POST", "/v1/search")
+    def search(
+        self,
+        *,
+        timezone: str = ...,
+        query: str,
+        from_: str | None = ...,
+        to: str | None = ...,
+        cameras: list[str] = ...,
+        classes: list[str] = ...,
+        limit: int = ...,
+        facets: bool = ...,
+        order: Literal["", "best", "time"] = ...,
+        cursor: str | None = ...,
+        wait: float = ...,
+    ) -> ResultList:
+        """Search events with a question in plain English."""
+
     @operation("GET", "/v1/searches")
     def list_searches(self) -> SavedList:
         """List saved searches."""
@@ -760,10 +760,6 @@ class ClientOperations:
     @operation("GET", "/v1/alerts")
     def list_alerts(self, *, after: int | None = ..., limit: int = ...) -> AlertList:
         """List the alerts of saved searches."""
-
-    @operation("POST", "/v1/session/links")
-    def create_link(self) -> LinkOut:
-        """Create a link that signs a browser in, once."""
 
     @operation("GET", "/v1/events/{id}/similar")
     def list_similar_events(
@@ -803,6 +799,10 @@ class ClientOperations:
         body: bytes,
     ) -> SimilarList:
         """List events whose objects look similar to a picture."""
+
+    @operation("POST", "/v1/session/links")
+    def create_link(self) -> LinkOut:
+        """Create a link that signs a browser in, once."""
 
     @operation("POST", "/v1/cameras/{id}/fetch")
     def fetch_footage(self, *, id: str, from_: str, to: str) -> FetchOut:

@@ -601,81 +601,6 @@ OneEventOut = TypedDict(
 )
 
 
-class ResultOut(TypedDict):
-    plate: NotRequired[str]
-    known_plates: NotRequired[list[KnownPlateOut]]
-    plate_match: NotRequired[Literal["", "exact", "near"]]
-    score: float
-    kind: str
-    camera: str
-    start: str
-    end: str
-    title: str
-    text: list[str]
-    description: str
-    described_by: str
-    box: list[float]
-    event_id: str
-    snapshot_url: str
-    clip_url: str
-    source: NotRequired[str]
-    by_picture: NotRequired[bool]
-
-
-class IncidentOut(TypedDict):
-    camera: str
-    start: str
-    end: str
-    title: str
-    event_ids: list[str]
-    best_event_id: str
-    snapshot_url: str
-    clip_url: str
-
-
-class FacetOut(TypedDict):
-    value: str
-    events: int
-
-
-class FacetsOut(TypedDict):
-    events: int
-    whole: bool
-    classes: list[FacetOut]
-    cameras: list[FacetOut]
-    colours: list[FacetOut]
-    hours: list[FacetOut]
-
-
-PicturesOut = TypedDict(
-    "PicturesOut",
-    {
-        "unchecked": int,
-        "whole": bool,
-        "without_picture": int,
-        "model": str,
-        "from": str,
-        "closest": list[ResultOut],
-        "problem": str,
-    },
-)
-ResultList = TypedDict(
-    "ResultList",
-    {
-        "items": list[ResultOut],
-        "next_cursor": NotRequired[None],
-        "more": NotRequired[str | None],
-        "unmatched": list[str],
-        "note": str,
-        "from": str | None,
-        "to": str | None,
-        "incidents": list[IncidentOut],
-        "facets": NotRequired[FacetsOut | None],
-        "pictures": NotRequired[PicturesOut | None],
-    },
-)
-
-
 class GapOut(TypedDict):
     start: str
     end: str
@@ -1089,6 +1014,81 @@ class CountList(TypedDict):
     next_cursor: NotRequired[None]
 
 
+class ResultOut(TypedDict):
+    plate: NotRequired[str]
+    known_plates: NotRequired[list[KnownPlateOut]]
+    plate_match: NotRequired[Literal["", "exact", "near"]]
+    score: float
+    kind: str
+    camera: str
+    start: str
+    end: str
+    title: str
+    text: list[str]
+    description: str
+    described_by: str
+    box: list[float]
+    event_id: str
+    snapshot_url: str
+    clip_url: str
+    source: NotRequired[str]
+    by_picture: NotRequired[bool]
+
+
+class IncidentOut(TypedDict):
+    camera: str
+    start: str
+    end: str
+    title: str
+    event_ids: list[str]
+    best_event_id: str
+    snapshot_url: str
+    clip_url: str
+
+
+class FacetOut(TypedDict):
+    value: str
+    events: int
+
+
+class FacetsOut(TypedDict):
+    events: int
+    whole: bool
+    classes: list[FacetOut]
+    cameras: list[FacetOut]
+    colours: list[FacetOut]
+    hours: list[FacetOut]
+
+
+PicturesOut = TypedDict(
+    "PicturesOut",
+    {
+        "unchecked": int,
+        "whole": bool,
+        "without_picture": int,
+        "model": str,
+        "from": str,
+        "closest": list[ResultOut],
+        "problem": str,
+    },
+)
+ResultList = TypedDict(
+    "ResultList",
+    {
+        "items": list[ResultOut],
+        "next_cursor": NotRequired[None],
+        "more": NotRequired[str | None],
+        "unmatched": list[str],
+        "note": str,
+        "from": str | None,
+        "to": str | None,
+        "incidents": list[IncidentOut],
+        "facets": NotRequired[FacetsOut | None],
+        "pictures": NotRequired[PicturesOut | None],
+    },
+)
+
+
 class SavedOut(TypedDict):
     name: str
     query: str
@@ -1114,11 +1114,6 @@ class AlertOut(TypedDict):
 class AlertList(TypedDict):
     items: list[AlertOut]
     after: int
-
-
-class LinkOut(TypedDict):
-    link: str
-    expires: str
 
 
 SimilarOut = TypedDict(
@@ -1200,6 +1195,11 @@ RouteOut = TypedDict(
         "progress": ProgressOut,
     },
 )
+
+
+class LinkOut(TypedDict):
+    link: str
+    expires: str
 
 
 class FetchOut(TypedDict):

@@ -68,6 +68,15 @@ class _Request:
     """The events that have got an embedding, or cannot get one."""
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class _Counting:
+    """A search that looks for missing embeddings, and the events that are settled meanwhile."""
+
+    tenant: str
+    model: str
+    settled: set[str] = field(default_factory=set)
+
+
 @dataclass(frozen=True, slots=True)
 class EmbeddingOrder:
     """What one search waits for."""
@@ -109,6 +118,7 @@ class OnDemandEmbeddings:
         """By tenant and model, then by id: the event, and when to try it again."""
         self._failures: dict[str, tuple[str, int]] = {}
         """By model: why it failed, and when to try it again."""
+        self._countings: set[_Counting] = set()
         self._wake = asyncio.Event()
 
     def problem(self, model: str) -> str:
@@ -125,14 +135,23 @@ class OnDemandEmbeddings:
             EventsUnavailable: the database cannot be reached.
         """
         unreadable = self._unreadable_events(tenant, model)
-        missing = await self._finder.find(tenant, model, wanted, set(unreadable))
+        counting = _Counting(tenant, model)
+        self._countings.add(counting)
+        try:
+            missing = await self._finder.find(tenant, model, wanted, set(unreadable))
+        finally:
+            self._countings.remove(counting)
+        unreadable = self._unreadable_events(tenant, model)
         progress = EmbeddingProgress(
             unchecked=missing.count,
             is_whole=missing.is_whole,
             without_picture=sum(event.passes(wanted) for event, _ in unreadable.values()),
         )
         events = {each.id: each for each in (*map(_without_embedding, first), *missing.newest)}
-        request = self._add(tenant, model, [e for e in events.values() if e.id not in unreadable])
+        settled = counting.settled & events.keys()
+        left = [e for e in events.values() if e.id not in unreadable and e.id not in settled]
+        request = self._add(tenant, model, left)
+        request.settled |= settled
         return EmbeddingOrder(request, progress, frozenset(events))
 
     def order_one(self, tenant: str, model: str, event: Event) -> EmbeddingOrder:
@@ -189,6 +208,9 @@ class OnDemandEmbeddings:
             unreadable[event.id] = event, self._clock.monotonic_us() + UNREADABLE_US
             if len(unreadable) > MAX_UNREADABLE:
                 del unreadable[next(iter(unreadable))]
+        for counting in self._countings:
+            if (counting.tenant, counting.model) == (tenant, model):
+                counting.settled.add(event.id)
         for each in self._requests[tenant]:
             if each.model == model and any(other.id == event.id for other in each.events):
                 each.events = deque(other for other in each.events if other.id != event.id)

@@ -5,7 +5,7 @@ be compared, so the lists are merged by rank. The description is embedded while 
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import replace
 from typing import Protocol
 
@@ -75,11 +75,12 @@ class HybridSearch:
         """
         prepared: asyncio.Task[RankPictures | None] | None = None
         words: Sequence[str] = ()
+        companions: frozenset[str] = frozenset()
 
         def prepare(query: SearchQuery, narrowed: EventFilter) -> None:
-            nonlocal prepared, words
+            nonlocal prepared, words, companions
             if _describes_object(query, narrowed):
-                words = query.words
+                words, companions = query.words, _companions(query)
                 prepared = asyncio.create_task(
                     self._pictures.prepare(tenant, query.description, narrowed)
                 )
@@ -97,29 +98,48 @@ class HybridSearch:
         if prepared is None or (rank := await prepared) is None:
             return answer
         is_unanswered = not answer.matched_words.issuperset(words)
-        pictures = await rank(limit, wait_s if is_unanswered else 0)
+        needs_pictures = is_unanswered or bool(companions)
+        pictures = await rank(limit, wait_s if needs_pictures else 0)
         if picture_filter:
             good, closest = [
                 tuple(await picture_filter(e)) for e in (pictures.good, pictures.closest)
             ]
             pictures = replace(pictures, good=good, closest=closest)
-        pictures = replace(pictures, decides=pictures.judges and is_unanswered)
-        return add_picture_matches(answer, pictures, limit)
+        pictures = replace(pictures, decides=pictures.judges and needs_pictures)
+        return add_picture_matches(answer, pictures, limit, () if is_unanswered else companions)
 
 
 def _describes_object(query: SearchQuery, wanted: EventFilter) -> bool:
     if query.phrases or (wanted.labels and TEXT_AND_AUDIO_CLASSES.issuperset(wanted.labels)):
         return False  # OCR text and transcripts have no embedding
     names = {*query.class_words, *(word.removesuffix("s") for word in query.class_words)}
-    joins = len(query.class_words) > 1 and not _JOINING_WORDS.isdisjoint(query.description.split())
-    return bool(query.words) or joins or not _NARROWER_THAN_CLASS.isdisjoint(names)
+    return bool(query.words) or _joins(query) or not _NARROWER_THAN_CLASS.isdisjoint(names)
 
 
-def add_picture_matches(answer: SearchResult, pictures: PictureMatches, limit: int) -> SearchResult:
-    """Add the good matches. If pictures decide, drop the objects that only pass the filters."""
+def _joins(query: SearchQuery) -> bool:
+    return len(query.class_words) > 1 and not _JOINING_WORDS.isdisjoint(query.description.split())
+
+
+def _companions(query: SearchQuery) -> frozenset[str]:
+    """The dog of "person with a dog". Each dog is a result, but not each person."""
+    has_person = _joins(query) and "person" in query.labels
+    return frozenset(query.labels if has_person else ()) - {"person"}
+
+
+def add_picture_matches(
+    answer: SearchResult, pictures: PictureMatches, limit: int, kept: Collection[str] = ()
+) -> SearchResult:
+    """Add the good matches.
+
+    If pictures decide, drop the objects that only pass the filters, except the `kept` classes.
+    """
     answer = replace(answer, pictures=pictures)
     if pictures.decides:
-        with_words = (e for e in answer.found if e.event.text or not COLOURS.issuperset(e.matched))
+        with_words = (
+            e
+            for e in answer.found
+            if e.event.text or e.event.label in kept or not COLOURS.issuperset(e.matched)
+        )
         answer = replace(answer, found=tuple(with_words))
     return merge_by_rank(answer, pictures.good, limit) if pictures.good else answer
 

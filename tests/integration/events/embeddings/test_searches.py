@@ -128,3 +128,43 @@ async def test_broken_model_is_reported_and_tried_again_later(env: EventsFixture
         model.problem = ""
         clock.advance(PAUSE_US)
         assert [each.event.id for each in (await search()).pictures.good] == [id_]
+
+
+async def test_person_with_a_dog_is_not_every_person(env: EventsFixture) -> None:
+    walker, owner = [await _store(env, CAMERAS[0], number) for number in (0, 1)]
+    dog = await _store(env, CAMERAS[0], 2, label="dog")
+    neutral = (0.0, 1.0)
+    model = FakeEmbedder(description="large@1", scale=10, words={"dog": X}, neutral=neutral)
+    model.pictures = {walker: neutral, owner: X, dog: neutral}
+    searches = PictureSearches(env.database, model, FakeClock(NOW_US))
+
+    async def search(text: str) -> list[str]:
+        answer = await searches.hybrid.search("default", text, EventFilter(), wait_s=60)
+        return [each.event.id for each in answer.found]
+
+    async with searches.missing.serving():
+        assert await search("man with a dog") == [owner, dog]
+        assert await search("man with a dog and a ladder") == [owner]
+        assert sorted(await search("people and dogs")) == sorted([walker, owner, dog])
+
+
+async def test_embedding_made_during_a_count_is_not_made_again(
+    env: EventsFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    id_ = await _store(env, CAMERAS[0], 0)
+    model, find = FakeEmbedder(pictures={id_: X}), missing.MissingEmbeddingFinder.find
+    on_demand = PictureSearches(env.database, model, FakeClock(NOW_US)).missing
+    arguments = "default", "small@1", EventFilter(from_us=T0 - DAY_US, to_us=NOW_US)
+    first = await on_demand.order_missing(*arguments)
+
+    async def find_slowly(*given):
+        found = await find(*given)
+        async with on_demand.serving():
+            await first.wait(60)
+        return found
+
+    monkeypatch.setattr(missing.MissingEmbeddingFinder, "find", find_slowly)
+    second = await on_demand.order_missing(*arguments)
+    async with on_demand.serving():
+        await second.wait(60)
+    assert (model.embedded, second.progress.unchecked) == ([id_], 0)

@@ -67,12 +67,6 @@ export type EventList = { items: Array<EventOut>; next_cursor: string | null; };
 export type Changes = { items: Array<EventOut>; after: string; };
 export type SightOut = { at: string; score: number; box: Array<number>; };
 export type OneEventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; sights: Array<SightOut>; };
-export type ResultOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; score: number; kind: string; camera: string; start: string; end: string; title: string; text: Array<string>; description: string; described_by: string; box: Array<number>; event_id: string; snapshot_url: string; clip_url: string; source?: string; by_picture?: boolean; };
-export type IncidentOut = { camera: string; start: string; end: string; title: string; event_ids: Array<string>; best_event_id: string; snapshot_url: string; clip_url: string; };
-export type FacetOut = { value: string; events: number; };
-export type FacetsOut = { events: number; whole: boolean; classes: Array<FacetOut>; cameras: Array<FacetOut>; colours: Array<FacetOut>; hours: Array<FacetOut>; };
-export type PicturesOut = { unchecked: number; whole: boolean; without_picture: number; model: string; from: string; closest: Array<ResultOut>; problem: string; };
-export type ResultList = { items: Array<ResultOut>; next_cursor?: null; more?: string | null; unmatched: Array<string>; note: string; from: string | null; to: string | null; incidents: Array<IncidentOut>; facets?: FacetsOut | null; pictures?: PicturesOut | null; };
 export type GapOut = { start: string; end: string; cause: string; detail: string; };
 export type AwayOut = { start: string; end: string; detail: string; };
 export type FootageOut = { ranges: Array<SpanOut>; gaps: Array<GapOut>; coverage: number; at_site: Array<SpanOut>; away: Array<AwayOut>; key_frames_only: Array<SpanOut>; };
@@ -122,16 +116,22 @@ export type HitOut = { rule: string; kind: string; version: number; camera: stri
 export type HitList = { items: Array<HitOut>; next_cursor: string | null; };
 export type CountOut = { rule: string; kind: string; direction: string | null; class: string; hits: number; };
 export type CountList = { items: Array<CountOut>; next_cursor?: null; };
+export type ResultOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; score: number; kind: string; camera: string; start: string; end: string; title: string; text: Array<string>; description: string; described_by: string; box: Array<number>; event_id: string; snapshot_url: string; clip_url: string; source?: string; by_picture?: boolean; };
+export type IncidentOut = { camera: string; start: string; end: string; title: string; event_ids: Array<string>; best_event_id: string; snapshot_url: string; clip_url: string; };
+export type FacetOut = { value: string; events: number; };
+export type FacetsOut = { events: number; whole: boolean; classes: Array<FacetOut>; cameras: Array<FacetOut>; colours: Array<FacetOut>; hours: Array<FacetOut>; };
+export type PicturesOut = { unchecked: number; whole: boolean; without_picture: number; model: string; from: string; closest: Array<ResultOut>; problem: string; };
+export type ResultList = { items: Array<ResultOut>; next_cursor?: null; more?: string | null; unmatched: Array<string>; note: string; from: string | null; to: string | null; incidents: Array<IncidentOut>; facets?: FacetsOut | null; pictures?: PicturesOut | null; };
 export type SavedOut = { name: string; query: string; classes: Array<string>; cameras: Array<string>; words: Array<string>; created: string; note?: string; };
 export type SavedList = { items: Array<SavedOut>; next_cursor?: null; };
 export type AlertOut = { id: number; search: string; at: string; event: EventOut; };
 export type AlertList = { items: Array<AlertOut>; after: number; };
-export type LinkOut = { link: string; expires: string; };
 export type SimilarOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; likeness: number; };
 export type ProgressOut = { unchecked: number; whole: boolean; without_picture: number; };
 export type SimilarList = { items: Array<SimilarOut>; next_cursor?: null; progress?: ProgressOut | null; };
 export type SightingOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; reason: "start" | "plate" | "appearance"; likeness: number | null; };
 export type RouteOut = { items: Array<SightingOut>; next_cursor?: null; from: string; to: string; progress: ProgressOut; };
+export type LinkOut = { link: string; expires: string; };
 export type FetchOut = { id: string; camera: string; start: string; end: string; state: string; come: number; size: number; problem: string; };
 export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
 export type CameraStreamsOut = { items: Array<CameraStreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; };
@@ -206,7 +206,6 @@ export type Operations = {
   list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; plate?: string; plate_list?: string; limit?: number; cursor?: string | null; }, EventList];
   poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; }, Changes];
   get_event: [{ id: string; }, OneEventOut];
-  search: [{ timezone?: string; query: string; from?: string | null; to?: string | null; cameras?: Array<string>; classes?: Array<string>; limit?: number; facets?: boolean; order?: "" | "best" | "time"; cursor?: string | null; wait?: number; }, ResultList];
   get_footage: [{ id: string; from: string; to: string; }, FootageOut];
   get_playlist: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; from: string; to?: string | null; }, Blob];
   get_snapshot: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; at?: string | null; width?: number | null; part?: string; }, Blob];
@@ -257,14 +256,15 @@ export type Operations = {
   evaluate_rule: [{ id: string; name: string; from: string; to: string; }, EvaluatedOut];
   list_hits: [{ id: string; rule?: string; from?: string | null; to?: string | null; limit?: number; cursor?: string | null; }, HitList];
   count_hits: [{ id: string; from: string; to: string; rule?: string; }, CountList];
+  search: [{ timezone?: string; query: string; from?: string | null; to?: string | null; cameras?: Array<string>; classes?: Array<string>; limit?: number; facets?: boolean; order?: "" | "best" | "time"; cursor?: string | null; wait?: number; }, ResultList];
   list_searches: [{ }, SavedList];
   save_search: [{ name: string; query: string; }, SavedOut];
   remove_search: [{ name: string; }, null];
   list_alerts: [{ after?: number | null; limit?: number; }, AlertList];
-  create_link: [{ }, LinkOut];
   list_similar_events: [{ id: string; camera?: string; from?: string | null; to?: string | null; limit?: number; wait?: number; }, SimilarList];
   get_route: [{ id: string; camera?: string; from?: string | null; to?: string | null; wait?: number; }, RouteOut];
   search_by_picture: [{ camera?: string; class?: string; from?: string | null; to?: string | null; box?: string; limit?: number; body: Blob; }, SimilarList];
+  create_link: [{ }, LinkOut];
   fetch_footage: [{ id: string; from: string; to: string; }, FetchOut];
   get_fetch: [{ id: string; }, FetchOut];
   get_streams: [{ id: string; }, CameraStreamsOut];
@@ -348,7 +348,6 @@ export const ROUTES = {
   list_events: ["GET", "/v1/events"],
   poll_events: ["GET", "/v1/events/poll"],
   get_event: ["GET", "/v1/events/{id}"],
-  search: ["POST", "/v1/search"],
   get_footage: ["GET", "/v1/cameras/{id}/footage"],
   get_playlist: ["GET", "/v1/cameras/{id}/hls/index.m3u8"],
   get_snapshot: ["GET", "/v1/cameras/{id}/snapshot.jpg"],
@@ -399,14 +398,15 @@ export const ROUTES = {
   evaluate_rule: ["POST", "/v1/cameras/{id}/rules/{name}/evaluate"],
   list_hits: ["GET", "/v1/cameras/{id}/hits"],
   count_hits: ["GET", "/v1/cameras/{id}/counts"],
+  search: ["POST", "/v1/search"],
   list_searches: ["GET", "/v1/searches"],
   save_search: ["POST", "/v1/searches"],
   remove_search: ["DELETE", "/v1/searches/{name}"],
   list_alerts: ["GET", "/v1/alerts"],
-  create_link: ["POST", "/v1/session/links"],
   list_similar_events: ["GET", "/v1/events/{id}/similar"],
   get_route: ["GET", "/v1/events/{id}/route"],
   search_by_picture: ["POST", "/v1/search/picture"],
+  create_link: ["POST", "/v1/session/links"],
   fetch_footage: ["POST", "/v1/cameras/{id}/fetch"],
   get_fetch: ["GET", "/v1/fetches/{id}"],
   get_streams: ["GET", "/v1/cameras/{id}/streams"],
