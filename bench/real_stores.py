@@ -72,6 +72,8 @@ def retire(
     wait_until(lambda: cluster.states()[goes.name]["state"] == "away", 60, "the stop")
     removed = kilocam(stays, "machine", "remove", goes.name)
     yield at_most("remove without --force, exit status", removed.returncode, 0)
+    listed = [each["machine"] for each in stays.call("GET", "/v1/retention")["machines"]]
+    yield at_most("reports of the removed machine", listed.count(goes.name), 0)
 
 
 def read_everything(

@@ -2,8 +2,9 @@
 
 from kilocam.database import SYSTEM, ControlDatabase
 from kilocam.database.named_queries import load_queries
-from kilocam.fleet.documents import Document
+from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.reports import Report, ReportReader
+from kilocam.retention.store_reports import StoreReport
 
 _SQL = load_queries("kilocam.fleet")
 
@@ -44,6 +45,18 @@ class FootageAge(Document):
 async def is_short_of_space(reports: ReportReader[StorageReport]) -> bool:
     """Whether footage goes, or will go, earlier than promised on any machine."""
     return any(each.warning for each in await reports.current())
+
+
+async def forget_reports(documents: DocumentStore, machine: str) -> None:
+    """Delete what a removed machine last reported of its disks and its copies.
+
+    Raises:
+        FleetUnavailable: the database cannot be reached.
+    """
+    await documents.remove(SYSTEM, StoreReport, machine)
+    for report in await documents.list(SYSTEM, StorageReport):
+        if report.machine == machine:
+            await documents.remove(SYSTEM, StorageReport, report.id)
 
 
 async def oldest_reported_footage(control: ControlDatabase, age_clock_us: int) -> int | None:

@@ -35,8 +35,10 @@ from kilocam.retention.event_times import DatabaseEventTimes
 from kilocam.retention.rule_file import RetentionRuleCopy, load_policy
 from kilocam.retention.storage_reports import (
     StorageReport,
+    forget_reports,
     oldest_reported_footage,
 )
+from kilocam.retention.store_reports import StoreReport
 from kilocam.roles.retention import report_storage
 
 pytestmark = pytest.mark.asyncio
@@ -155,6 +157,17 @@ async def test_events_are_unknown_while_the_database_is_away(tmp_path) -> None:
         times = DatabaseEventTimes(control, asyncio.get_running_loop())
         assert await times.read([GATE], T0, T0 + S) == {}
     assert times.problem
+
+
+async def test_reports_of_a_removed_machine_are_forgotten(parts: Parts) -> None:
+    documents = parts[0].stores.fleet.documents
+    for name in ("b", "bb"):
+        disks = {"used_bytes": 1, "capacity_bytes": 10, "bytes_per_s": 1}
+        await documents.put(SYSTEM, StoreReport(id=name, at_us=T0, waiting_bytes=1))
+        await documents.put(SYSTEM, StorageReport(id=f"{name}/r", machine=name, at_us=T0, **disks))
+    await forget_reports(documents, "b")
+    left = [await documents.list(SYSTEM, kind) for kind in (StoreReport, StorageReport)]
+    assert [each.id for reports in left for each in reports] == ["bb", "bb/r"]
 
 
 async def test_reports_of_other_machines_warn_and_keep_events(parts: Parts, tmp_path) -> None:

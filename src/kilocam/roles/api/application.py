@@ -168,7 +168,7 @@ async def build_application(
         LayoutOperations(documents),
         CameraDeviceOperations(stores.fleet, server.devices),
         CameraCardOperations(stores.fleet, server.devices),
-        MachineOperations(MachineAdmin(installation)),
+        MachineOperations(MachineAdmin(installation, documents)),
         ModelCatalogueOperations(model_manager),
         CaseOperations(
             documents=documents, files=clips, playback=stores.playback, cameras=stores.cameras,
@@ -262,17 +262,17 @@ def _notification_service(
         health=HealthMonitor(
             stores.fleet, stores.events, stores.statuses.figures,
             partial(is_short_of_space, _reports(StorageReport, installation, stores)),
-            partial(_away_machines, installation),
+            partial(_away_machines, MachineAdmin(installation, documents)),
         ),
         inbox=inbox, sender=sender, visible=visible,
         health_lock=lock if installation.is_shared else None,
     )  # fmt: skip
 
 
-async def _away_machines(installation: Installation) -> list[str]:
+async def _away_machines(machines: MachineAdmin) -> list[str]:
     """The machines that are away, except drained ones: an administrator has planned that."""
     try:
-        states = await MachineAdmin(installation).states()
+        states = await machines.states()
     except MachinesUnavailable:
         return []
     return [each.name for each in states.machines if each.state == "away" and not each.is_drained]

@@ -6,6 +6,8 @@ from contextlib import suppress
 
 from kilocam import __version__
 from kilocam.bus import Bus, BusError, BusTarget
+from kilocam.fleet import FleetUnavailable
+from kilocam.fleet.documents import DocumentStore
 from kilocam.installation.installation import Installation
 from kilocam.machines import (
     MachineConflict,
@@ -17,6 +19,7 @@ from kilocam.machines import (
     OrderName,
     give_order,
 )
+from kilocam.retention.storage_reports import forget_reports
 
 _CONNECT_S = 5.0
 _VISIBLE_S = 2.0
@@ -27,8 +30,9 @@ _ROLES = ("recorder", "control", "analyst", "api", "streams", "edge")
 class MachineAdmin:
     """Implements `MachineSource` of the API."""
 
-    def __init__(self, installation: Installation) -> None:
+    def __init__(self, installation: Installation, documents: DocumentStore) -> None:
         self._installation = installation
+        self._documents = documents
 
     async def states(self) -> MachineStates:
         """The last known states; a single machine lists itself."""
@@ -58,6 +62,9 @@ class MachineAdmin:
                 await give_order(registry, machine, order, force=force)
         except BusError as error:
             raise MachinesUnavailable(f"machine {name} is unchanged: {error}") from None
+        if order == "remove":
+            with suppress(FleetUnavailable):  # then they become stale in a quarter of an hour
+                await forget_reports(self._documents, name)
         with suppress(TimeoutError):
             async with asyncio.timeout(_VISIBLE_S):
                 while not _shows(await self._find(name), order):  # noqa: ASYNC110 - a file
