@@ -30,6 +30,7 @@ MODULES = {
     "recorder": ("packet_loop", "piece_stamps", "piece_records"),
     "worker": ("luma", "grey", "key_frame", "pixel_loops", "convolutions"),
     "analyst": ("picture_measures",),
+    "search": ("code_products",),
     "simulator": ("plain_sender",),
 }
 

@@ -16,6 +16,7 @@ from itertools import islice, pairwise
 from pathlib import Path
 from unittest.mock import patch
 
+import numpy as np
 import psutil
 from bench.harness.recorder_harness import EVER, camera_id, recorder, simulated_cameras
 from bench.harness.running_kilocam import RunningKilocam
@@ -36,6 +37,8 @@ from kilocam.bench.recorder_process import RecorderProcess
 from kilocam.core import CameraKey, Window
 from kilocam.core.compiled import COMPILED_VARIABLE, load_compiled
 from kilocam.core.data_dir import DataDir
+from kilocam.events.embeddings import coded_vectors
+from kilocam.events.embeddings.nearest_vectors import PAGE
 from kilocam.media import (
     StillSpec,
     VideoEncoding,
@@ -342,7 +345,26 @@ def _accepted(archive: Archive, tasks: Sequence[AnalysisTask]) -> str:
     return f"key_frame takes {read}, and luma {decoded} of these"
 
 
+def measure_searches(
+    _size: CameraSize, variants: Sequence[str], rounds: int, cameras: int
+) -> dict[str, Rounds]:
+    """One search by description a second compares a page of embeddings of each camera."""
+    random, cameras = np.random.default_rng(1), cameras or 250
+    vectors = random.normal(size=(PAGE, 768)).astype(np.float32)
+    coded, rows = coded_vectors.CodedVectors(vectors), np.arange(PAGE)
+    spent: Rounds = {variant: [] for variant in variants}
+    for variant in rounds * list(variants):
+        module = None if variant == "code_products" else coded_vectors.COMPILED
+        with patch.object(coded_vectors, "COMPILED", module):
+            before = time.process_time()
+            for _ in range(cameras):
+                coded.products(vectors[0], rows)
+            spent[variant].append(100 * (time.process_time() - before) / cameras)
+    return {"search": spent}
+
+
 WORKLOADS = {
+    "search": measure_searches,
     "recorder": measure_recorders,
     "worker": measure_workers,
     "analyst": measure_analysts,

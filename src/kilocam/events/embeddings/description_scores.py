@@ -15,15 +15,11 @@ from numpy.typing import NDArray
 from kilocam.core.types.object_classes import ANIMAL, KIND_OF, VEHICLE
 
 NEUTRAL_TEXTS: Mapping[str, tuple[str, ...]] = {
-    "person": (
-        "a person", "eine Person", "una persona", "一个人", "a man", "a woman",
-        "a person walking", "a man walking", "a woman walking", "a pedestrian", "a person standing",
-    ),
+    "person": ("a person", "eine Person", "una persona", "一个人", "a man", "a woman"),
     VEHICLE: ("a vehicle", "ein Fahrzeug", "un vehículo", "an object"),
     ANIMAL: ("an animal", "an object"),
-}  # fmt: skip
-"""By kind; several languages, so that none is preferred. Cameras mostly see people walking;
-without that, a walker fits every text about what walkers carry."""
+}
+"""By kind; several languages, so that none is preferred."""
 _OTHER_NEUTRAL_TEXTS = ("an object",)
 NEUTRAL_WEIGHT = 0.5
 """Share of the neutral similarity that is subtracted for the ranking."""
