@@ -76,6 +76,11 @@ def make_timed_id(at_us: int, name: bytes, source: EventSource = EventSource.ANA
     return f"{time[:8]}-{time[8:]}-{_MARKS[source]}-{name[:6].hex()}"
 
 
+MAX_BEFORE_ID_US = 7_200_000_000
+"""An event begins at most so long before the time in its id. A backlog is analysed newest first,
+so earlier windows continue the events of later ones."""
+
+
 def parse_timed_id(id_: str) -> int | None:
     """The time in an id of `make_timed_id`, rounded down to 1 ms; None for other ids."""
     return int(id_[:8] + id_[9:13], 16) * 1000 if id_[14:23] in _SOURCES else None

@@ -12,6 +12,7 @@ from datetime import UTC, date, datetime, timedelta
 from functools import lru_cache
 
 from kilocam.core import parse_timed_id
+from kilocam.core.ids import MAX_BEFORE_ID_US
 from kilocam.core.units import DAY_US
 from kilocam.database import (
     SYSTEM,
@@ -55,8 +56,6 @@ _TUNING = {
     "contribution": f"{_ANALYZE_RARELY}, alter box set statistics 0, alter sights set statistics 0",
 }  # fmt: skip
 """Settings that partitions do not inherit. A partition with a storage parameter is left alone."""
-_EVENT_ID_TOLERANCE_US = 60_000_000
-"""Speech may begin slightly before the time in its event's id."""
 _log = logging.getLogger(__name__)
 _FIRST, _LAST = date(1970, 1, 1), date(2999, 12, 31)
 
@@ -94,9 +93,7 @@ def earliest_row_us(events: Iterable[str], *others_us: int) -> int | None:
     times = [parse_timed_id(id_) for id_ in events]
     known = [at_us for at_us in times if at_us is not None]
     return (
-        None
-        if len(known) < len(times)
-        else min((*known, *others_us), default=0) - _EVENT_ID_TOLERANCE_US
+        None if len(known) < len(times) else min((*known, *others_us), default=0) - MAX_BEFORE_ID_US
     )
 
 

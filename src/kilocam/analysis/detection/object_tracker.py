@@ -26,6 +26,7 @@ from kilocam.analysis.detection.places import Scene
 from kilocam.analysis.detection.tracked_object import CONFIDENT_SCORE, TrackedObject
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection
+from kilocam.core.ids import MAX_BEFORE_ID_US, parse_timed_id
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import intersection, iou
 from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, VEHICLE
@@ -61,7 +62,9 @@ class Tracker:
 
     def begin_window(self, window_us: int) -> None:
         """Start a window; the following detections are its contribution."""
-        self.tracks = [track for track in self.tracks if not track.has_left]
+        self.tracks = [
+            t for t in self.tracks if not t.has_left and _may_continue(t.event_id, window_us)
+        ]
         for track in self.tracks:
             if track.event_id and self._reported(track):
                 track.reported_us = track.sightings[-1].at_us
@@ -71,7 +74,7 @@ class Tracker:
     def adopt(self, known: Iterable[Contribution], at_us: int) -> None:
         """Add the events that other analyses have seen near a time, so that they can continue."""
         own = {track.event_id: track for track in self.tracks}
-        for each in known:
+        for each in (e for e in known if _may_continue(e.event_id, self.window_us)):
             new, old = TrackedObject.adopt(each, at_us), own.get(each.event_id)
             if old is None:
                 if len(self.tracks) < MAX_TRACKS and not new.lost(at_us):
@@ -200,6 +203,11 @@ class Tracker:
         track.event_id = event_id(self.key, self.window_us, self.opened, self.kind)
         track.opened_us = self.window_us
         self.opened += 1
+
+
+def _may_continue(id_: str, window_us: int) -> bool:
+    """Whether a window may add to an event: the store looks for no earlier part of it."""
+    return (parse_timed_id(id_) or 0) - window_us <= MAX_BEFORE_ID_US
 
 
 def _in_place_cost(track: TrackedObject, found: Detection) -> float:

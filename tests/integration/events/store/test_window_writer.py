@@ -556,3 +556,12 @@ async def test_counts_are_updated_without_writing_indexes(env: EventsFixture) ->
         before = await transaction.fetchval(moved_rows)
         await save_new_windows(transaction, [moved(r, T0 + 1, r.window.camera) for r in results])
         assert await transaction.fetchval(moved_rows) == before
+
+
+async def test_event_that_earlier_windows_continue_stays_one(env: EventsFixture) -> None:
+    live = make_contribution(1800, 1800)
+    for number in (1800, 0, 1801):
+        await env.windows.write(make_result(number, make_contribution(1800, number)))
+    event = await env.queries.event("default", live.event_id)
+    assert (event.start_us, event.end_us) == (T0, T0 + 3603 * S)
+    assert (await env.queries.events("default", EventFilter())).items == (event,)

@@ -2,12 +2,14 @@
 
 import numpy as np
 import pytest
+from bench.harness.sample_windows import make_contribution, window_at
 
 from kilocam.analysis.detection.appearance import measure_quality
 from kilocam.analysis.detection.detector import select_detections
 from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.core import CameraKey, Detection
+from kilocam.core.ids import MAX_BEFORE_ID_US
 from kilocam.core.types.analysis_results import Contribution
 
 KEY, S = CameraKey("default", "gate"), 1_000_000
@@ -74,3 +76,12 @@ def test_quality_prefers_large_whole_and_sharp() -> None:
 def test_doubtful_person_that_fills_the_picture_is_dropped(score: float, count: int) -> None:
     boxes, scores = np.float32([[0.01, 0.02, 0.99, 0.98]]), np.float32([[score]])
     assert len(select_detections(boxes, scores, ["person"], 16 / 9, 0)) == count
+
+
+@pytest.mark.parametrize(("later_us", "adopted"), [(0, 1), (2_000_000, 0)])
+def test_event_is_continued_only_so_far_before_its_id(later_us: int, adopted: int) -> None:
+    known = make_contribution((MAX_BEFORE_ID_US + later_us) // 2_000_000, 1)
+    tracker = Tracker(window_at(0).key)
+    tracker.begin_window(window_at(0).start_us)
+    tracker.adopt([known], window_at(0).start_us)
+    assert len(tracker.tracks) == adopted
