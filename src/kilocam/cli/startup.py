@@ -13,6 +13,7 @@ from dataclasses import replace
 from kilocam.cli.preflight import ROLES_WITH_ENGINES, check_can_start
 from kilocam.cli.sign_in_line import sign_in_line
 from kilocam.core import ConfigError
+from kilocam.core.background import in_background
 from kilocam.core.compiled import COMPILED_VARIABLE
 from kilocam.core.data_dir import data_dir_error
 from kilocam.core.files import write_atomic
@@ -147,13 +148,8 @@ class Startup:
 
     async def _supervise(self, stages: list[list[ChildSpec]], lock: DataLock) -> None:
         supervisor = Supervisor(stages, self._installation.data.run, lock=lock)
-        printing = asyncio.create_task(self._print_when_ready(supervisor))
-        try:
+        async with in_background(self._print_when_ready(supervisor)):
             await supervisor.run()
-        finally:
-            printing.cancel()
-            with suppress(asyncio.CancelledError):
-                await printing
 
     async def _print_when_ready(self, supervisor: Supervisor) -> None:
         if "api" in self._roles:

@@ -15,7 +15,6 @@ import signal
 import sys
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
-from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -23,6 +22,7 @@ from typing import Any
 import uvloop
 
 from kilocam.core import ConfigError, KilocamError
+from kilocam.core.background import in_background
 from kilocam.core.imports import import_program
 from kilocam.core.metrics import Metrics, MetricsPage
 from kilocam.supervisor.exec_wrapper import die_with_parent
@@ -159,14 +159,9 @@ async def run_with_heartbeat(
     loop = asyncio.get_running_loop()
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, child.stopping.set)
-    beating = asyncio.create_task(child.beat_forever())
-    try:
+    async with in_background(child.beat_forever()):
         await entry(child)
         child.report("stopped", ready=False)
-    finally:
-        beating.cancel()
-        with suppress(asyncio.CancelledError):
-            await beating
 
 
 def run_role(child: RoleProcess, entry: Callable[[RoleProcess], Awaitable[None]]) -> int:

@@ -9,12 +9,13 @@ without one; a search has those copied in the background.
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Collection, Iterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, replace
 from itertools import groupby
 from typing import NamedTuple
 
 from kilocam.core import Clock, KilocamError
+from kilocam.core.background import in_background
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import TenantDatabase
 from kilocam.events.embeddings.coded_vectors import Floats
@@ -89,16 +90,9 @@ class NearestVectors:
         once = {each.id: each for each in found}.values()
         return sorted(once, key=lambda each: -float(each.vector @ vector))[:limit]
 
-    @asynccontextmanager
-    async def copying(self) -> AsyncIterator[None]:
+    def copying(self) -> AbstractAsyncContextManager[None]:
         """Copy the days that searches want, until the context ends."""
-        task = asyncio.create_task(self._run())
-        try:
-            yield
-        finally:
-            task.cancel()
-            with suppress(asyncio.CancelledError):
-                await task
+        return in_background(self._run())
 
     def _use(self, days: list[_Day]) -> dict[int, DayCopy]:
         now_us = self._clock.monotonic_us()

@@ -8,12 +8,13 @@ that nobody's CPU works for a search that was given up.
 import asyncio
 import logging
 from collections import OrderedDict, deque
-from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Sequence
+from contextlib import AbstractAsyncContextManager, suppress
 from dataclasses import dataclass, field, replace
 from typing import Protocol
 
 from kilocam.core import Clock, KilocamError, Window
+from kilocam.core.background import in_background
 from kilocam.core.types.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultRejected
 from kilocam.database import TenantDatabase
 from kilocam.events.embeddings.missing import (
@@ -159,16 +160,9 @@ class OnDemandEmbeddings:
         request = self._add(tenant, model, [_without_embedding(event)])
         return EmbeddingOrder(request, EmbeddingProgress(unchecked=1), frozenset([event.id]))
 
-    @asynccontextmanager
-    async def serving(self) -> AsyncIterator[None]:
+    def serving(self) -> AbstractAsyncContextManager[None]:
         """Serve requests until the context ends."""
-        task = asyncio.create_task(self._run())
-        try:
-            yield
-        finally:
-            task.cancel()
-            with suppress(asyncio.CancelledError):
-                await task
+        return in_background(self._run())
 
     async def _run(self) -> None:
         while True:
