@@ -346,6 +346,7 @@ class Bus:
         predecessor: str = "",
         ttl_s: float = 10.0,
         partitions: int = PARTITIONS,
+        weight: int = 1,
     ) -> LeaseSet:
         """Leases of partitions; call this before entering."""
         return LeaseSet(
@@ -354,6 +355,7 @@ class Bus:
             predecessor=predecessor,
             ttl_s=ttl_s,
             partitions=partitions,
+            weight=weight,
             restarter=self._restarter,
         )
 

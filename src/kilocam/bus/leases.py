@@ -11,8 +11,8 @@ L3  A holder that could not renew for `ttl_s` has lost all leases. The time coun
     So the holder stops before another one takes over.
 L4  Every change of a partition's key is a compare-and-set on its revision. The epoch grows by one
     at each grant and never falls.
-L5  With n live holders each takes up to ceil(partitions / n). A holder with more is asked to return
-    the surplus, and releases it within `ttl_s`.
+L5  Each holder takes up to its share, which follows its weight (`fair_shares.py`). A holder with
+    more is asked to return the surplus, and releases it within `ttl_s`.
 """
 
 import asyncio
@@ -20,23 +20,29 @@ import math
 import random
 import secrets
 import time
+from collections import Counter
 from collections.abc import Mapping
 from contextlib import aclosing, suppress
 from dataclasses import dataclass
 
 from kilocam.bus.errors import BusConflict, BusUnavailable, RevisionConflict
+from kilocam.bus.fair_shares import ShareClaim, divide_partitions
 from kilocam.bus.key_value import KeyValueChange, KeyValueStore, KeyValueSynced
 from kilocam.bus.task_restarter import TaskRestarter
 
 _EXIT_TIMEOUT_S = 3.0
 _NOBODY = ""
+_WEIGHT = " weight="
 _NOT_CONNECTED = (BusUnavailable, BusConflict)
 """There is no connection; `BusConnection` has logged the reason."""
 
 
 @dataclass(frozen=True, slots=True)
 class LeaseValue:
-    """The value of both kinds of keys: a holder and a growing number."""
+    """The value of both kinds of keys: a holder and a growing number.
+
+    Release 0.2.0 refuses further fields. So a holder's own key has its weight after the name.
+    """
 
     holder: str
     epoch: int
@@ -80,6 +86,7 @@ class _Held:
 class _Seen:
     revision: int
     at: float
+    weight: int | None = None
 
 
 class LeaseSet:
@@ -92,6 +99,7 @@ class LeaseSet:
             once.
         ttl_s: a holder that does not renew for this long counts as dead.
         partitions: number of partitions.
+        weight: how much this holder can work, compared with the others.
         restarter: restarts failed tasks.
     """
 
@@ -103,6 +111,7 @@ class LeaseSet:
         predecessor: str = "",
         ttl_s: float,
         partitions: int,
+        weight: int = 1,
         restarter: TaskRestarter,
     ) -> None:
         self._bucket = bucket
@@ -110,6 +119,7 @@ class LeaseSet:
         self._predecessor = predecessor
         self._ttl_s = ttl_s
         self._partitions = partitions
+        self._weight = weight
         self._names = {str(partition) for partition in range(partitions)}
         self._restarter = restarter
         self._held: dict[int, _Held] = {}
@@ -194,14 +204,16 @@ class LeaseSet:
             if change.value is None:
                 self._holders.pop(name, None)
             else:
-                self._saw(name, change.revision)
+                self._saw(name, change.value, change.revision)
         elif change.value is not None and name in self._names:
             self._on_lease(int(name), change.value, change.revision)
 
-    def _saw(self, holder: str, revision: int) -> None:
+    def _saw(self, holder: str, value: LeaseValue, revision: int) -> None:
         seen = self._holders.get(holder)
         if seen is None or seen.revision < revision:
-            self._holders[holder] = _Seen(revision, time.monotonic())
+            text = value.holder.partition(_WEIGHT)[2]
+            weight = int(text) if text.isdecimal() else None
+            self._holders[holder] = _Seen(revision, time.monotonic(), weight)
 
     def _on_lease(self, partition: int, mark: LeaseValue, revision: int) -> None:
         known = self._leases.get(partition)
@@ -219,8 +231,9 @@ class LeaseSet:
         while True:
             sent = time.monotonic()
             self._renewals += 1
+            value = LeaseValue(f"{self._me}{_WEIGHT}{self._weight}", self._renewals)
             with suppress(*_NOT_CONNECTED):
-                await self._bucket.put(f"holder.{self._me}", LeaseValue(self._me, self._renewals))
+                await self._bucket.put(f"holder.{self._me}", value)
                 self._valid_until = sent + self._ttl_s
             await asyncio.sleep(self._ttl_s / 4)
 
@@ -238,7 +251,7 @@ class LeaseSet:
         now = time.monotonic()
         live = {name for name, seen in self._holders.items() if now - seen.at < self._ttl_s}
         live.add(self._me)
-        fair = math.ceil(self._partitions / len(live))
+        fair = self._fair_share(live)
         self._request_return(len(self._held) - fair, now)
         for partition in [p for p, held in self._held.items() if held.give_back_by <= now]:
             if (
@@ -251,6 +264,19 @@ class LeaseSet:
             await self._take(live, wanted)
         await self._give_up_strays()
         await self._forget_dead(live)
+
+    def _fair_share(self, live: set[str]) -> int:
+        counts = Counter(mark.holder for mark, _ in self._leases.values())
+        names = sorted(live)
+        if len(names) > self._partitions:  # a standby does not wait for one that may have died
+            names.sort(key=lambda name: name != self._me)
+        claims = {
+            name: ShareClaim(self._weight, len(self._held))
+            if name == self._me
+            else ShareClaim(self._holders[name].weight, counts[name])
+            for name in names
+        }
+        return divide_partitions(self._partitions, claims)[self._me]
 
     async def _remove_predecessor(self) -> None:
         """Delete the predecessor's key, or other holders would reserve its share of partitions."""
@@ -291,7 +317,7 @@ class LeaseSet:
         seen = self._holders.get(holder)
         if entry is None or (seen is not None and seen.revision == entry.revision):
             return True
-        self._saw(holder, entry.revision)
+        self._saw(holder, entry.value, entry.revision)
         return False
 
     async def _acquire(self, partition: int) -> None:

@@ -2,7 +2,6 @@
 
 import asyncio
 import json
-import math
 import signal
 import sys
 from asyncio.subprocess import PIPE, Process
@@ -72,11 +71,10 @@ class HolderProcesses:
         return holder
 
     def spread(self) -> bool:
-        """Whether every partition has one holder, and no holder more than its share."""
+        """Whether every partition has one holder, and the holders differ by one at most."""
         held = [p for holder in self.holders.values() for p in holder.held]
-        fair = math.ceil(64 / len(self.holders))
-        most = max(len(holder.held) for holder in self.holders.values())
-        return sorted(held) == list(range(64)) and most <= fair
+        counts = [len(holder.held) for holder in self.holders.values()]
+        return sorted(held) == list(range(64)) and max(counts) - min(counts) <= 1
 
     def check_epochs(self) -> None:
         """Check that no two grants of a partition have the same epoch."""
