@@ -19,6 +19,7 @@ from pathlib import Path
 
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.files import write_atomic
+from kilocam.core.machine.resources import machine_cores
 from kilocam.supervisor.child_spec import (
     ChildTimeouts,
     Command,
@@ -115,7 +116,7 @@ class NatsEngine:
                 "or make it writable, or choose another with --data"
             ) from None
         env = {"GOMEMLIMIT": str(_MEMORY_BYTES), "HOME": str(self._folder)}
-        if len(os.sched_getaffinity(0)) <= _FEW_CORES:
+        if machine_cores() <= _FEW_CORES:
             env["GOMAXPROCS"] = "1"
         return Command(
             argv=(str(find_server()), "-c", str(config)),

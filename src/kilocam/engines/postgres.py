@@ -30,8 +30,11 @@ from blake3 import blake3
 
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.files import sync_directory, write_atomic
+from kilocam.core.machine.limits import MachineLimits, machine_limits
+from kilocam.core.machine.resources import machine_cores, machine_memory
+from kilocam.core.settings import Settings
 from kilocam.database import ADMIN, LoginRefused, ping, scram_verifier, socket_url
-from kilocam.engines.postgres_settings import machine_memory, settings
+from kilocam.engines.postgres_settings import settings
 from kilocam.engines.service_user import (
     ENV,
     ServiceUser,
@@ -61,9 +64,13 @@ local replication all scram-sha-256
 
 
 class EmbeddedPostgres:
-    """A server with its files in `root`; `password` is that of its superuser."""
+    """A server with its files in `root`; `password` is that of its superuser.
 
-    def __init__(self, root: Path, password: str) -> None:
+    Without `limits` it has those of this machine with default settings.
+    """
+
+    def __init__(self, root: Path, password: str, limits: MachineLimits | None = None) -> None:
+        self._limits = limits
         self._root = root.absolute()
         self._password = password
 
@@ -241,7 +248,10 @@ class EmbeddedPostgres:
             # No server runs here (see above). The process id in the file may belong to another
             # process by now, and Postgres would refuse to start.
             stale.unlink(missing_ok=True)
-        text = settings(socket, machine_memory())
+        limits = self._limits or machine_limits(
+            machine_cores(), machine_memory(), Settings.model_construct()
+        )
+        text = settings(socket, limits)
         owner = (account.uid, account.gid)
         write_atomic(self.cluster / "postgresql.conf", text, owner=owner, durable=False)
         write_atomic(self.cluster / "pg_hba.conf", _ACCESS, owner=owner, durable=False)

@@ -1,16 +1,13 @@
-"""Settings of the embedded Postgres; those for memory depend on the machine."""
+"""Settings of the embedded Postgres; those for memory and processes depend on the machine."""
 
-import os
 from pathlib import Path
 
+from kilocam.core.machine.limits import MachineLimits
+
 _MB = 1 << 20
-_CACHE_DIVISOR = 8
-"""The server's cache gets this fraction of the memory: 1/8."""
-_MIN_CACHE, _MAX_CACHE = 128 * _MB, 4096 * _MB
-_CGROUPS = (
-    Path("/sys/fs/cgroup/memory.max"),
-    Path("/sys/fs/cgroup/memory/memory.limit_in_bytes"),
-)
+_MAX_WORKERS_PER_QUERY = 4
+_OTHER_WORKERS = 8
+"""The default of `max_worker_processes`, which counts all background workers."""
 
 _SETTINGS = """\
 # Written by Kilocam at every start. Write your own settings with ALTER SYSTEM:
@@ -18,7 +15,7 @@ _SETTINGS = """\
 listen_addresses = ''
 unix_socket_directories = '{socket}'
 unix_socket_permissions = 0700
-max_connections = 60
+max_connections = {connections}
 # Queries without a time limit lock the partitions and indexes of all days.
 max_locks_per_transaction = 1024
 password_encryption = 'scram-sha-256'
@@ -33,10 +30,13 @@ full_page_writes = on
 synchronous_commit = on
 # A larger cache collects more changes between two checkpoints.
 max_wal_size = '{wal}MB'
-# Parallel queries could take all cores from recording. They also need more shared memory than the
-# 64 MB that a container has by default.
-max_parallel_workers_per_gather = 0
-max_parallel_maintenance_workers = 0
+# Parallel queries get only a part of the cores, so that they take none from recording.
+max_worker_processes = {all_workers}
+max_parallel_workers = {workers}
+max_parallel_workers_per_gather = {query_workers}
+max_parallel_maintenance_workers = {query_workers}
+# They need more than the 64 MB that a container has in /dev/shm, where `posix` has its files.
+dynamic_shared_memory_type = '{shared_memory}'
 jit = off
 # Cancel queries whose client has disconnected.
 client_connection_check_interval = '10s'
@@ -49,23 +49,17 @@ log_parameter_max_length_on_error = 0
 """
 
 
-def settings(socket: Path, memory: int) -> str:
-    """The text of `postgresql.conf`; `memory` is in bytes."""
-    cache = min(max(memory // _CACHE_DIVISOR, _MIN_CACHE), _MAX_CACHE) // _MB
+def settings(socket: Path, limits: MachineLimits) -> str:
+    """The text of `postgresql.conf`."""
+    cache, workers = limits.database_cache_bytes // _MB, limits.database_workers
     return _SETTINGS.format(
         socket=str(socket).replace("'", "''"),
+        connections=limits.database_connections,
         cache=cache,
-        effective=max(memory // 2 // _MB, cache),
+        effective=max(limits.memory_bytes // 2 // _MB, cache),
         wal=max(cache, 1024),
+        all_workers=_OTHER_WORKERS + workers,
+        workers=workers,
+        query_workers=min(workers, _MAX_WORKERS_PER_QUERY),
+        shared_memory="sysv" if workers else "posix",
     )
-
-
-def machine_memory() -> int:
-    """Memory of the machine or the container in bytes."""
-    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    for file in _CGROUPS:
-        try:
-            memory = min(memory, int(file.read_text()))
-        except (OSError, ValueError):  # no such group, or "max"
-            continue
-    return memory

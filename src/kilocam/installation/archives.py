@@ -104,7 +104,7 @@ def is_plain(installation: Installation) -> bool:
     """
     return not (
         installation.is_shared
-        or installation.settings.machine.recorders > 1
+        or len(installation.recorder_names) > 1
         or installation.settings.storage.cold
         or installation.uses_footage_keys
     )

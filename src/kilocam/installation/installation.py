@@ -10,6 +10,8 @@ from functools import cached_property
 from pathlib import Path
 
 from kilocam.core.data_dir import DataDir
+from kilocam.core.machine.limits import MachineLimits, machine_limits
+from kilocam.core.machine.resources import machine_cores, machine_memory
 from kilocam.core.settings import Settings
 from kilocam.database import ADMIN, DatabaseSecrets, MigrationPackage, Shard, last_migrations
 from kilocam.engines.postgres import EmbeddedPostgres
@@ -46,11 +48,22 @@ class Installation:
 
     def to_json(self) -> dict[str, object]:
         """JSON values for `RoleChild.config`, including secrets."""
-        settings, tracing = self.settings.model_dump_json(), self.settings.tracing
+        # The limits of a container can change, but all processes must count with the same.
+        found = {"cores": self.limits.cores, "memory": self.limits.memory_bytes}
+        machine = self.settings.machine.model_copy(update=found)
+        settings = self.settings.model_copy(update={"machine": machine}).model_dump_json()
+        tracing = self.settings.tracing
         values: dict[str, object] = {"data": str(self.data.root), "settings": settings}
         if tracing.endpoint:  # for `supervisor/trace_setup.py`, which knows no settings
             values["tracing"] = {**tracing.model_dump(), "machine": self.machine_name}
         return values
+
+    @cached_property
+    def limits(self) -> MachineLimits:
+        """The most processes of each kind on this machine, and their shares of it."""
+        machine = self.settings.machine
+        cores, memory = machine.cores or machine_cores(), machine.memory or machine_memory()
+        return machine_limits(cores, memory, self.settings)
 
     @cached_property
     def keyring(self) -> Keyring:
@@ -94,7 +107,7 @@ class Installation:
     @property
     def recorder_names(self) -> list[str]:
         """The recorder processes of this machine."""
-        return [f"recorder-{number}" for number in range(self.settings.machine.recorders)]
+        return [f"recorder-{number}" for number in range(self.settings.machine.recorders or 1)]
 
     @cached_property
     def machine_name(self) -> str:
@@ -116,7 +129,8 @@ class Installation:
         """The embedded server; None if `database.url` names another."""
         if self.settings.database.url:
             return None
-        return EmbeddedPostgres(self.data.postgres, self.database_secrets.password(ADMIN))
+        password = self.database_secrets.password(ADMIN)
+        return EmbeddedPostgres(self.data.postgres, password, self.limits)
 
     @property
     def database_url(self) -> str:

@@ -1,11 +1,13 @@
-"""Memory settings of the embedded database."""
+"""Settings of the embedded database that depend on the machine."""
 
 import re
 from pathlib import Path
 
 import pytest
 
-from kilocam.engines.postgres_settings import machine_memory, settings
+from kilocam.core.machine.limits import machine_limits
+from kilocam.core.settings import Settings
+from kilocam.engines.postgres_settings import settings
 
 GB = 1 << 30
 
@@ -14,11 +16,16 @@ GB = 1 << 30
     ("memory", "cache_mb"), [(GB // 2, 128), (8 * GB, 1024), (24 * GB, 3072), (512 * GB, 4096)]
 )
 def test_cache_is_an_eighth_of_the_memory_within_limits(memory: int, cache_mb: int) -> None:
-    text = settings(Path("/run/it's"), memory)
+    text = settings(Path("/run/it's"), machine_limits(2, memory, Settings()))
     assert f"shared_buffers = '{cache_mb}MB'" in text
     assert "unix_socket_directories = '/run/it''s'" in text
     assert not re.search(r"[{}]", text)
 
 
-def test_machine_memory_is_positive() -> None:
-    assert machine_memory() > GB // 4
+@pytest.mark.parametrize(("cores", "connections", "workers"), [(2, 60, 0), (32, 160, 7)])
+def test_connections_and_workers_follow_the_cores(
+    cores: int, connections: int, workers: int
+) -> None:
+    text = settings(Path("/run"), machine_limits(cores, 64 * GB, Settings()))
+    assert f"max_connections = {connections}\n" in text
+    assert f"max_parallel_workers = {workers}\n" in text

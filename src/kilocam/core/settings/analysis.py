@@ -27,12 +27,14 @@ def _within_a_year(us: int) -> int:
 
 
 _YEAR_US = parse_duration("365d")
+_Cores = Annotated[float, Field(ge=0.01, le=64)]
 
 
 class AnalysisSettings(Section):
     """Detection of objects.
 
-    Write a model as `NAME` or `NAME@VERSION`, as in the models directory.
+    Write a model as `NAME` or `NAME@VERSION`, as in the models directory. A share counts the cores
+    of this machine that a task may use; its default grows on machines with over 4 cores.
     """
 
     detector: Annotated[ModelReference, Field(min_length=1)] = "yolox-nano"
@@ -40,6 +42,12 @@ class AnalysisSettings(Section):
     `ssdlite-mobilenet-v2-int8` runs in its place."""
     accelerator: Accelerator = "cpu"
     """Device that detects objects. All but `cpu` need another package of ONNX Runtime."""
+    workers: Annotated[int, Field(ge=1, le=1024)] | None = None
+    """Most processes that detect objects on this machine. They start when the load needs them.
+    Default: one for each core and one for each analyst, as far as the memory allows."""
+    processes: Annotated[int, Field(ge=1, le=64)] | None = None
+    """Analyst processes, which share the cameras and the workers. Default: as the load needs them,
+    up to one for 8 workers."""
     canary: ModelReference = ""
     """Another detector, on trial on some cameras. It is promoted if it agrees with `detector`, and
     rolled back if not."""
@@ -47,9 +55,19 @@ class AnalysisSettings(Section):
     """Share of the cameras on which the canary runs."""
     canary_least: Annotated[DurationUs, AfterValidator(_within_a_year)] = parse_duration("1d")
     """Shortest trial before the canary can be promoted; 365 days at most."""
-    strong_share: Annotated[float, Field(ge=0, le=1)] = 0.25
-    """Share of one core for a second look with `detr-resnet-50` where motion shows no object, if
-    that model is installed. 0 switches it off."""
+    strong_share: Annotated[float, Field(ge=0, le=64)] | None = None
+    """Cores for a second look with `detr-resnet-50` where motion shows no object, if that model is
+    installed. 0 switches it off. Default: 0.25 for each 4 cores."""
+    ocr_share: _Cores | None = None
+    """Cores for reading text in pictures. Default: 0.25 for each 4 cores."""
+    plate_share: _Cores | None = None
+    """Cores for reading number plates. Default: 0.25 for each 4 cores."""
+    speech_share: _Cores | None = None
+    """Cores for speech and sounds. Default: 0.5 for each 4 cores."""
+    embedding_share: _Cores | None = None
+    """Cores for the embeddings of each model. Default: 0.1 for each 4 cores."""
+    backfill_share: _Cores | None = None
+    """Cores for analysing stored footage again. Default: 0.5 for each 4 cores."""
     likeness: ModelReference = "likeness-mobilenet-v2"
     """Model that computes embeddings for similarity search. `""` switches similarity search off."""
     classes: tuple[str, ...] = ()

@@ -5,6 +5,7 @@ from typing import Annotated
 
 from pydantic import (
     AfterValidator,
+    Field,
 )
 
 from kilocam.core.settings.fields import (
@@ -27,6 +28,9 @@ class HttpSettings(Section):
 
     listen: str = "127.0.0.1:8000"
     """Address and port of the web UI and the HTTP API. `0.0.0.0:8000` accepts other machines."""
+    processes: Annotated[int, Field(ge=1, le=64)] | None = None
+    """API processes, which share that port. Default: as the load needs them, up to one for 4
+    cores."""
     public_url: Annotated[str, _ORIGIN] = ""
     """Address at which people open the web UI, such as `https://cams.example.org`. Links in
     notifications need it."""

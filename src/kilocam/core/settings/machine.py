@@ -13,6 +13,7 @@ from pydantic import (
 from kilocam.core.settings.fields import (
     HOST_FORM,
     Section,
+    SizeBytes,
     written_as,
 )
 
@@ -32,7 +33,7 @@ _BAD_MACHINE_NAME = "{!r} is no name: use up to 63 small letters, digits and hyp
 
 
 class MachineSettings(Section):
-    """This machine as one of several, which share `database.url` and `bus.url`."""
+    """This machine, alone or as one of several that share `database.url` and `bus.url`."""
 
     name: Annotated[str, written_as(r"([a-z0-9][a-z0-9-]{0,62})?", _BAD_MACHINE_NAME)] = ""
     """Name under which the machine joins the others. Default: the host name at its first start."""
@@ -42,8 +43,15 @@ class MachineSettings(Section):
     listen: Annotated[str, AfterValidator(_machine_address)] = ""
     """Address and port at which other machines read the footage of this one. Default: the address
     that leads to the queue, and port 8001."""
-    recorders: Annotated[int, Field(ge=1, le=64)] = 1
-    """Recorder processes. Use several if one CPU core is not enough."""
+    recorders: Annotated[int, Field(ge=1, le=64)] | None = None
+    """Recorder processes, and the weight of this machine when cameras are placed. Default: as the
+    cameras need them, up to one for 4 cores, and the weight 1."""
+    cores: Annotated[float, Field(gt=0, le=8192)] | None = None
+    """Cores by which the numbers of processes are chosen. Default: those of the machine, or the
+    limit of its container."""
+    memory: SizeBytes | None = None
+    """Memory by which the numbers of processes and the caches are chosen. Default: that of the
+    machine, or the limit of its container."""
 
 
 def _bus_url(value: object) -> object:
@@ -70,9 +78,23 @@ class BusSettings(Section):
     Default: the embedded server."""
 
 
+def _enough_cache(size: int) -> int:
+    if size < 16_000_000:
+        raise ValueError("it is too small: write 16MB at least")
+    return size
+
+
 class DatabaseSettings(Section):
     """The database. Kilocam brings its own Postgres server."""
 
     url: str = ""
     """Another Postgres server: `postgresql://user:password@host/name`. Similarity search needs
     pgvector there. Default: the embedded server."""
+    connections: Annotated[int, Field(ge=30, le=5000)] | None = None
+    """Most connections of the embedded server. Default: 40, and 10 for each analyst and each API
+    process."""
+    parallel_workers: Annotated[int, Field(ge=0, le=256)] | None = None
+    """Processes of the embedded server that help with large queries and indexes. Default: one for
+    each 4 cores beyond the first 4."""
+    cache: Annotated[SizeBytes, AfterValidator(_enough_cache)] | None = None
+    """Cache of the embedded server. Default: an eighth of the memory, up to 2 GiB for each core."""

@@ -221,7 +221,8 @@ class _AnalystProcess:
         states = DetectionStateStore()
         strong = StrongLookService(
             footage=footage, workers=strong_workers, sink=storage, states=states, clock=self._clock,
-            core_share=settings.strong_share, labels=by_camera.labels_of,
+            core_share=self._installation.limits.shares.divide(1).strong_look,
+            labels=by_camera.labels_of,
             is_installed=partial(is_installed, STRONG_MODEL, models_directory()),
         )  # fmt: skip
         analyst = AnalysisService(

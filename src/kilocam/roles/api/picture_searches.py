@@ -6,8 +6,8 @@ from contextlib import asynccontextmanager
 from kilocam.analysis import models_directory
 from kilocam.api.operations.searches.similarity import SimilarityOperations
 from kilocam.core import SystemClock
+from kilocam.core.machine.resources import machine_memory
 from kilocam.core.settings import AnalysisSettings
-from kilocam.engines.postgres_settings import machine_memory
 from kilocam.events import HybridSearch, SimilarityIndex
 from kilocam.events.embeddings.description_search import DescriptionSearch
 from kilocam.events.embeddings.nearest_vectors import NearestVectors

@@ -138,7 +138,7 @@ class _Machine:
             roles=tuple(dict.fromkeys(self._roles)),
             labels=settings.machine.labels,
             address=self._address,
-            recorders=settings.machine.recorders if self._recording else 0,
+            recorders=(settings.machine.recorders or 1) if self._recording else 0,
             failure=self._state.failure or self._assign_error,
             gets_no_packets=self._state.gets_no_packets,
             unreachable=tuple(sorted(n for n, missed in self._missed_probes.items() if missed > 1)),

@@ -1,0 +1,1 @@
+"""What this machine has, and how many processes may use it. Start reading at `limits.py`."""

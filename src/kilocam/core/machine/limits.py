@@ -1,0 +1,150 @@
+"""Turns cores, memory and settings into the most processes of each kind. Pure.
+
+`kilocam up` and `kilocam plan` use the same function. docs/how-to/large-machines.md has the rules
+as a table.
+"""
+
+import math
+from dataclasses import astuple, dataclass
+
+from kilocam.core.settings import AnalysisSettings, Settings
+
+_MIB, _GIB = 1 << 20, 1 << 30
+
+WORKERS_PER_ANALYST = 8
+CORES_PER_RECORDER = CORES_PER_API_PROCESS = 4
+CAMERAS_PER_RECORDER = 400
+"""A further recorder starts when each has so many cameras. At 8 Mbit/s they take half a core."""
+MAX_ANALYSTS = MAX_RECORDERS = 64
+MAX_API_PROCESSES = 16
+
+WORKER_BYTES = 256 * _MIB
+ANALYST_BYTES = 1536 * _MIB
+"""With its spare worker and the workers for enrichments."""
+RECORDER_BYTES = 256 * _MIB
+API_BYTES = 512 * _MIB
+_ANALYSIS_MEMORY, _RECORDER_MEMORY, _API_MEMORY = 1 / 2, 1 / 16, 1 / 8
+"""Parts of the memory. The database's cache and the copies of embeddings have 3/16."""
+_MIN_WORKERS = 2
+"""Little memory does not reduce the workers further."""
+
+CONNECTIONS_PER_PROCESS = 10
+"""Of an analyst or an API process: its pool, and connections that hold locks."""
+_BASE_CONNECTIONS = 40
+"""For control, outputs and the other single processes, and for commands."""
+_CORES_PER_PARALLEL_WORKER = 4
+_MIN_CACHE_BYTES, _MAX_CACHE_BYTES_PER_CORE = 128 * _MIB, 2 * _GIB
+
+_SHARE_CORES = 4
+"""The default shares are those of a machine with up to so many cores."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CoreShares:
+    """Cores that the services beside detection may use."""
+
+    ocr: float = 0.25
+    plates: float = 0.25
+    speech: float = 0.5
+    embeddings: float = 0.1
+    strong_look: float = 0.25
+    backfill: float = 0.5
+
+    @property
+    def analysts(self) -> int:
+        """The analysts that can use them: each has one worker a service, but OCR reads plates."""
+        return math.ceil(max(self.ocr + self.plates, *astuple(self)))
+
+    def divide(self, analysts: int) -> "CoreShares":
+        """The part of one among so many analysts; at most one core for each service."""
+        return CoreShares(
+            **{name: min(1.0, getattr(self, name) / analysts) for name in self.__slots__}
+        )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MachineLimits:
+    """The most that one `kilocam up` starts and uses."""
+
+    cores: float
+    memory_bytes: int
+    workers: int
+    """Workers of all analysts that detect objects at the same time."""
+    spare_workers: int
+    """Further workers of each analyst, because workers sometimes wait for footage."""
+    analysts: int
+    recorders: int
+    api_processes: int
+    shares: CoreShares
+    """Of all analysts together."""
+    database_connections: int
+    database_workers: int
+    """Parallel workers of the embedded Postgres."""
+    database_cache_bytes: int
+
+    def workers_of(self, analyst: int) -> int:
+        """The part of `workers` that the analyst with this number has."""
+        each, rest = divmod(self.workers, self.analysts)
+        return max(1, each + (analyst < rest))
+
+
+def machine_limits(cores: float, memory_bytes: int, settings: Settings) -> MachineLimits:
+    """The limits of a machine. A setting has priority over what cores and memory suggest."""
+    cores = settings.machine.cores or cores
+    memory = settings.machine.memory or memory_bytes
+    analysis, database = settings.analysis, settings.database
+    workers = analysis.workers or _workers(cores, memory * _ANALYSIS_MEMORY)
+    shares = _shares(analysis, max(1.0, min(cores, workers) / _SHARE_CORES))
+    needed = max(math.ceil(workers / WORKERS_PER_ANALYST), shares.analysts)
+    analysts = analysis.processes or min(needed, workers, MAX_ANALYSTS)
+    api_processes = settings.http.processes or _count(
+        cores / CORES_PER_API_PROCESS, memory * _API_MEMORY / API_BYTES, MAX_API_PROCESSES
+    )
+    recorders = settings.machine.recorders or _count(
+        cores / CORES_PER_RECORDER, memory * _RECORDER_MEMORY / RECORDER_BYTES, MAX_RECORDERS
+    )
+    connections = _BASE_CONNECTIONS + CONNECTIONS_PER_PROCESS * (analysts + api_processes)
+    parallel = database.parallel_workers
+    if parallel is None:
+        parallel = max(0, int(cores / _CORES_PER_PARALLEL_WORKER) - 1)
+    cache = min(memory // 8, int(max(2, cores) * _MAX_CACHE_BYTES_PER_CORE))
+    return MachineLimits(
+        cores=cores,
+        memory_bytes=memory,
+        workers=workers,
+        spare_workers=0 if analysis.workers else 1,
+        analysts=analysts,
+        recorders=recorders,
+        api_processes=api_processes,
+        shares=shares,
+        database_connections=database.connections or connections,
+        database_workers=parallel,
+        database_cache_bytes=database.cache or max(cache, _MIN_CACHE_BYTES),
+    )
+
+
+def _count(*limits: float) -> int:
+    return max(1, int(min(limits)))
+
+
+def _workers(cores: float, memory_bytes: float) -> int:
+    """One for each core, as far as they fit into the memory with their analysts."""
+    group_bytes = ANALYST_BYTES + WORKERS_PER_ANALYST * WORKER_BYTES
+    groups, rest = divmod(int(memory_bytes), group_bytes)
+    fitting = groups * WORKERS_PER_ANALYST + max(0, rest - ANALYST_BYTES) // WORKER_BYTES
+    return min(math.ceil(cores), max(fitting, _MIN_WORKERS))
+
+
+def _shares(settings: AnalysisSettings, factor: float) -> CoreShares:
+    def choose(setting: float | None, default: float) -> float:
+        return default * factor if setting is None else setting
+
+    small = CoreShares()
+    return CoreShares(
+        ocr=choose(settings.ocr_share, small.ocr),
+        plates=choose(settings.plate_share, small.plates),
+        speech=choose(settings.speech_share, small.speech),
+        embeddings=choose(settings.embedding_share, small.embeddings),
+        strong_look=choose(settings.strong_share, small.strong_look),
+        backfill=choose(settings.backfill_share, small.backfill),
+    )
