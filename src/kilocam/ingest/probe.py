@@ -126,11 +126,15 @@ async def probe(
 
 
 async def play_camera(
-    url: str, seconds: float, runner: PipelineRunner | None, transport: Transport = "auto"
+    url: str,
+    seconds: float,
+    runner: PipelineRunner | None,
+    transport: Transport = "auto",
+    pins: CertificatePins | None = None,
 ) -> CameraSample:
-    """Like `probe`, with the received data."""
-    # A probe is a first use: it accepts a self-signed certificate, but stores no pin.
-    pins = CertificatePins()
+    """Like `probe`, with the received data; `pins` are for a camera that is recorded already."""
+    # Otherwise a probe is a first use: it accepts a self-signed certificate, but stores no pin.
+    pins = pins or CertificatePins()
     connected = await open_camera(url, TcpDialler(), runner, transport=transport, pins=pins)
     session, pieces = await _sample(connected, seconds)
     report = await asyncio.to_thread(describe_sample, session, pieces, seconds)
