@@ -5,7 +5,8 @@ from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing
 
 from kilocam.bus import Bus, LeaseChange, LeaseSet, StreamBacklog, StreamPosition
-from kilocam.core import GopRef, GopRefs
+from kilocam.core import CameraKey, GopRef, GopRefs
+from kilocam.core.ids import whole_partition
 
 LEASE_GROUP = "analyse"
 
@@ -30,17 +31,25 @@ class BusWindowSource:
     async def read(
         self, partition: int, after: StreamPosition | None
     ) -> AsyncGenerator[tuple[Sequence[GopRef], StreamPosition]]:
-        """Read the windows of a partition without end."""
-        async with aclosing(self._bus.read_partition(partition, after=after)) as messages:
+        """Read the windows of a partition without end.
+
+        A subpartition gets all messages of its partition, without the windows of other cameras.
+        """
+        whole = whole_partition(partition)
+        async with aclosing(self._bus.read_partition(whole, after=after)) as messages:
             async for message in messages:
                 match message.value:
                     case GopRefs(refs=refs):
-                        yield refs, message.position
+                        pass
                     case GopRef() as ref:
-                        yield (ref,), message.position
+                        refs = (ref,)
                     case _:
                         _log.warning("%s: ignored a message that is not a window", message.subject)
+                        continue
+                if partition != whole:
+                    refs = tuple(r for r in refs if CameraKey(r.tenant, r.camera).is_in(partition))
+                yield refs, message.position
 
     async def unread(self, partition: int, after: StreamPosition | None) -> StreamBacklog | None:
         """The messages of a partition after a position."""
-        return await self._bus.partition_backlog(partition, after=after)
+        return await self._bus.partition_backlog(whole_partition(partition), after=after)

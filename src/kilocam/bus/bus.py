@@ -23,7 +23,8 @@ from kilocam.bus.jetstream_config import (
     key_value_stream,
 )
 from kilocam.bus.key_value import KeyValueStore
-from kilocam.bus.leases import LeaseSet, LeaseValue
+from kilocam.bus.lease_table import LeaseValue
+from kilocam.bus.leases import LeaseSet
 from kilocam.bus.message_codec import SCHEMA_HEADER, MessageCodec, Schema
 from kilocam.bus.ordered_consumer import (
     DeliveredMessage,
@@ -33,6 +34,7 @@ from kilocam.bus.ordered_consumer import (
     read_backlog,
     read_values,
 )
+from kilocam.bus.partition_division import DIVIDE_ABOVE
 from kilocam.bus.peers import PeerGroup
 from kilocam.bus.publisher import EXPECTED_ID_HEADER, ID_HEADER, Publisher
 from kilocam.bus.task_restarter import TaskRestarter
@@ -347,6 +349,7 @@ class Bus:
         ttl_s: float = 10.0,
         partitions: int = PARTITIONS,
         weight: int = 1,
+        divide_above: int = DIVIDE_ABOVE,
     ) -> LeaseSet:
         """Leases of partitions; call this before entering."""
         return LeaseSet(
@@ -356,6 +359,7 @@ class Bus:
             ttl_s=ttl_s,
             partitions=partitions,
             weight=weight,
+            divide_above=divide_above,
             restarter=self._restarter,
         )
 

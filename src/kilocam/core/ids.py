@@ -10,6 +10,9 @@ from blake3 import blake3
 from kilocam.core.errors import ConfigError
 
 PARTITIONS = 64
+"""Subjects of the queue, rows of the database and its locks go by these. The number is fixed."""
+SUBPARTITIONS = 256
+"""Many analysts lease quarters of partitions. These have the numbers 256 to 511."""
 _PARTITION_CACHE_SIZE = 16_384
 _ID = re.compile(r"[a-z0-9][a-z0-9_-]{0,62}")
 
@@ -55,15 +58,31 @@ class CameraKey(NamedTuple):
     @property
     def partition(self) -> int:
         """Partition 0..63: the first 8 bytes of BLAKE3("tenant/camera"), big-endian, mod 64."""
-        return _partition(self)
+        return _hash(self) % PARTITIONS
+
+    def is_in(self, partition: int) -> bool:
+        """Whether the camera belongs to a partition or subpartition."""
+        if partition < SUBPARTITIONS:
+            return _hash(self) % PARTITIONS == partition
+        return _hash(self) % SUBPARTITIONS == partition - SUBPARTITIONS
 
     def __str__(self) -> str:
         return f"{self.tenant}/{self.camera}"
 
 
 @lru_cache(_PARTITION_CACHE_SIZE)
-def _partition(key: CameraKey) -> int:
-    return int.from_bytes(blake3(str(key).encode()).digest(8), "big") % PARTITIONS
+def _hash(key: CameraKey) -> int:
+    return int.from_bytes(blake3(str(key).encode()).digest(8), "big")
+
+
+def whole_partition(partition: int) -> int:
+    """The partition that a subpartition is a part of; for a partition, itself."""
+    return partition % PARTITIONS
+
+
+def subpartitions_of(partition: int) -> range:
+    """The subpartitions of a partition; a subpartition has none."""
+    return range(SUBPARTITIONS + partition, 2 * SUBPARTITIONS, PARTITIONS)
 
 
 def make_timed_id(at_us: int, name: bytes, source: EventSource = EventSource.ANALYSIS) -> str:

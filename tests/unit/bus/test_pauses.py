@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from kilocam.bus import BusTarget, BusUnavailable
-from kilocam.bus.leases import LeaseSet, _Seen
+from kilocam.bus.lease_table import LeaseTable, _Seen
 from kilocam.bus.publisher import Publisher
 
 pytestmark = pytest.mark.asyncio
@@ -33,8 +33,8 @@ async def test_frozen_process_does_not_blame_the_queue():
 
 async def test_dead_holders_may_vanish_while_another_one_is_deleted():
     bucket = AsyncMock()
-    leases = LeaseSet(bucket, holder="a", ttl_s=1, partitions=1, restarter=None)
+    leases = LeaseTable(bucket, me="a", predecessor="", ttl_s=1, on_lease=print)
     leases._holders = {name: _Seen(1, time.monotonic() - 5) for name in ("b", "c")}
     bucket.delete.side_effect = lambda *_: leases._holders.clear()
-    await leases._forget_dead(set())
+    await leases.forget_dead(set())
     assert bucket.delete.await_count == 1

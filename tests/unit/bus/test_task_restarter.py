@@ -20,7 +20,8 @@ from kilocam.bus import (
     LeaseRevoked,
 )
 from kilocam.bus.key_value import KeyValueChange, KeyValueStore, KeyValueSynced
-from kilocam.bus.leases import LeaseSet, LeaseValue
+from kilocam.bus.lease_table import LeaseValue
+from kilocam.bus.leases import LeaseSet
 from kilocam.bus.task_restarter import TaskRestarter
 
 pytestmark = pytest.mark.asyncio

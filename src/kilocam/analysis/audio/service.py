@@ -115,9 +115,9 @@ class AudioService(ThrottledService[AudioRequest]):
 
     def dropped(self, partition: int) -> None:
         """Remove the cameras of a partition that this process no longer owns."""
-        for key in [key for key in self._analysed_us if key.partition == partition]:
+        for key in [key for key in self._analysed_us if key.is_in(partition)]:
             self._forget(key)
-        for key in [key for key in self._silent_since_us if key.partition == partition]:
+        for key in [key for key in self._silent_since_us if key.is_in(partition)]:
             del self._silent_since_us[key]
             self._silent_until_us.pop(key, None)
 

@@ -18,6 +18,7 @@ from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.analysis.retry import FAILED, Retry
 from kilocam.analysis.throttled_service import ThrottledService, throttle
 from kilocam.core import CameraKey, Clock, SystemClock, Window
+from kilocam.core.ids import PARTITIONS, SUBPARTITIONS, whole_partition
 from kilocam.core.types.analysis_results import (
     BackfillRange,
     BackfillResult,
@@ -114,7 +115,8 @@ class BackfillService(ThrottledService[BackfillRange]):
         return self.options.core_share
 
     async def _next_request(self) -> BackfillRange | None:
-        owned = self.partitions()
+        # Ranges are stored by whole partition, so the holder of its first subpartition does all.
+        owned = [whole_partition(p) for p in self.partitions() if p < SUBPARTITIONS + PARTITIONS]
         target = await self._retry.attempt(_LOADING, self.sink.next(owned)) if owned else None
         return None if target is FAILED else target
 

@@ -116,9 +116,9 @@ class CanaryService(ThrottledService[_Comparison]):
 
     def dropped(self, partition: int) -> None:
         """Forget the cameras of a partition whose lease has ended."""
-        for key in [key for key in self._cameras if key.partition == partition]:
+        for key in [key for key in self._cameras if key.is_in(partition)]:
             del self._cameras[key]
-        self._other_cameras = {key for key in self._other_cameras if key.partition != partition}
+        self._other_cameras = {key for key in self._other_cameras if not key.is_in(partition)}
 
     async def run(self) -> None:
         """Compare until the trial is decided or the task is cancelled."""

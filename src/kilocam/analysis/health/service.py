@@ -51,9 +51,9 @@ class PictureHealthService:
 
     def dropped(self, partition: int) -> None:
         """Forget the cameras of a partition; another analyst continues their events."""
-        for key in [key for key in self._checks if key.partition == partition]:
+        for key in [key for key in self._checks if key.is_in(partition)]:
             del self._checks[key], self._stated_us[key]
-        self._unsaved = {k: v for k, v in self._unsaved.items() if v.key.partition != partition}
+        self._unsaved = {k: v for k, v in self._unsaved.items() if not v.key.is_in(partition)}
 
     async def run(self) -> None:
         """Store verdicts until cancelled."""

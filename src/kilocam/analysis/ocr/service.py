@@ -201,7 +201,7 @@ class OcrQueue:
 
     def drop(self, partition: int) -> None:
         """Remove the cameras of a partition."""
-        for key in [key for key in self._cameras if key.partition == partition]:
+        for key in [key for key in self._cameras if key.is_in(partition)]:
             del self._cameras[key]
 
     def _region(self, summary: AnalysisSummary, camera: _Camera, now_us: int) -> Box | None:

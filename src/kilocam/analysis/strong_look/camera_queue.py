@@ -72,7 +72,7 @@ class StrongLookQueue:
 
     def drop_partition(self, partition: int) -> None:
         """Forget the cameras of a partition."""
-        for key in [key for key in self._cameras if key.partition == partition]:
+        for key in [key for key in self._cameras if key.is_in(partition)]:
             del self._cameras[key]
             self._counts["expired"] += self._waiting.pop(key, None) is not None
 

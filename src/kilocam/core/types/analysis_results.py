@@ -125,6 +125,7 @@ class OfferedWindow:
     version: str
     """Version of the pipeline. Camera, window start and version identify a result."""
     partition: int
+    """The leased partition or subpartition."""
     position: StreamPosition
     """The window's position in the queue."""
 
