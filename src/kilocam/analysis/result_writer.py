@@ -192,7 +192,7 @@ class ResultWriter:
 
     def drop(self, partition: int) -> None:
         """Forget the unwritten results of a partition whose lease has ended."""
-        for key in [key for key in self._deferred if key.partition == partition]:
+        for key in [key for key in self._deferred if key.is_in(partition)]:
             del self._deferred[key]
         self._empty_results = [
             each for each in self._empty_results if each.job.partition != partition

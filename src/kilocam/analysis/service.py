@@ -270,7 +270,7 @@ class AnalysisService:
         # First, so that no further window of it is analysed.
         self._scheduler.drop_partition(partition)
         self._states.drop_partition(partition)
-        self._sub_streams = {k: v for k, v in self._sub_streams.items() if k.partition != partition}
+        self._sub_streams = {k: v for k, v in self._sub_streams.items() if not k.is_in(partition)}
         self._writer.drop(partition)
         for observer in self._observers:
             observer.dropped(partition)
@@ -387,7 +387,7 @@ class AnalysisService:
             if ref.start_us <= lease.first_us.get(key, ref.start_us):
                 lease.first_us[key] = ref.start_us
             known = resume.windows and (key, ref.start_us) in resume.windows
-            if known or not self._scheduler.offer(ref, position, now_us):
+            if known or not self._scheduler.offer(ref, position, now_us, partition):
                 known_count += 1
         if known_count:
             checkpoint.record_settled(position, known_count)

@@ -165,8 +165,9 @@ on conflict (tenant, partition, version) do update set position = excluded.posit
   updated = now();
 
 -- name: checkpoint
--- The saved position of a partition.
-select position from checkpoint where tenant = $1 and partition = $2 and version = $3;
+-- The saved positions of some partitions and subpartitions.
+select partition, position from checkpoint
+where tenant = $1 and partition = any($2::smallint[]) and version = $3;
 
 -- name: put_member
 -- Records that a partition has windows of a tenant.

@@ -133,7 +133,7 @@ class DetectionStateStore:
 
     def drop_partition(self, partition: int) -> None:
         """Remove the cameras of a partition."""
-        for key in [key for key in self._cameras if key.partition == partition]:
+        for key in [key for key in self._cameras if key.is_in(partition)]:
             del self._cameras[key]
 
 

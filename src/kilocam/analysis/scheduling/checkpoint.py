@@ -19,6 +19,8 @@ class _ReadRange:
         self._last_read = position
         if windows:
             self._open[position] = windows
+        elif not self._open:  # a message with only the windows of other subpartitions
+            self.position = position
 
     def settle(self, position: StreamPosition, windows: int) -> None:
         if self._open.get(position, 0) > windows:

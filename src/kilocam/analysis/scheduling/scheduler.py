@@ -176,13 +176,19 @@ class Scheduler:
         """Return and remove the windows skipped since the last call."""
         return self._counters.drain_skipped()
 
-    def offer(self, ref: GopRef, position: StreamPosition, now_us: int) -> bool:
-        """Add a window; False if it is known, and then only its onset is checked."""
+    def offer(
+        self, ref: GopRef, position: StreamPosition, now_us: int, partition: int | None = None
+    ) -> bool:
+        """Add a window; False if it is known, and then only its onset is checked.
+
+        `partition` is the leased one, which may be a subpartition; without it, the camera's.
+        """
         self._note_time(now_us)
         key = CameraKey(ref.tenant, ref.camera)
         camera = self._cameras.get(key)
         if camera is None:
-            camera = self._cameras[key] = self._add_camera(key, now_us)
+            leased = key.partition if partition is None else partition
+            camera = self._cameras[key] = self._add_camera(key, leased, now_us)
         if camera.knows(ref.start_us):
             self._check_onset(camera, ref)
             return False
@@ -340,11 +346,11 @@ class Scheduler:
             assert camera.backlog == sorted(camera.backlog, key=lambda each: each.start_us)
         self._counters.check_totals(self._cameras.values())
 
-    def _add_camera(self, key: CameraKey, now_us: int) -> CameraQueueState:
+    def _add_camera(self, key: CameraKey, partition: int, now_us: int) -> CameraQueueState:
         known = self._baselines.get(key, ActivityBaseline())
         camera = CameraQueueState(
             key=key,
-            partition=key.partition,
+            partition=partition,
             last_look_us=now_us - self._options.quiet_interval_us,
             active=known.active,
         )

@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Sequence
 
+from kilocam.core.ids import whole_partition
 from kilocam.core.types.analysis_results import OfferedWindow, SkippedWindow, WindowResult
 from kilocam.database import Transaction, integer_array, text_array
 from kilocam.events.columns import load_event_queries
@@ -57,7 +58,7 @@ def _columns(offered: Sequence[OfferedWindow]) -> tuple[str, ...]:
         integer_array([window.start_us for window in windows]),
         text_array([each.version for each in offered]),
         integer_array([window.end_us - window.start_us for window in windows]),
-        integer_array([each.partition for each in offered]),
+        integer_array([whole_partition(each.partition) for each in offered]),
         integer_array([each.position.epoch for each in offered]),
         integer_array([each.position.sequence for each in offered]),
     )
@@ -67,8 +68,8 @@ def _values(result: WindowResult) -> tuple[object, ...]:
     window = result.window
     return (
         window.tenant, window.camera, window.start_us, result.version, window.end_us,
-        result.partition, result.position.epoch, result.position.sequence, result.looked_us,
-        result.changed, _stages(result),
+        whole_partition(result.partition), result.position.epoch, result.position.sequence,
+        result.looked_us, result.changed, _stages(result),
     )  # fmt: skip
 
 

@@ -17,6 +17,7 @@ from typing import TypeVar
 
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Clock, ConfigError, SystemClock, Window, check_id
+from kilocam.core.ids import subpartitions_of, whole_partition
 from kilocam.core.types.analysis_results import (
     Contribution,
     OfferedWindow,
@@ -226,22 +227,29 @@ class WindowWriter:
             )
 
     async def load_checkpoint(self, partition: int) -> ResumePoint:
-        """The saved checkpoint of a partition."""
+        """The saved checkpoint of a partition or subpartition."""
+        whole = whole_partition(partition)
+        related = [whole, *subpartitions_of(whole)]
         async with self._database.for_tenant(SYSTEM) as transaction:
-            text = await transaction.fetchval(_SQL["checkpoint"], SYSTEM, partition, self._version)
-            members = await transaction.fetch(_SQL["members"], SYSTEM, partition)
-        position = StreamPosition.parse(text) if text else None
+            rows = await transaction.fetch(_SQL["checkpoint"], SYSTEM, related, self._version)
+            members = await transaction.fetch(_SQL["members"], SYSTEM, whole)
+        saved = {row["partition"]: StreamPosition.parse(row["position"]) for row in rows}
+        position = _resume_position(partition, saved)
         settled: set[tuple[CameraKey, int]] = set()
         objects: dict[CameraKey, list[Contribution]] = {}
         since_us = self._clock.wall_us() - _RECENT_US
         for row in members:
             try:
                 async with self._database.for_tenant(tenant := row["member"]) as transaction:
-                    settled |= await self._settled(transaction, tenant, partition, position)
-                    objects |= await load_last_objects(transaction, tenant, partition, since_us)
+                    settled |= await self._settled(transaction, tenant, whole, position)
+                    objects |= await load_last_objects(transaction, tenant, whole, since_us)
             except (UnknownTenant, UnknownShard):
                 continue  # the tenant was deleted with its windows
-        return ResumePoint(position=position, windows=frozenset(settled), objects=objects)
+        return ResumePoint(
+            position=position,
+            windows=frozenset(each for each in settled if each[0].is_in(partition)),
+            objects={key: each for key, each in objects.items() if key.is_in(partition)},
+        )
 
     async def _settled(
         self, transaction: Transaction, tenant: str, partition: int, position: StreamPosition | None
@@ -346,7 +354,7 @@ class WindowWriter:
         self, tenant: str, windows: Sequence[OfferedWindow]
     ) -> AsyncIterator[Transaction]:
         """A transaction that locks the tenant's part of the windows' partitions."""
-        partitions = sorted({each.partition for each in windows})
+        partitions = sorted({whole_partition(each.partition) for each in windows})
         for partition in partitions:
             if (partition, tenant) not in self._members:
                 await self._register_tenant(partition, tenant)
@@ -368,6 +376,15 @@ class WindowWriter:
             if window.start_us // DAY_US > last_us // DAY_US:
                 news[window.key] = max(window.start_us, news.get(window.key, 0))
         return news
+
+
+def _resume_position(partition: int, saved: Mapping[int, StreamPosition]) -> StreamPosition | None:
+    """A checkpoint also holds for all parts of its partition, and those of all parts for it."""
+    known = [saved[each] for each in (partition, whole_partition(partition)) if each in saved]
+    parts = subpartitions_of(partition)
+    if parts and all(part in saved for part in parts):
+        known.append(min(saved[part] for part in parts))
+    return max(known, default=None)
 
 
 def _by_day(
