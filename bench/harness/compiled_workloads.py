@@ -263,7 +263,7 @@ async def _compare_workers(
 ) -> dict[str, Rounds]:
     socket = DataDir(recording.data).recorder_socket("recorder-0")
     command = analysis_worker_command(
-        models_directory(), [recording.footage], socket, DETECTOR_MODEL
+        models_directory(), [recording.footage], [socket], DETECTOR_MODEL
     )
     async with AsyncExitStack() as stack:
         pools, pids = {}, {}

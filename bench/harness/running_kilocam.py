@@ -115,7 +115,7 @@ class RunningKilocam(ProcessTree):
         if self._ledger is None:
             self._ledger = self._played.stop()
             with suppress(TimeoutError):
-                wait_until(lambda: self.figure("recorder-0", "recording") <= 0, 30, "cameras ended")
+                wait_until(lambda: self.total("recorder", "recording") <= 0, 30, "cameras ended")
 
     @property
     def supervisor_pid(self) -> int:
@@ -128,14 +128,17 @@ class RunningKilocam(ProcessTree):
         """The process of the simulator."""
         return self._played.pid
 
+    def total(self, role: str, figure: str) -> float:
+        """The sum of a figure over all processes of a role."""
+        names = [name for name in self.children() if name.startswith(f"{role}-")]
+        return sum(max(0.0, self.figure(name, figure)) for name in names)
+
     # -- waits ------------------------------------------------------------------------------
 
     def wait_recording(self, seconds: float = 60) -> None:
         """Until every camera is recorded."""
         wanted = self._played.count
-        wait_until(
-            lambda: self.figure("recorder-0", "recording") >= wanted, seconds, "all recording"
-        )
+        wait_until(lambda: self.total("recorder", "recording") >= wanted, seconds, "all recording")
 
     def wait_ready(self, *names: str, seconds: float = 120) -> None:
         """Until these children serve; all, and `url` is known, when none is named."""

@@ -25,12 +25,12 @@ from kilocam.fleet import (
     check_camera_url,
 )
 from kilocam.installation.assignment_file import declared_camera
-from kilocam.installation.installation import RECORDER_NAME, Installation
+from kilocam.installation.installation import API_NAME, RECORDER_NAME, Installation
 from kilocam.installation.local_assignments import LocalAssignments
 from kilocam.installation.machine_identity import log_names, prepare_to_join
 from kilocam.installation.onvif_demand import OnvifDemand
 from kilocam.record import DiskIdentities, prepare_paths
-from kilocam.supervisor.child_spec import ChildSpec, ChildTimeouts, RoleChild
+from kilocam.supervisor.child_spec import ChildScaling, ChildSpec, ChildTimeouts, RoleChild
 from kilocam.supervisor.logging_setup import set_up_logging
 from kilocam.supervisor.open_file_limit import raise_file_limit
 from kilocam.supervisor.status import DataLock
@@ -40,7 +40,6 @@ ROLES = ("recorder", "control", "analyst", "api", "streams", "edge")
 EDGE_ROLES = ("recorder", "control", "analyst")
 """Roles that a site needs in addition to `edge`."""
 _FILES_BESIDE_CAMERAS = 200
-_MAX_ANALYSIS_WORKERS = 2
 _ANALYST_NICE = 5
 _READY_TIMEOUT_S = 60.0
 """After this time the address is printed although some processes are not ready: footage and live
@@ -153,7 +152,7 @@ class Startup:
 
     async def _print_when_ready(self, supervisor: Supervisor) -> None:
         if "api" in self._roles:
-            if not await supervisor.wait_ready("api-0"):
+            if not await supervisor.wait_ready(API_NAME):
                 return
             with suppress(TimeoutError):
                 async with asyncio.timeout(_READY_TIMEOUT_S):
@@ -189,13 +188,7 @@ class Startup:
         postgres = installation.postgres
         if postgres is not None and ROLES_WITH_ENGINES & set(self._roles):
             engines.append(postgres.child(installation.data.run / "postgres.log"))
-        host, port = self._address
-        recorders: list[ChildSpec] = []
-        if "recorder" in self._roles:
-            recorders += [
-                _role(name, "recorder", {**config, "log_name": log_name})
-                for name, log_name in log_names(installation).items()
-            ]
+        recorders = _recorders(installation, config) if "recorder" in self._roles else []
         first = (
             [self._extra_children + engines, recorders]
             if self._extra_children
@@ -209,10 +202,8 @@ class Startup:
             if "control" in self._roles and not installation.is_shared
             else [],
             [_onvif(installation, config)] if "recorder" in self._roles else [],
-            [_analyst("analyst-0", config)] if "analyst" in self._roles else [],
-            [_role("api-0", "api", {**config, "host": host, "port": port})]
-            if "api" in self._roles
-            else [],
+            _analysts(installation, config) if "analyst" in self._roles else [],
+            _api_processes(installation, config, self._address) if "api" in self._roles else [],
             [_streams("store-0", "store", config)]
             if "recorder" in self._roles and installation.settings.storage.cold
             else [],
@@ -335,14 +326,46 @@ def _role(name: str, role: str, config: dict[str, object]) -> RoleChild:
     )
 
 
-def _analyst(name: str, config: dict[str, object]) -> RoleChild:
-    """The analyst has a lower priority than recording, and its workers an even lower one.
+def _recorders(installation: Installation, config: dict[str, object]) -> list[ChildSpec]:
+    """A recorder that is not used yet starts when it gets its file of cameras."""
+    used = installation.used_recorders()
+    return [
+        replace(
+            _role(name, "recorder", {**config, "log_name": log_name}),
+            is_needed=None if name in used else installation.data.assignment(name).exists,
+        )
+        for name, log_name in log_names(installation).items()
+    ]
 
-    No stage waits while it loads its models.
+
+def _analysts(installation: Installation, config: dict[str, object]) -> list[ChildSpec]:
+    """Analysts have a lower priority than recording, and their workers an even lower one.
+
+    No stage waits while they load their models.
     """
-    workers = min(_MAX_ANALYSIS_WORKERS, len(os.sched_getaffinity(0)))
-    child = _role(name, "analyst", {**config, "workers": workers})
-    return replace(child, limits=ChildTimeouts(), nice=_ANALYST_NICE)
+    children = [
+        replace(_role(name, "analyst", config), limits=ChildTimeouts(), nice=_ANALYST_NICE)
+        for name in installation.analyst_names
+    ]
+    return _by_load(children, installation.settings.analysis.processes)
+
+
+def _api_processes(
+    installation: Installation, config: dict[str, object], address: tuple[str, int]
+) -> list[ChildSpec]:
+    config = {**config, "host": address[0], "port": address[1]}
+    children = [_role(name, "api", config) for name in installation.api_names]
+    return _by_load(children, installation.settings.http.processes)
+
+
+def _by_load(children: Sequence[RoleChild], setting: int | None) -> list[ChildSpec]:
+    """Unless their number is set, all but the first run only while the load needs them."""
+    always = setting or 1
+    further = (
+        replace(child, scaling=ChildScaling(), limits=replace(child.limits, boot_wait_s=0.0))
+        for child in children[always:]
+    )
+    return [*children[:always], *further]
 
 
 def _onvif(installation: Installation, config: dict[str, object]) -> RoleChild:

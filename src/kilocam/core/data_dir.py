@@ -167,12 +167,17 @@ class DataDir:
         return self.root / "postgres"
 
     def recorder_socket(self, recorder: str) -> Path:
-        """The Unix socket of a recorder's footage server.
+        """The Unix socket of a recorder's footage server."""
+        return self._socket(recorder)
 
-        The kernel limits the length of a socket's path. A longer path goes through a descriptor of
-        the directory.
-        """
-        socket = self.run / f"{recorder}.sock"
+    @property
+    def upload_socket(self) -> Path:
+        """The Unix socket at which the first API process takes the footage of sites."""
+        return self._socket("uploads")
+
+    def _socket(self, name: str) -> Path:
+        """The kernel limits the length of this path. A longer one goes through a descriptor."""
+        socket = self.run / f"{name}.sock"
         if len(os.fsencode(socket)) <= _SOCKET_PATH_MAX:
             return socket
         return _short_path(self.run) / socket.name

@@ -176,11 +176,9 @@ class UnsealedFileClient:
         """Index entries from all recorders that answer; None if none does."""
         request = protocol.encode_line(_request("where", key, from_us=from_us, to_us=to_us))
         answers = []
-        for path in self._sockets:
-            with contextlib.suppress(OSError, FootageServerError):
-                answers.append(
-                    protocol.answer_from_json(protocol.check_response(self._line(path, request)))
-                )
+        for answer in self._ask_all(request):
+            with contextlib.suppress(FootageServerError):
+                answers.append(protocol.answer_from_json(answer))
         if not answers:
             return None
         return UnsealedFileList(files=tuple(file for answer in answers for file in answer.files))
@@ -193,27 +191,36 @@ class UnsealedFileClient:
         ]
         request = protocol.encode_line({"op": "where_many", "ranges": asked})
         files: dict[str, UnsealedEntries] = {}
-        for path in self._sockets:
-            with contextlib.suppress(OSError, FootageServerError):
-                answer = protocol.check_response(self._line(path, request))
+        for answer in self._ask_all(request):
+            with contextlib.suppress(FootageServerError):
                 files |= protocol.answers_from_json(answer, len(ranges))
         return files
 
-    def _line(self, path: Path, request: bytes) -> protocol.Json:
-        with contextlib.suppress(IndexError):
-            idle = self._idle_connections[path].pop()
-            # The recorder may have closed an unused connection, or was restarted.
-            with contextlib.suppress(ConnectionError):
-                return self._ask(path, idle, request)
-        return self._ask(path, _connect(path, self._timeout), request)
+    def _ask_all(self, request: bytes) -> list[protocol.Json]:
+        """The answers of the recorders. All are asked first, so that their delays do not add up."""
+        asked: list[tuple[Path, _Socket]] = []
+        for path in self._sockets:
+            with contextlib.suppress(OSError):
+                asked.append((path, self._send(path, request)))
+        answers = []
+        for path, connection in asked:
+            with contextlib.suppress(OSError, FootageServerError):
+                try:
+                    values = self._receive(path, connection)
+                except ConnectionError:  # it has closed an unused connection just now
+                    values = self._receive(path, _send(_connect(path, self._timeout), request))
+                answers.append(protocol.check_response(values))
+        return answers
 
-    def _ask(self, path: Path, connection: _Socket, request: bytes) -> protocol.Json:
-        """Send a request and read the answer.
+    def _send(self, path: Path, request: bytes) -> _Socket:
+        # The recorder may have closed an unused connection, or was restarted.
+        with contextlib.suppress(IndexError, ConnectionError):
+            return _send(self._idle_connections[path].pop(), request)
+        return _send(_connect(path, self._timeout), request)
 
-        After an error the connection is closed, so that no later request gets this answer.
-        """
+    def _receive(self, path: Path, connection: _Socket) -> protocol.Json:
+        """After an error the connection is closed, so that no later request gets this answer."""
         try:
-            connection.sendall(request)
             answer = bytearray()
             while not answer.endswith(b"\n"):
                 part = connection.recv(_RECEIVE)
@@ -226,6 +233,15 @@ class UnsealedFileClient:
             raise
         self._idle_connections[path].append(connection)
         return values
+
+
+def _send(connection: _Socket, request: bytes) -> _Socket:
+    try:
+        connection.sendall(request)
+    except BaseException:
+        connection.close()
+        raise
+    return connection
 
 
 def _close_all(idle: dict[Path, list[_Socket]]) -> None:

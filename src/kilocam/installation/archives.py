@@ -4,6 +4,7 @@ An archive reads the disks of this machine, asks its recorders for the newest re
 sources that the settings name.
 """
 
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -57,7 +58,7 @@ def open_live_footage(installation: Installation) -> FootageClient | CameraFollo
         }
         # Recorders accept a limited number of followers, so they are not asked for every camera.
         if all(each.problem or each.may_record(key) for each in machines if each.is_local):
-            found |= recorders
+            found |= recorders()
         return found
 
     return CameraFollower(places)
@@ -86,9 +87,10 @@ def machine_tls(installation: Installation) -> "MachineTls":
     return MachineTls(installation.keyring.newest(KeyUse.CAPABILITY).secret)
 
 
-def recorder_followers(installation: Installation) -> dict[str, FollowPieces]:
-    """The live pieces of each recorder of this machine."""
-    return {socket.stem: FootageClient(socket).follow for socket in recorder_sockets(installation)}
+def recorder_followers(installation: Installation) -> Callable[[], dict[str, FollowPieces]]:
+    """Gives the live pieces of each recorder of this machine that has started."""
+    clients = {socket: FootageClient(socket) for socket in recorder_sockets(installation)}
+    return lambda: {path.stem: each.follow for path, each in clients.items() if path.exists()}
 
 
 def open_local_archive(installation: Installation) -> Archive:
@@ -98,13 +100,12 @@ def open_local_archive(installation: Installation) -> Archive:
 
 
 def is_plain(installation: Installation) -> bool:
-    """Whether the storage paths and the socket of one recorder are enough to read all footage.
+    """Whether the storage paths and the sockets of the recorders are enough to read all footage.
 
     Worker processes then need neither the settings nor the keys, and do not import them.
     """
     return not (
         installation.is_shared
-        or len(installation.recorder_names) > 1
         or installation.settings.storage.cold
         or installation.uses_footage_keys
     )

@@ -31,6 +31,8 @@ MIGRATION_PACKAGES = (
 )
 """Packages with database tables, in the order of their migrations."""
 RECORDER_NAME = "recorder-0"
+API_NAME = "api-0"
+"""These two run whatever the load is."""
 
 
 @dataclass(frozen=True)
@@ -106,8 +108,32 @@ class Installation:
 
     @property
     def recorder_names(self) -> list[str]:
-        """The recorder processes of this machine."""
-        return [f"recorder-{number}" for number in range(self.settings.machine.recorders or 1)]
+        """The recorder processes that this machine may have."""
+        return [f"recorder-{number}" for number in range(self.limits.recorders)]
+
+    def used_recorders(self) -> list[str]:
+        """Those that run: unless their number is set, a further one from its first camera on."""
+        is_set = self.settings.machine.recorders is not None
+        return [
+            name
+            for name in self.recorder_names
+            if is_set or name == RECORDER_NAME or self.data.assignment(name).exists()
+        ]
+
+    @property
+    def analyst_names(self) -> list[str]:
+        """The analyst processes that this machine may have."""
+        return [f"analyst-{number}" for number in range(self.limits.analysts)]
+
+    @property
+    def api_names(self) -> list[str]:
+        """The API processes that this machine may have."""
+        return [f"api-{number}" for number in range(self.limits.api_processes)]
+
+    @property
+    def has_api_peers(self) -> bool:
+        """Whether another API process may run, here or on another machine."""
+        return self.is_shared or self.limits.api_processes > 1
 
     @cached_property
     def machine_name(self) -> str:

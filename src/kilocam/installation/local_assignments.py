@@ -2,6 +2,9 @@
 
 Each recorder's file lists all cameras of the installation, so that it knows the retention of
 footage that it once recorded. Those that it does not record are marked `elsewhere`.
+
+Unless the number of recorders is set, a further one gets a file when the others are full. The
+supervisor then starts it. No camera changes its recorder while they run.
 """
 
 from collections import Counter
@@ -10,16 +13,20 @@ from dataclasses import replace
 from pathlib import Path
 
 from kilocam.core import CameraKey
+from kilocam.core.machine.demand import HIGH_LOAD
+from kilocam.core.machine.limits import CAMERAS_PER_RECORDER
 from kilocam.fleet import AddressCipher
 from kilocam.installation.assignment_file import AssignedCamera, read_assignment, write_assignment
 from kilocam.installation.card_ledgers import delete_other_ledgers
 from kilocam.installation.installation import Installation
+from kilocam.supervisor.status import read_loads
 
 
 class LocalAssignments:
     """The assignment files of all recorders of this machine; its methods block."""
 
     def __init__(self, installation: Installation) -> None:
+        self._installation = installation
         self._data = installation.data
         self._recorders = installation.recorder_names
         self._cipher = AddressCipher(installation.keyring)
@@ -41,8 +48,9 @@ class LocalAssignments:
                 exist. Only while no recorder runs, because a moved camera has to connect again.
         """
         files = self._read_files() if rebalance or len(self._recorders) > 1 else {}
-        owners = self._choose_owners(cameras, files, rebalance=rebalance)
-        for name in self._recorders:
+        used = self._installation.used_recorders()
+        owners = self._choose_owners(cameras, files, used, rebalance=rebalance)
+        for name in sorted({*used, *owners.values()}):
             own = [
                 each if owners.get(each.key, name) == name else recorded_elsewhere(each)
                 for each in cameras
@@ -58,11 +66,15 @@ class LocalAssignments:
         self,
         cameras: Sequence[AssignedCamera],
         files: Mapping[str, list[AssignedCamera]],
+        used: Sequence[str],
         *,
         rebalance: bool,
     ) -> dict[CameraKey, str]:
         recorded = [camera.key for camera in cameras if not camera.paused]
         limit = -(-len(recorded) // len(self._recorders)) if rebalance else len(recorded)
+        if self._installation.settings.machine.recorders is None:
+            limit = max(limit, CAMERAS_PER_RECORDER)
+        takers = self._choose_takers(used, len(recorded))
         before = {
             camera.key: name
             for name in self._recorders
@@ -74,10 +86,20 @@ class LocalAssignments:
         for key in sorted(recorded, key=lambda key: key not in before):
             name = before.get(key)
             if name is None or loads[name] >= limit:
-                name = min(self._recorders, key=lambda name: loads[name])
+                name = min(takers, key=lambda name: loads[name])
             owners[key] = name
             loads[name] += 1
         return owners
+
+    def _choose_takers(self, used: Sequence[str], camera_count: int) -> list[str]:
+        """The recorders for new cameras: enough for their number, and no busy one if possible."""
+        if self._installation.settings.machine.recorders or len(self._recorders) == 1:
+            return self._recorders
+        unused = [name for name in self._recorders if name not in used]
+        missing = max(0, -(-camera_count // CAMERAS_PER_RECORDER) - len(used))
+        loads = read_loads(self._data.run)
+        with_room = [name for name in used if loads.get(name, 0.0) <= HIGH_LOAD]
+        return [*with_room, *unused[:missing]] or unused[:1] or list(used)
 
     def _read_files(self) -> dict[str, list[AssignedCamera]]:
         files: list[Path] = sorted(self._data.assignments.glob("recorder-*.json"))

@@ -346,6 +346,11 @@ class Playback:
         """Start live video by WebRTC; see `WebRtcSessions.begin`."""
         return await self._webrtc.begin(key, offer, still, view)
 
+    @property
+    def webrtc_count(self) -> int:
+        """Open WebRTC sessions."""
+        return self._webrtc.count
+
     async def hang_up(self, key: CameraKey, name: str) -> None:
         """End a WebRTC session; see `WebRtcSessions.end`."""
         await self._webrtc.end(key, name)

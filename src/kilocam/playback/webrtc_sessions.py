@@ -41,6 +41,11 @@ class WebRtcSessions:
         """Sending blocks the event loop, so other tasks get a turn between two browsers."""
         self._sessions: dict[tuple[CameraKey, str], asyncio.Task[None]] = {}
 
+    @property
+    def count(self) -> int:
+        """Open sessions."""
+        return len(self._sessions)
+
     async def begin(
         self,
         key: CameraKey,

@@ -95,7 +95,7 @@ async def _open_service(
 
 def _read_policy(installation: Installation, rules: RetentionRuleFile) -> RetentionPolicy | None:
     """The rules as the recorders follow them; they also report files that are damaged."""
-    files: list[Path] = [installation.data.assignment(name) for name in installation.recorder_names]
+    files: list[Path] = list(map(installation.data.assignment, installation.used_recorders()))
     keep_us, cipher = installation.settings.storage.keep, AddressCipher(installation.keyring)
     with suppress(ConfigError):
         if (policy := rules.policy()) is not None or not all(file.exists() for file in files):

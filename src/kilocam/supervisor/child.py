@@ -67,6 +67,11 @@ class SupervisedChild:
         """Whether the process runs and reports that it is ready."""
         return self._state in (ChildState.STARTING, ChildState.RUNNING) and self._liveness.ready
 
+    @property
+    def has_clients(self) -> bool:
+        """Whether a stop would break off somebody's request."""
+        return self._liveness.has_clients
+
     def status(self) -> ChildStatus:
         """The current status."""
         return ChildStatus(
@@ -80,11 +85,14 @@ class SupervisedChild:
             reason=self._reason,
             says=self._liveness.state,
             figures=dict(self._liveness.figures),
+            load=self._liveness.load,
         )
 
     def begin(self, tasks: asyncio.TaskGroup) -> None:
-        """Start the child, and restart it whenever it ends, until `stop`."""
-        self.begun = True
+        """Start the child, and restart it whenever it ends, until `stop`; it may begin again."""
+        self.begun, self._reason = True, ""
+        self._stop.clear()
+        self._ended.clear()
         tasks.create_task(self._run(), name=self.spec.name)
 
     async def stop(self) -> None:

@@ -35,6 +35,14 @@ class ChildTimeouts:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class ChildScaling:
+    """For how long a role's load is high before a further process starts, or low before it ends."""
+
+    start_after_s: float = 10.0
+    end_after_s: float = 600.0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class RoleChild:
     """A process that runs a role of Kilocam.
 
@@ -47,6 +55,7 @@ class RoleChild:
         nice: Added to the niceness, so that recording has priority over analysis.
         is_needed: If set, the process starts only when this returns True. It is asked every
             second, in a thread. No other process waits for such a child.
+        scaling: If set, the process runs only while the others of its role have too much load.
     """
 
     name: str
@@ -57,6 +66,7 @@ class RoleChild:
     nice: int = 0
     limits: ChildTimeouts = ChildTimeouts()
     is_needed: Callable[[], bool] | None = None
+    scaling: ChildScaling | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -159,3 +169,5 @@ class ChildStatus:
     says: str
     """State text from the child's last heartbeat."""
     figures: Mapping[str, float]
+    load: float = 0.0
+    """1 if the process can do no more; see `RoleProcess`."""

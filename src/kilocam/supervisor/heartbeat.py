@@ -35,6 +35,8 @@ class Liveness:
         """Why the process must be restarted; empty if it need not."""
         self.state = ""
         self.figures: dict[str, float] = {}
+        self.load = 0.0
+        self.has_clients = False
 
     def add_silence(self, seconds: float, *, at_most: float) -> None:
         """Add `seconds` without a heartbeat, but no more than `at_most`."""
@@ -49,7 +51,7 @@ class Liveness:
 
 
 class HeartbeatReader:
-    """Reads heartbeats from a pipe: a JSON line each second, `{"state", "ready", "figures"}`.
+    """Reads heartbeats from a pipe: a JSON line each second, as `RoleProcess.beat` writes it.
 
     Invalid lines are ignored.
     """
@@ -97,6 +99,8 @@ class HeartbeatReader:
         message = json.loads(line)
         self.liveness.state = str(message.get("state", ""))
         self.liveness.figures = {str(k): float(v) for k, v in message.get("figures", {}).items()}
+        self.liveness.load = float(message.get("load", 0))
+        self.liveness.has_clients = message.get("has_clients") is True
         self.liveness.beat(ready=message.get("ready") is True)
 
 

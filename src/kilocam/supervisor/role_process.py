@@ -30,6 +30,8 @@ from kilocam.supervisor.logging_setup import set_up_logging
 from kilocam.supervisor.trace_setup import exporting_traces
 
 _BEAT_S = 1.0
+_LOAD_WEIGHT = 0.3
+"""Of the last second in the mean CPU usage."""
 _WARN_EVERY_S = 600.0
 _MAX_STATE_LENGTH = 2000
 _GC_THRESHOLDS = (20_000, 20, 20)
@@ -64,6 +66,9 @@ class RoleProcess:
         run_dir: `DATA/run`.
         froze: Whether the previous process was killed because it was frozen.
         stopping: Set when the role should finish its work and return.
+        worker_load: The part of their time that the role's workers are busy. The load of the
+            process is this or its own part of a core, whichever is higher.
+        has_clients: Whether a stop would break off a request. Low load then ends no process.
     """
 
     def __init__(self, envelope: _StartMessage) -> None:
@@ -73,6 +78,9 @@ class RoleProcess:
         self.run_dir = Path(envelope.run_dir)
         self.froze = envelope.froze
         self.stopping = asyncio.Event()
+        self.worker_load = 0.0
+        self.has_clients: Callable[[], bool] = lambda: False
+        self._cpu_load = 0.0
         self._beat_fd = envelope.beat_fd
         self._state = "starting"
         self._ready = False
@@ -81,6 +89,7 @@ class RoleProcess:
         self._metrics_warned = -math.inf
         own = self._page.metrics("process")
         self._lag = own.gauge("loop_lag_seconds", "Delay of the last heartbeat.")
+        own.watch_gauge("load", "1 if the process or its workers can do no more.", self._load)
 
     def report(self, state: str, *, ready: bool, **figures: float) -> None:
         """Set the state in status.json; it is sent with the next heartbeat, `ready` at once.
@@ -101,13 +110,22 @@ class RoleProcess:
 
     def beat(self) -> None:
         """Send one heartbeat now."""
-        message = {"state": self._state, "ready": self._ready, "figures": self._figures}
+        message = {
+            "state": self._state,
+            "ready": self._ready,
+            "figures": self._figures,
+            "load": self._load(),
+            "has_clients": self.has_clients(),
+        }
         try:
             os.write(self._beat_fd, json.dumps(message).encode() + b"\n")
         except BlockingIOError:
             pass  # the supervisor is frozen, and does not count this time as silence
         except BrokenPipeError:
             self.stopping.set()  # the supervisor has ended
+
+    def _load(self) -> float:
+        return round(max(self._cpu_load, self.worker_load), 2)
 
     async def until_stopped(self, *work: Coroutine[Any, Any, None]) -> None:
         """Run all coroutines until the role must stop; an error in one cancels the others."""
@@ -130,9 +148,11 @@ class RoleProcess:
             self.beat()
             if writing is None or writing.done():  # a disk that hangs must not stop heartbeats
                 writing = asyncio.create_task(self._write_metrics())
-            due = loop.time() + _BEAT_S
+            began, cpu_s = loop.time(), time.process_time()
             await asyncio.sleep(_BEAT_S)
-            self._lag.set(loop.time() - due)
+            self._lag.set(loop.time() - began - _BEAT_S)
+            used = (time.process_time() - cpu_s) / max(_BEAT_S, loop.time() - began)
+            self._cpu_load += _LOAD_WEIGHT * (used - self._cpu_load)
 
     async def _write_metrics(self) -> None:
         try:

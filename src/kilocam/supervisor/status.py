@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
+from typing import Any
 
 from kilocam.core import ConfigError, now_us
 from kilocam.core.data_dir import data_dir_error
@@ -69,12 +70,24 @@ def read_readiness(run_dir: Path) -> dict[str, bool]:
     Raises:
         OSError, ValueError, KeyError: status.json cannot be read, or is too old.
     """
+    return {child["name"]: bool(child["ready"]) for child in _read_children(run_dir)}
+
+
+def read_loads(run_dir: Path) -> dict[str, float]:
+    """The load of each child; empty without a current status.json."""
+    try:
+        return {child["name"]: float(child["load"]) for child in _read_children(run_dir)}
+    except (OSError, ValueError, KeyError):
+        return {}
+
+
+def _read_children(run_dir: Path) -> list[dict[str, Any]]:  # Any: values of JSON
     file = run_dir / "status.json"
     status = json.loads(file.read_text())
     age_us = now_us() - status["updated_us"]
     if age_us >= _MAX_STATUS_AGE_US:
         raise ValueError(f"{file} is {age_us // 1_000_000} s old: is its disk full?")
-    return {child["name"]: bool(child["ready"]) for child in status["children"]}
+    return list(status["children"])
 
 
 def write_status(run_dir: Path, state: str, children: Sequence[ChildStatus]) -> None:

@@ -12,8 +12,9 @@ from contextlib import nullcontext, suppress
 from pathlib import Path
 
 from kilocam.core import RetryDelay
+from kilocam.core.machine.demand import ProcessDemand
 from kilocam.supervisor.child import SupervisedChild
-from kilocam.supervisor.child_spec import Backoff, ChildSpec, ChildStatus, RoleChild
+from kilocam.supervisor.child_spec import Backoff, ChildScaling, ChildSpec, ChildStatus, RoleChild
 from kilocam.supervisor.status import DataLock, write_status
 
 _STATUS_EVERY_S = 1.0
@@ -52,10 +53,10 @@ class Supervisor:
             for stage in stages
         ]
         self._unlisted = {
-            child: child.spec.is_needed
+            child
             for stage in self._stages
             for child in stage
-            if isinstance(child.spec, RoleChild) and child.spec.is_needed
+            if isinstance(child.spec, RoleChild) and (child.spec.is_needed or child.spec.scaling)
         }
         """Children on demand until they are ready or fail, so that the machine stays ready."""
         names = [child.spec.name for stage in self._stages for child in stage]
@@ -130,11 +131,19 @@ class Supervisor:
         for stage in self._stages:
             if self._stopping.is_set():
                 break
+            scalings: dict[str, ChildScaling] = {}
             for child in stage:
-                if is_needed := self._unlisted.get(child):
-                    self._demands.append(tasks.create_task(self._begin_if(is_needed, child, tasks)))
-                else:
-                    child.begin(tasks)
+                match child.spec:
+                    case RoleChild(role=role, scaling=ChildScaling() as scaling):
+                        scalings[role] = scaling
+                    case RoleChild(is_needed=is_needed) if is_needed:
+                        waiting = self._begin_if(is_needed, child, tasks)
+                        self._demands.append(tasks.create_task(waiting))
+                    case _:
+                        child.begin(tasks)
+            for role, scaling in scalings.items():
+                children = [child for child in stage if child.spec.role == role]
+                self._demands.append(tasks.create_task(self._follow_load(children, scaling, tasks)))
             await self._wait_for_stage(stage)
 
     async def _begin_if(
@@ -142,10 +151,44 @@ class Supervisor:
     ) -> None:
         while not await asyncio.to_thread(is_needed):  # noqa: ASYNC110 - it looks at files
             await asyncio.sleep(_DEMAND_EVERY_S)
-        child.begin(tasks)
-        while not (child.ready or child.status().reason):  # noqa: ASYNC110 - it has no event
-            await asyncio.sleep(_POLL_S)
-        del self._unlisted[child]
+        await self._begin_unlisted([child], tasks)
+
+    async def _begin_unlisted(
+        self, children: Sequence[SupervisedChild], tasks: asyncio.TaskGroup
+    ) -> None:
+        for child in children:
+            child.begin(tasks)
+        for child in children:
+            while not (child.ready or child.status().reason):  # noqa: ASYNC110 - it has no event
+                await asyncio.sleep(_POLL_S)
+            self._unlisted.remove(child)
+
+    async def _follow_load(
+        self, children: Sequence[SupervisedChild], scaling: ChildScaling, tasks: asyncio.TaskGroup
+    ) -> None:
+        """Start and end the further processes of a role, which come last in `children`."""
+        count = sum(child not in self._unlisted for child in children)
+        demand = ProcessDemand(
+            least=count,
+            most=len(children),
+            grow_after_s=scaling.start_after_s,
+            shrink_after_s=scaling.end_after_s,
+        )
+        while True:
+            await asyncio.sleep(_DEMAND_EVERY_S)
+            running, last = children[:count], children[count - 1]
+            load = sum(child.status().load for child in running if child.ready)
+            wanted = demand.wanted(count, load, asyncio.get_running_loop().time())
+            if wanted > count:
+                names = ", ".join(child.spec.name for child in children[count:wanted])
+                _log.info("starting %s, because the load is %.1f", names, load)
+                await self._begin_unlisted(children[count:wanted], tasks)
+                count = wanted
+            elif wanted < count and all(each.ready for each in running) and not last.has_clients:
+                _log.info("ending %s, because the load is %.1f", last.spec.name, load)
+                self._unlisted.add(last)
+                await last.stop()
+                count -= 1
 
     async def _wait_for_stage(self, stage: Sequence[SupervisedChild]) -> None:
         """Wait until each child of the stage is ready or its `boot_wait_s` is over."""

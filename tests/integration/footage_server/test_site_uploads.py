@@ -12,7 +12,7 @@ from tests.integration.footage_server.test_machines import END_US, Machines, unt
 from kilocam.core import CameraKey
 from kilocam.fleet import FleetConflict
 from kilocam.fleet.site_cameras import SiteCameraNames
-from kilocam.installation.site_uploads import UploadForwarder, UploadReceiver
+from kilocam.installation.site_uploads import LocalUploadForwarder, UploadForwarder, UploadReceiver
 from kilocam.record import Archive, FootageImporter, FormatError
 
 pytestmark = pytest.mark.asyncio
@@ -55,3 +55,32 @@ async def test_upload_through_two_servers_is_stored_once(tmp_path: Path, monkeyp
         assert refused.value.errno == errno.ENOSPC
         with pytest.raises(OSError, match="role recorder"):
             await send(UploadForwarder(list), 0, data)
+
+
+async def test_api_processes_of_one_machine_share_one_importer(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr("kilocam.record.maintain.footage_transfer.now_us", lambda: END_US)
+    async with contextlib.AsyncExitStack() as stack:
+        machine = await Machines(tmp_path, stack).start("a")
+        pieces = await machine.record(stretch(GATE))
+        archive, socket = Archive([machine.folder / "log"]), tmp_path / "uploads.sock"
+        data = b"".join(archive.records(GATE, START_US, END_US))
+        importer = FootageImporter(tmp_path / "parcels", machine.folder / "log", 86_400 * 10**6)
+        server = await UploadReceiver(importer).listen(socket)
+        stack.push_async_callback(server.close)
+
+        async def send(at, part, size=len(data)) -> int:  # noqa: B008
+            add = LocalUploadForwarder(socket).add
+            return await asyncio.to_thread(add, "default.shop/1", at, part, size, NAMES)
+
+        assert await send(0, data[:100]) == 100
+        assert await send(100, data[100:]) == len(data)
+        assert await send(100, data[100:]) == len(data)  # the sender missed the answer
+        stored = Archive([machine.folder / "log"]).pieces(
+            CameraKey("default", "shop-gate"), START_US, END_US
+        )
+        assert len(list(stored)) == len(pieces)
+        with pytest.raises(FormatError):
+            await send(0, b"x" * 200, 200)
+        await server.close()
+        with pytest.raises((ConnectionRefusedError, FileNotFoundError)):
+            await send(0, data)

@@ -80,3 +80,16 @@ async def tells_its_environment(child: RoleProcess) -> None:
     lines = [*secret, f"argv={command}", f"config={child.config['secret']}"]
     Path(str(child.config["journal"])).write_text("".join(f"{line}\n" for line in lines))
     await steady(child)
+
+
+async def loaded(child: RoleProcess) -> None:
+    """Reports the load in the file `load`, and has clients while the file `clients` exists."""
+    folder = Path(str(child.config["journal"])).parent
+    child.has_clients = (folder / "clients").exists
+    _note(child, "start")
+    child.report("working", ready=True)
+    while not child.stopping.is_set():
+        child.worker_load = float((folder / "load").read_text())
+        child.beat()
+        await asyncio.sleep(0.05)
+    _note(child, "stop")

@@ -15,8 +15,10 @@ from pathlib import Path
 import pytest
 
 from kilocam.core import ConfigError, KilocamError
+from kilocam.core.files import write_atomic
 from kilocam.supervisor.child_spec import (
     Backoff,
+    ChildScaling,
     ChildSpec,
     ChildState,
     ChildStatus,
@@ -521,3 +523,36 @@ async def test_child_on_demand_starts_and_is_listed_only_when_needed(
         await until(lambda: len(supervisor.status()) == 2)
         assert supervisor.ready
     assert events(journal, "stop") == ["api", "late"]
+
+
+@pytest.mark.asyncio
+async def test_further_process_runs_only_while_load_or_clients_need_it(
+    run_dir: Path, journal: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("kilocam.supervisor.supervisor._DEMAND_EVERY_S", 0.02)
+    load, clients = journal.with_name("load"), journal.with_name("clients")
+    write_atomic(load, "0.5")
+    scaling = ChildScaling(start_after_s=0.1, end_after_s=0.1)
+    further = replace(role("b", "loaded", journal), scaling=scaling)
+    async with running(run_dir, [role("a", "loaded", journal), further]) as supervisor:
+
+        async def stays(load_now: float, names: list[str]) -> None:
+            write_atomic(load, str(load_now))
+            await until(lambda: child(supervisor, "a").load == load_now)
+            await asyncio.sleep(0.4)
+            assert [each.name for each in supervisor.status()] == names
+
+        await stays(0.5, ["a"])
+        clients.touch()
+        write_atomic(load, "0.9")
+        await until(lambda: len(supervisor.status()) == 2)
+        assert supervisor.ready
+        await stays(0.15, ["a", "b"])
+        clients.unlink()
+        await until(lambda: events(journal, "stop") == ["b"])
+        await stays(0.5, ["a"])
+        write_atomic(load, "0.9")
+        await until(lambda: len(supervisor.status()) == 2)
+        assert child(supervisor, "b").restarts == 0
+    assert events(journal, "start") == ["a", "b", "b"]
+    assert sorted(events(journal, "stop")) == ["a", "b", "b"]

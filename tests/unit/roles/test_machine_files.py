@@ -46,7 +46,7 @@ def declared(name, url="rtsp://h/1") -> CameraSettings:
 def recorded(home: Installation) -> list[str]:
     """The cameras of each recorder as one word."""
     cipher = AddressCipher(home.keyring)
-    files = [read_assignment(home.data.assignment(name), cipher) for name in home.recorder_names]
+    files = [read_assignment(home.data.assignment(name), cipher) for name in home.used_recorders()]
     return ["".join(each.camera for each in file if not each.paused) for file in files]
 
 
@@ -64,7 +64,7 @@ def test_cameras_stay_with_their_recorder_until_the_next_start(tmp_path):
 
 def test_cameras_of_a_recorder_that_no_longer_exists_go_to_the_others(tmp_path):
     LocalAssignments(installed(tmp_path, machine={"recorders": 3})).write([*map(camera, "abc")])
-    home = installed(tmp_path)
+    home = installed(tmp_path, machine={"cores": 2})
     Startup(home, ("127.0.0.1", 0), ["recorder"], print)._prepare()
     assert recorded(home) == ["abc"]
     assert [file.name for file in home.data.assignments.iterdir()] == ["recorder-0.json"]
@@ -93,7 +93,7 @@ def test_single_machine_continues_its_log_and_knows_what_it_has_declared(tmp_pat
     LocalAssignments(installed(tmp_path)).write([camera("a", declared=True), camera("b")])
     home = installed(tmp_path, **SHARED)
     prepare_to_join(home)
-    assert log_names(home) == {"recorder-0": "recorder-0"}
+    assert log_names(home)["recorder-0"] == "recorder-0"
     assert remember_declared(home.data.declared_cameras, ["t/c"]) == {"default/a", "t/c"}
 
 

@@ -45,6 +45,7 @@ class TaskBatcher(Generic[Task, Outcome]):
     async def run(self) -> None:
         """Keep all workers busy until cancelled."""
         async with asyncio.TaskGroup() as senders:
+            senders.create_task(self._pool.follow_load())
             for _ in range(self._pool.options.workers):
                 senders.create_task(self._send_batches())
 
@@ -53,7 +54,7 @@ class TaskBatcher(Generic[Task, Outcome]):
             while not self._waiting:
                 self._has_tasks.clear()
                 await self._has_tasks.wait()
-            share = math.ceil(self._unanswered / self._pool.options.workers)
+            share = math.ceil(self._unanswered / self._pool.size)
             taken = [self._waiting.popleft() for _ in range(min(share or 1, len(self._waiting)))]
             if batch := [(task, future) for task, future in taken if not future.cancelled()]:
                 await self._send(batch)

@@ -5,13 +5,16 @@ memory. After its number of tasks it works on until a successor has started. Onl
 starts at a time; otherwise all workers would be replaced together and analysis would pause. A task
 that fails with its worker is repeated once in another one. Footage that cannot be decoded does not
 count as a failure of the worker.
+
+A pool with `min_workers` uses more of them only while the load needs them (`follow_load`).
 """
 
 import asyncio
 import contextlib
 import logging
-import os
+import math
 import sys
+import time
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -37,6 +40,8 @@ from kilocam.analysis.workers.ipc import (
     write_tasks,
 )
 from kilocam.core.child_process import ChildProcess, start_process
+from kilocam.core.machine.demand import ProcessDemand
+from kilocam.core.machine.resources import machine_cores
 from kilocam.core.types.accelerators import GRAPHICS_ACCELERATORS, split_accelerator
 from kilocam.core.types.analysis_results import EmbeddingOutcome
 
@@ -52,8 +57,13 @@ _DISCONNECTED = (asyncio.IncompleteReadError, ConnectionError, EOFError)
 class PoolOptions:
     """Number of workers, their deadlines and limits."""
 
-    workers: int = field(default_factory=lambda: len(os.sched_getaffinity(0)))
+    workers: int = field(default_factory=lambda: math.ceil(machine_cores()))
     """One for each core."""
+    min_workers: int | None = None
+    """Workers beyond this number start after `grow_after_s` of high load, and each ends after
+    `shrink_after_s` of low load. None: all start with their first task, and stay."""
+    grow_after_s: float = 1.0
+    shrink_after_s: float = 60.0
     start_s: float = 60.0
     """Deadline for loading the models, which is slow on a busy machine."""
     task_s: float = 20.0
@@ -90,9 +100,13 @@ class WorkerPool(Generic[Task, Outcome]):
         self.options = (options or PoolOptions()).for_command(command)
         self.counts = PoolCounts()
         self._command = tuple(command)
+        self.size = min(self.options.min_workers or self.options.workers, self.options.workers)
+        """Workers that may have a task at the same time."""
+        self._done_s = 0.0
+        self._busy_since_s: dict[_WorkerProcess, float] = {}
         # A semaphore serves waiting tasks in order. With a queue, a task that returns a worker
         # could take it again before them.
-        self._free_slots = asyncio.Semaphore(self.options.workers)
+        self._free_slots = asyncio.Semaphore(self.size)
         self._idle: list[_WorkerProcess] = []
         self._all: set[_WorkerProcess] = set()
         self._stopping: set[_WorkerProcess] = set()
@@ -110,6 +124,49 @@ class WorkerPool(Generic[Task, Outcome]):
             await asyncio.wait([self._replacement])
         workers = self._all | self._stopping
         await asyncio.gather(*(self._stop(worker, self.options.stop_s) for worker in workers))
+
+    @property
+    def busy_s(self) -> float:
+        """The time that workers have spent on tasks, those in progress included."""
+        now_s = time.monotonic()
+        return self._done_s + sum(now_s - since_s for since_s in self._busy_since_s.values())
+
+    async def follow_load(self) -> None:
+        """Start and end the workers beyond `min_workers`, until cancelled; if there are any."""
+        options = self.options
+        demand = ProcessDemand(
+            least=self.size,
+            most=options.workers,
+            grow_after_s=options.grow_after_s,
+            shrink_after_s=options.shrink_after_s,
+        )
+        while demand.least < demand.most:
+            busy_s, began_s = self.busy_s, time.monotonic()
+            await asyncio.sleep(options.grow_after_s)
+            now_s = time.monotonic()
+            wanted = demand.wanted(self.size, (self.busy_s - busy_s) / (now_s - began_s), now_s)
+            if wanted < self.size:
+                await self._shrink()
+            elif not all(await asyncio.gather(*(self._grow() for _ in range(self.size, wanted)))):
+                await asyncio.sleep(options.shrink_after_s)
+
+    async def _grow(self) -> bool:
+        """Add a worker once it has started, so that no task waits for its models."""
+        try:
+            worker = await self._start()
+        except (WorkerError, ModelError) as error:
+            _log.warning("a further analysis worker did not start: %s", error)
+            return False
+        self._idle.append(worker)
+        self.size += 1
+        self._free_slots.release()
+        return True
+
+    async def _shrink(self) -> None:
+        await self._free_slots.acquire()
+        self.size -= 1
+        if self._idle and len(self._all) > self.size:
+            await self._stop(self._idle.pop(0), self.options.stop_s)
 
     def change_command(self, command: Sequence[str]) -> None:
         """Use this command for new workers; existing workers finish their task and are replaced."""
@@ -147,7 +204,7 @@ class WorkerPool(Generic[Task, Outcome]):
         async with self._free_slots:
             worker = await self._take_worker()
             try:
-                done = await worker.exchange(tasks, self.options.task_s)
+                done = await self._exchange(worker, tasks)
             except BaseException as error:
                 # After any exception the worker may still be busy with the task, so it is stopped.
                 await self._discard(worker, error)
@@ -158,6 +215,13 @@ class WorkerPool(Generic[Task, Outcome]):
                 self._idle.append(worker)
                 self._replace_if_old(worker)
         return done.answers
+
+    async def _exchange(self, worker: "_WorkerProcess", tasks: Sequence[Task]) -> BatchDone:
+        self._busy_since_s[worker] = time.monotonic()
+        try:
+            return await worker.exchange(tasks, self.options.task_s)
+        finally:
+            self._done_s += time.monotonic() - self._busy_since_s.pop(worker)
 
     def _replace_if_old(self, worker: "_WorkerProcess") -> None:
         """Start a successor after `max_tasks` tasks, unless another one is starting."""

@@ -5,16 +5,17 @@ as a table.
 """
 
 import math
-from dataclasses import astuple, dataclass
+from dataclasses import asdict, dataclass
 
 from kilocam.core.settings import AnalysisSettings, Settings
+from kilocam.core.types.accelerators import GRAPHICS_ACCELERATORS
 
 _MIB, _GIB = 1 << 20, 1 << 30
 
 WORKERS_PER_ANALYST = 8
 CORES_PER_RECORDER = CORES_PER_API_PROCESS = 4
-CAMERAS_PER_RECORDER = 400
-"""A further recorder starts when each has so many cameras. At 8 Mbit/s they take half a core."""
+CAMERAS_PER_RECORDER = 250
+"""A further recorder starts when each has so many cameras. One core takes them at 16 Mbit/s."""
 MAX_ANALYSTS = MAX_RECORDERS = 64
 MAX_API_PROCESSES = 16
 
@@ -26,7 +27,7 @@ API_BYTES = 512 * _MIB
 _ANALYSIS_MEMORY, _RECORDER_MEMORY, _API_MEMORY = 1 / 2, 1 / 16, 1 / 8
 """Parts of the memory. The database's cache and the copies of embeddings have 3/16."""
 _MIN_WORKERS = 2
-"""Little memory does not reduce the workers further."""
+"""With little memory, and with a graphics card: each worker takes gigabytes of its memory."""
 
 CONNECTIONS_PER_PROCESS = 10
 """Of an analyst or an API process: its pool, and connections that hold locks."""
@@ -53,12 +54,13 @@ class CoreShares:
     @property
     def analysts(self) -> int:
         """The analysts that can use them: each has one worker a service, but OCR reads plates."""
-        return math.ceil(max(self.ocr + self.plates, *astuple(self)))
+        most: float = max(self.ocr + self.plates, *asdict(self).values())
+        return math.ceil(most)
 
     def divide(self, analysts: int) -> "CoreShares":
         """The part of one among so many analysts; at most one core for each service."""
         return CoreShares(
-            **{name: min(1.0, getattr(self, name) / analysts) for name in self.__slots__}
+            **{name: min(1.0, each / analysts) for name, each in asdict(self).items()}
         )
 
 
@@ -85,7 +87,7 @@ class MachineLimits:
     def workers_of(self, analyst: int) -> int:
         """The part of `workers` that the analyst with this number has."""
         each, rest = divmod(self.workers, self.analysts)
-        return max(1, each + (analyst < rest))
+        return each + (analyst < rest)
 
 
 def machine_limits(cores: float, memory_bytes: int, settings: Settings) -> MachineLimits:
@@ -93,7 +95,9 @@ def machine_limits(cores: float, memory_bytes: int, settings: Settings) -> Machi
     cores = settings.machine.cores or cores
     memory = settings.machine.memory or memory_bytes
     analysis, database = settings.analysis, settings.database
-    workers = analysis.workers or _workers(cores, memory * _ANALYSIS_MEMORY)
+    is_on_card = analysis.accelerator in GRAPHICS_ACCELERATORS
+    workers = analysis.workers or _workers(cores, 0 if is_on_card else memory * _ANALYSIS_MEMORY)
+    workers = max(workers, analysis.processes or 1)
     shares = _shares(analysis, max(1.0, min(cores, workers) / _SHARE_CORES))
     needed = max(math.ceil(workers / WORKERS_PER_ANALYST), shares.analysts)
     analysts = analysis.processes or min(needed, workers, MAX_ANALYSTS)

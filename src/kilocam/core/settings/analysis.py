@@ -44,7 +44,8 @@ class AnalysisSettings(Section):
     """Device that detects objects. All but `cpu` need another package of ONNX Runtime."""
     workers: Annotated[int, Field(ge=1, le=1024)] | None = None
     """Most processes that detect objects on this machine. They start when the load needs them.
-    Default: one for each core and one for each analyst, as far as the memory allows."""
+    Default: one for each core and one for each analyst, as far as the memory allows; 3 with a
+    graphics card. Each analyst has at least one."""
     processes: Annotated[int, Field(ge=1, le=64)] | None = None
     """Analyst processes, which share the cameras and the workers. Default: as the load needs them,
     up to one for 8 workers."""

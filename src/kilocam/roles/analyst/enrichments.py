@@ -7,6 +7,7 @@ or text in the pictures do not pay for them.
 import asyncio
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -28,6 +29,7 @@ from kilocam.analysis.models.manifest import has_sound_model
 from kilocam.analysis.plates.service import PlateService
 from kilocam.analysis.workers.worker_pool import WorkerPool
 from kilocam.core import Clock, Window
+from kilocam.core.machine.limits import CoreShares
 from kilocam.core.metrics import counts_by_label
 from kilocam.core.settings import Settings
 from kilocam.database import TenantDatabase
@@ -38,6 +40,7 @@ from kilocam.roles.analyst.description_embeddings import (
     needs_description_embeddings,
 )
 from kilocam.roles.analyst.enrichment_switches import EnrichmentSwitches
+from kilocam.roles.analyst.machine_share import BusyWorkers
 from kilocam.supervisor.role_process import RoleProcess
 
 _OPTIONS = PoolOptions(workers=1, start_s=300.0, task_s=120.0)
@@ -57,7 +60,9 @@ class Enrichments:
         *,
         descriptions: EmbeddingService | None,
         switches: EnrichmentSwitches,
+        pools: Sequence[BusyWorkers] = (),
     ) -> None:
+        self.pools = pools
         self.switches = switches
         self._ocr = ocr
         self._plates = plates
@@ -77,6 +82,15 @@ class Enrichments:
         for service in self.embeddings, self.descriptions:
             if service is not None:
                 service.add_objects(window, objects)
+
+    def set_shares(self, shares: CoreShares) -> None:
+        """Give each service its share of a core."""
+        self._ocr.options = replace(self._ocr.options, core_share=shares.ocr)
+        self._plates.options = replace(self._plates.options, core_share=shares.plates)
+        self._audio.options = replace(self._audio.options, core_share=shares.speech)
+        for service in self.embeddings, self.descriptions:
+            if service is not None:
+                service.options = replace(service.options, core_share=shares.embeddings)
 
     async def run(self) -> None:
         """Run all services until cancelled."""
@@ -172,10 +186,12 @@ async def enrichment_services(
             caption_service(settings.llm, footage, store, clock)
         )
         index, switches = SimilarityIndex(database), EnrichmentSwitches(database, clock)
+        pools: list[BusyWorkers] = [ocr_pool, audio_pool, embedding_pool]
         descriptions = None
         if needs_description_embeddings(embedding_model, models):
             descriptions = DescriptionEmbeddings(models, footage, index, clock)
             stack.push_async_exit(descriptions.pool)
+            pools.append(descriptions.pool)
         yield Enrichments(
             OcrService(footage, ocr_pool, store, clock, is_on=switches.reads_text),
             PlateService(footage, ocr_pool, store, clock, switches.reads_plates, switches.masks),
@@ -185,5 +201,5 @@ async def enrichment_services(
             ),
             captions,
             EmbeddingService(footage, embedding_pool, index, clock) if embedding_model else None,
-            descriptions=descriptions, switches=switches,
+            descriptions=descriptions, switches=switches, pools=pools,
         )  # fmt: skip

@@ -11,6 +11,7 @@ import logging
 import os
 from collections.abc import Callable, Coroutine, Iterable, Sequence
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -33,12 +34,12 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed
-from kilocam.analysis.scheduling.learned_thresholds import load_thresholds, save_thresholds
 from kilocam.analysis.strong_look.service import StrongLookService, StrongLookWorkers
 from kilocam.analysis.types import has_supported_audio
 from kilocam.analysis.workers.task_batcher import TaskBatcher
 from kilocam.bus import Bus, BusError, LeaseSet
 from kilocam.core import CameraKey, SystemClock, Window
+from kilocam.core.machine.limits import CoreShares
 from kilocam.core.types.accelerators import with_accelerator
 from kilocam.core.types.analysis_results import Contribution, UnwrittenResults, WindowResult
 from kilocam.core.types.device_reports import DeviceReport, DeviceReports
@@ -47,9 +48,9 @@ from kilocam.database import DatabaseError, TenantDatabase
 from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
 from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules
 from kilocam.installation.archive_footage import ArchiveFootage
-from kilocam.installation.archives import is_plain, open_archive
+from kilocam.installation.archives import is_plain, open_archive, recorder_sockets
 from kilocam.installation.device_report_exchange import receive_device_reports
-from kilocam.installation.installation import RECORDER_NAME, Installation
+from kilocam.installation.installation import Installation
 from kilocam.installation.message_schemas import create_bus
 from kilocam.installation.model_manager import manage_models
 from kilocam.installation.shared_models import share_models
@@ -58,6 +59,13 @@ from kilocam.roles.analyst.backfill import backfill_service, show_metrics
 from kilocam.roles.analyst.camera_settings import CameraAnalysisSettings
 from kilocam.roles.analyst.detector_selection import DetectorSelection
 from kilocam.roles.analyst.enrichments import Enrichments, enrichment_services
+from kilocam.roles.analyst.machine_share import (
+    BusyWorkers,
+    follow_shares,
+    load_machine_thresholds,
+    report_load,
+    save_thresholds_regularly,
+)
 from kilocam.roles.analyst.metrics import show_analysis_metrics
 from kilocam.roles.analyst.picture_health import picture_health_service
 from kilocam.roles.analyst.strong_look import show_strong_look_metrics, strong_look_workers
@@ -68,7 +76,8 @@ _log = logging.getLogger(__name__)
 _RETRY_S = 1.0
 _MODEL_RETRY_S = 15.0
 _REPORT_S = 1.0
-_SAVE_THRESHOLDS_S = 60.0
+_MIN_WORKERS = 3
+"""These stay without load."""
 _Loop = Callable[[], Coroutine[object, object, None]]
 
 
@@ -139,7 +148,10 @@ class _AnalystProcess:
         self._child = child
         self._installation = installation = Installation.from_json(child.config)
         self._settings = installation.settings
-        self._workers = int(str(child.config["workers"]))
+        self._limits = installation.limits
+        self._workers = self._limits.workers_of(installation.analyst_names.index(child.name))
+        self._side_pools: list[BusyWorkers] = []
+        """Those of the services beside detection."""
         self._clock = SystemClock()
         self._bus = create_bus(child)
         self._database = TenantDatabase(installation.shards, installation.database_secrets)
@@ -154,11 +166,14 @@ class _AnalystProcess:
         child, database, models = self._child, self._database, self._models
         lease_file = self._installation.data.lease(child.name)
         predecessor = await asyncio.to_thread(_previous_lease_holder, lease_file)
-        leases = self._bus.leases(LEASE_GROUP, holder=child.name, predecessor=predecessor)
+        leases = self._bus.leases(
+            LEASE_GROUP, holder=child.name, predecessor=predecessor, weight=self._workers
+        )
         async with database, self._bus, AsyncExitStack() as stack:
             await _wait_for_database(child, WindowWriter(database, PIPELINE_VERSION))
-            # One worker more than CPU cores for it: workers sometimes wait for footage.
-            pool = await _start_pool(child, models, PoolOptions(workers=self._workers + 1))
+            workers = self._workers + self._limits.spare_workers
+            options = PoolOptions(workers=workers, min_workers=_MIN_WORKERS)
+            pool = await _start_pool(child, models, options)
             stack.push_async_exit(pool)
             archive = open_archive(self._installation)
             footage, sound = ArchiveFootage(archive), ArchiveSound(archive)
@@ -185,7 +200,17 @@ class _AnalystProcess:
                     backfill.problem_report,
                 )
 
+            def set_shares(shares: CoreShares) -> None:
+                enrichments.set_shares(shares)
+                strong.core_share = shares.strong_look
+                backfill.options = replace(backfill.options, core_share=shares.backfill)
+
             async with asyncio.TaskGroup() as group:
+                group.create_task(follow_shares(child.run_dir, self._limits, set_shares))
+                side = [
+                    (each, 1) for each in (strong_workers, *enrichments.pools, *self._side_pools)
+                ]
+                group.create_task(report_load(child, [(pool, self._workers), *side]))
                 for loop in backfill.run, *loops, enrichments.run:
                     group.create_task(loop())
                 group.create_task(models.run(lambda: enrichments.likeness_problem))
@@ -204,7 +229,6 @@ class _AnalystProcess:
     ) -> tuple[AnalysisService, StrongLookService, list[_Loop]]:
         """The services that analyse new windows, and the loops that must run for them."""
         database, settings = self._database, self._settings.analysis
-        threshold_file = self._installation.data.learned_thresholds(self._child.name)
         labels = enabled_labels(settings.classes)
         by_camera = CameraAnalysisSettings(database, settings.tenant_weight, labels)
         disabled_classes = DisabledClassLog(
@@ -221,7 +245,7 @@ class _AnalystProcess:
         states = DetectionStateStore()
         strong = StrongLookService(
             footage=footage, workers=strong_workers, sink=storage, states=states, clock=self._clock,
-            core_share=self._installation.limits.shares.divide(1).strong_look,
+            core_share=self._limits.shares.divide(1).strong_look,
             labels=by_camera.labels_of,
             is_installed=partial(is_installed, STRONG_MODEL, models_directory()),
         )  # fmt: skip
@@ -231,7 +255,7 @@ class _AnalystProcess:
             workers=self._models.guard(batcher),
             options=AnalysisOptions(scheduler=scheduler, labels=by_camera.labels_of),
             clock=self._clock,
-            learnt=await asyncio.to_thread(load_thresholds, threshold_file),
+            learnt=await asyncio.to_thread(load_machine_thresholds, self._installation),
             companions=[by_camera, health, *enrichments.companions, self._models, strong],
             states=states,
         )
@@ -247,7 +271,7 @@ class _AnalystProcess:
                 by_camera.run,
                 health.run,
                 partial(receive_device_reports, self._bus, devices, partial(_trigger, analyst)),
-                partial(_save_thresholds_regularly, analyst, threshold_file),
+                partial(save_thresholds_regularly, self._installation, self._child.name, analyst),
             ],
         )
 
@@ -255,13 +279,18 @@ class _AnalystProcess:
         self, analyst: AnalysisService, enrichments: Enrichments
     ) -> AbstractAsyncContextManager[BackfillService]:
         command = partial(self._command, kind="seek")
+
+        def add_pool(pool: AnalysisPool) -> None:
+            self._models.add_pool(pool, command)
+            self._side_pools.append(pool)
+
         return backfill_service(
             with_accelerator(command(self._models.looking), self._settings.analysis.accelerator),
             self._database,
             self._clock,
             partitions=lambda: analyst.partitions,
             on_saved=enrichments.add_objects,
-            on_created=lambda pool: self._models.add_pool(pool, command),
+            on_created=add_pool,
         )
 
 
@@ -275,8 +304,8 @@ def _worker_command(installation: Installation) -> Callable[..., tuple[str, ...]
     """The command of a worker, as a function of the detector and the kind of work."""
     models = models_directory()
     if is_plain(installation):
-        recorder = installation.data.recorder_socket(RECORDER_NAME)
-        return partial(analysis_worker_command, models, installation.footage, recorder)
+        recorders = recorder_sockets(installation)
+        return partial(analysis_worker_command, models, installation.footage, recorders)
     # The settings contain secrets, so workers read them from the memory of this process.
     memory = os.memfd_create("installation")
     os.write(memory, json.dumps(installation.to_json()).encode())
@@ -294,12 +323,6 @@ def _previous_lease_holder(file: Path) -> str:
 def _save_lease_holder(file: Path, name: str) -> None:
     with suppress(OSError):
         file.write_text(name)
-
-
-async def _save_thresholds_regularly(analyst: AnalysisService, file: Path) -> None:
-    while True:
-        await asyncio.sleep(_SAVE_THRESHOLDS_S)
-        await asyncio.to_thread(save_thresholds, file, analyst.learnt())
 
 
 async def _wait_for_database(child: RoleProcess, windows: WindowWriter) -> None:

@@ -5,7 +5,7 @@ from contextlib import asynccontextmanager
 
 from kilocam.analysis import PoolOptions, models_directory, worker_command
 from kilocam.analysis.strong_look.engine import StrongLookOutcome, StrongLookTask
-from kilocam.analysis.strong_look.service import StrongLookService, StrongLookWorkers
+from kilocam.analysis.strong_look.service import StrongLookService
 from kilocam.analysis.workers.worker_pool import WorkerPool
 from kilocam.core.metrics import counts_by_label
 from kilocam.supervisor.role_process import RoleProcess
@@ -15,7 +15,7 @@ _OPTIONS = PoolOptions(workers=1, start_s=300.0, task_s=120.0, max_rss_bytes=3 *
 
 
 @asynccontextmanager
-async def strong_look_workers() -> AsyncIterator[StrongLookWorkers]:
+async def strong_look_workers() -> AsyncIterator[WorkerPool[StrongLookTask, StrongLookOutcome]]:
     """The one worker that holds the strong detector; it starts with the first task."""
     command = worker_command(models_directory(), "strong_look")
     pool = WorkerPool[StrongLookTask, StrongLookOutcome](command, _OPTIONS)

@@ -28,18 +28,18 @@ from kilocam.record.read.batch_reader import BatchReader
 
 
 def analysis_worker_command(
-    models: Path, log: Sequence[Path], ranges: Path, detector: str, kind: str = "look"
+    models: Path, log: Sequence[Path], recorders: Sequence[Path], detector: str, kind: str = "look"
 ) -> tuple[str, ...]:
     """Return the command that starts a worker.
 
     Args:
         models: Folder of the models.
         log: Data paths of the log.
-        ranges: Socket of the recorder, which serves files that are still being written.
+        recorders: Sockets of the recorders, which serve files that are still being written.
         detector: Reference of the model.
         kind: `look` for live analysis, `seek` for back-fill with the lowest priority.
     """
-    paths = map(str, (models, ranges, *log))
+    paths = map(str, (models, len(recorders), *recorders, *log))
     return (sys.executable, "-m", "kilocam.roles.analyst.worker", kind, detector, *paths)
 
 
@@ -50,7 +50,7 @@ def installation_worker_command(
 
     The file `installation` holds what `Installation.to_json` returned.
     """
-    return analysis_worker_command(models, [], installation, detector, kind)
+    return analysis_worker_command(models, [], [installation], detector, kind)
 
 
 def with_footage(
@@ -133,20 +133,21 @@ def _open_installation(file: Path) -> Archive:
 
 
 def main() -> None:
-    """`python -m kilocam.roles.analyst.worker KIND DETECTOR MODELS SOCKET DATA_PATH...`.
+    """`python -m kilocam.roles.analyst.worker KIND DETECTOR MODELS COUNT SOCKET... DATA_PATH...`.
 
-    Without a data path, the file of an installation stands in place of the socket.
+    Without a data path, the file of an installation stands in place of the `COUNT` sockets.
     """
-    accelerator, (_, kind, detector, *paths) = split_accelerator(sys.argv)
-    models, ranges, *log = map(Path, paths)
+    accelerator, (_, kind, detector, folder, count, *names) = split_accelerator(sys.argv)
+    models, paths = Path(folder), list(map(Path, names))
+    sockets, log = paths[: int(count)], paths[int(count) :]
     pipes = prepare_process(kind, accelerator)
     archive: Callable[[], Archive]
     if log:
-        recorder = UnsealedFileClient([ranges])
+        recorder = UnsealedFileClient(sockets)
         archive = partial(Archive, log, recorder)
         first_step = partial(read_batch, BatchReader(log, recorder.where_many))
     else:
-        archive = cache(partial(_open_installation, ranges))
+        archive = cache(partial(_open_installation, sockets[0]))
         first_step = partial(_read_each_ahead, archive)
     load = partial(load_analyser, models, detector, accelerator=accelerator)
     serve_tasks(lambda: with_footage(archive(), load().analyse), *pipes, first_step)

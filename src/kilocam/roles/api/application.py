@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Protocol, TypeVar
 
 from kilocam.accounts import Credentials, OidcClient, Passkeys
-from kilocam.analysis import BackfillOptions
 from kilocam.api import ApiServices, Catalogue, HealthSources, RateLimit, make_app
 from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.authentication import CallerAuthenticator
@@ -265,7 +264,7 @@ def _notification_service(
             partial(_away_machines, MachineAdmin(installation, documents)),
         ),
         inbox=inbox, sender=sender, visible=visible,
-        health_lock=lock if installation.is_shared else None,
+        health_lock=lock if installation.has_api_peers else None,
     )  # fmt: skip
 
 
@@ -322,9 +321,9 @@ async def _operations(
     catalogue, limit, zone_of = services.catalogue, services.limit, stores.users.zone
     models = ModelOperations(lambda: _models(installation.data.run, server.models))
     hybrid, similarity = await stack.enter_async_context(
-        picture_searches(settings.analysis, stores, models.likeness_problem)
+        picture_searches(installation, stores, models.likeness_problem, is_first=server.is_first)
     )
-    backfills = BackfillRequestStore(database, BackfillOptions().core_share)
+    backfills = BackfillRequestStore(database, installation.limits.shares.divide(1).backfill)
     hits = RuleHitStore(database, load_camera_rules)
     importer = site_footage_receiver(installation)
     answers = await stack.enter_async_context(question_service(settings.llm, zone))

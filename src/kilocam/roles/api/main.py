@@ -11,13 +11,11 @@ from typing_extensions import override
 
 from kilocam.api.access_log import log_only_warnings_on_terminal
 from kilocam.api.app import WebApp
-from kilocam.api.draining import Drain
 from kilocam.bus import Bus
-from kilocam.core import CameraKey, now_us
+from kilocam.core import CameraKey, ConfigError, now_us
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.database import TenantDatabase
 from kilocam.events import (
-    ChangeFeed,
     ChangeNotifications,
     warm_up_search,
 )
@@ -25,13 +23,13 @@ from kilocam.fleet import (
     Fleet,
 )
 from kilocam.installation.device_report_exchange import receive_device_reports
-from kilocam.installation.installation import Installation
+from kilocam.installation.installation import API_NAME, Installation
 from kilocam.installation.message_schemas import create_bus
 from kilocam.media.hwaccel import DecoderSelector, try_devices
 from kilocam.roles.api.application import build_application
 from kilocam.roles.api.server import ApiServer, copy_remaining_clips
 from kilocam.roles.api.shared_state import SharedApiState
-from kilocam.roles.api.stores import open_stores
+from kilocam.roles.api.stores import ApiStores, open_stores
 from kilocam.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
 _FINISH_S, _SHARED_FINISH_S = 5, 25
@@ -52,6 +50,11 @@ class _Server(uvicorn.Server):
         await super().startup(sockets)
         self.listening.set()
 
+    def stop_listening(self) -> None:
+        """Take no new connections; the open ones go on."""
+        for listener in self.servers if self.started else ():
+            listener.close()
+
     @override
     @contextmanager
     def capture_signals(self) -> Iterator[None]:
@@ -67,7 +70,8 @@ async def main(child: RoleProcess) -> None:
             TenantDatabase(installation.shards, installation.database_secrets)
         )
         bus = create_bus(child)
-        shared = SharedApiState(bus) if installation.is_shared else None
+        is_first = child.name == API_NAME
+        shared = SharedApiState(bus, is_first=is_first) if installation.has_api_peers else None
         await stack.enter_async_context(bus)
         stores = await open_stores(installation, database, _change_notifications(bus), stack)
         server = shared.server if shared else ApiServer()
@@ -86,16 +90,38 @@ async def main(child: RoleProcess) -> None:
         if shared:
             stack.push_async_callback(shared.leave)
             work += shared.attach(installation, stores, application)
-        elif installation.settings.storage.cold:
-            work.append(copy_remaining_clips(application.clips))
+        if is_first and not installation.is_shared:
+            if installation.settings.storage.cold:
+                work.append(copy_remaining_clips(application.clips))
+            if shared:
+                await _receive_uploads(installation, stack)
         freeze_garbage_collector()
         for task in work:
             stack.callback(asyncio.create_task(task).cancel)
         if shared:
             await shared.wait_current()
-        await _serve(
-            child, _config(child, installation, application.app), stores.feed, server.drain
+        config = _config(child, installation, application.app)
+        sockets = [_shared_port(config)] if installation.limits.api_processes > 1 else None
+        await _serve(child, _Server(config), sockets, stores, server)
+
+
+async def _receive_uploads(installation: Installation, stack: AsyncExitStack) -> None:
+    from kilocam.installation.site_uploads import upload_receiver  # see `site_footage_receiver`
+
+    listener = await upload_receiver(installation).listen(installation.data.upload_socket)
+    stack.push_async_callback(listener.close)
+
+
+def _shared_port(config: uvicorn.Config) -> socket.socket:
+    """The kernel divides new connections among all processes of this user that listen there."""
+    family = socket.AF_INET6 if ":" in config.host else socket.AF_INET
+    try:
+        return socket.create_server(
+            (config.host, config.port), family=family, backlog=config.backlog, reuse_port=True
         )
+    except OSError as error:
+        problem = f"http address {config.host}:{config.port}: {error.strerror}"
+        raise ConfigError(f"{problem}; choose another with --http") from None
 
 
 async def _choose_decoder(decoders: DecoderSelector) -> None:
@@ -143,10 +169,17 @@ def _config(child: RoleProcess, installation: Installation, app: WebApp) -> uvic
 
 
 async def _serve(
-    child: RoleProcess, config: uvicorn.Config, feed: ChangeFeed, drain: Drain
+    child: RoleProcess,
+    server: _Server,
+    sockets: list[socket.socket] | None,
+    stores: ApiStores,
+    api: ApiServer,
 ) -> None:
-    server = _Server(config)
-    serving = asyncio.create_task(server.serve())
+    config = server.config
+    child.has_clients = lambda: bool(
+        server.server_state.connections or stores.playback.webrtc_count
+    )
+    serving = asyncio.create_task(server.serve(sockets))
     listening = asyncio.create_task(server.listening.wait())
     stopping = asyncio.create_task(child.stopping.wait())
     await asyncio.wait({serving, listening}, return_when=asyncio.FIRST_COMPLETED)
@@ -155,7 +188,9 @@ async def _serve(
     for task in (listening, stopping):
         task.cancel()
     child.report("draining", ready=False)
-    await drain.close()
-    feed.stop()
+    if not api.is_first:  # the first one takes new connections, and answers the load balancer
+        server.stop_listening()
+    await api.drain.close()
+    stores.feed.stop()
     server.should_exit = True
     await serving

@@ -1,4 +1,4 @@
-"""What an API server needs to be one of several; on a single machine it costs nothing."""
+"""What an API server needs to be one of several; for a single process it costs nothing."""
 
 import logging
 from collections.abc import Callable
@@ -33,6 +33,8 @@ class ApiServer:
     """The processes that add and remove models on other machines."""
     devices: DeviceReports = field(default_factory=lambda: DeviceReports(SystemClock()))
     """The ONVIF devices of all machines."""
+    is_first: bool = True
+    """Whether it is the first API process of its machine, which always runs."""
 
 
 def open_clip_files(installation: Installation, database: TenantDatabase) -> ClipFiles:
@@ -67,6 +69,10 @@ def site_footage_receiver(installation: Installation) -> FootageReceiver:
         )
 
         return UploadForwarder(lambda: watcher.known)
+    if installation.has_api_peers:
+        from kilocam.installation.site_uploads import LocalUploadForwarder
+
+        return LocalUploadForwarder(installation.data.upload_socket)
     data, keep_us = installation.data, installation.settings.storage.keep
     return FootageImporter(
         data.footage_transfers, installation.footage[0], keep_us, installation.record_cipher

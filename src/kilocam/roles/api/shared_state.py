@@ -28,12 +28,15 @@ _log = logging.getLogger(__name__)
 class SharedApiState:
     """The connection of this server with the others; make it before entering `bus`."""
 
-    def __init__(self, bus: Bus) -> None:
+    def __init__(self, bus: Bus, *, is_first: bool = True) -> None:
         self._group = bus.peers("api")
         self._revocations = SharedRevocations(bus)
         self._models = SharedModelStatus(bus)
         self.server = ApiServer(
-            peers=ApiPeers(self._group), models=self._models.read, model_group=model_group(bus)
+            peers=ApiPeers(self._group),
+            models=self._models.read,
+            model_group=model_group(bus),
+            is_first=is_first,
         )
 
     def attach(
@@ -49,16 +52,18 @@ class SharedApiState:
         self._revocations.attach(
             stores.sessions.revocations, peers, partial(_forget_token, stores.fleet)
         )
-        return [
+        work = [
             application.servers.run(),
             self._group.run(),
             peers.run(),
             self._revocations.run(),
             self._models.group.run(),
             application.limit.run(),
-            copy_first_token(installation, stores.fleet.tokens),
-            self._move_earlier_clips(installation, application.clips),
         ]
+        if installation.is_shared and self.server.is_first:
+            work.append(copy_first_token(installation, stores.fleet.tokens))
+            work.append(self._move_earlier_clips(installation, application.clips))
+        return work
 
     async def _move_earlier_clips(self, installation: Installation, clips: ClipFiles) -> None:
         """Clips on this machine do not fill the database until another server needs them."""

@@ -28,6 +28,7 @@ from kilocam.installation.camera_status_reader import CameraStatusReader
 from kilocam.installation.installation import Installation
 from kilocam.media.hwaccel import DecoderSelector
 from kilocam.playback import MediaUrlKeys, Playback
+from kilocam.playback.worker_threads import PlaybackLimits
 from kilocam.roles.api.stream_reports import StreamReports
 
 
@@ -90,6 +91,7 @@ async def open_stores(
             archive,
             open_live_footage(installation),
             _capability_keys(installation.keyring),
+            limits=PlaybackLimits(transcodes=max(2.0, installation.limits.cores)),
             masks=masks.masks,
             decoder=decoders.open,
             find=RedactionDetector(models_directory()).find,

@@ -306,7 +306,7 @@ class _ControlLoop:
         self._listed = [*cameras, *paused]
         if self._placement is None:
             await asyncio.to_thread(LocalAssignments(self._installation).write, self._listed)
-            recorders = ", ".join(self._installation.recorder_names)
+            recorders = ", ".join(await asyncio.to_thread(self._installation.used_recorders))
             _log.info("%d cameras are assigned to %s", len(cameras), recorders)
 
 

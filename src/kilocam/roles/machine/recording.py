@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from kilocam.fleet import AddressCipher
 from kilocam.installation.assignment_file import AssignedCamera, declared_camera, read_camera
-from kilocam.installation.installation import Installation
+from kilocam.installation.installation import RECORDER_NAME, Installation
 from kilocam.installation.local_assignments import LocalAssignments, recorded_elsewhere
 from kilocam.machines import ListedCamera, PlacementPlan
 from kilocam.supervisor.status import read_readiness
@@ -107,7 +107,7 @@ class MachineRecording:
     def _last_packets(self) -> dict[str, int]:
         """The time of the newest packet of each connected camera."""
         packets: dict[str, int] = {}
-        for name in self._installation.recorder_names:
+        for name in self._installation.used_recorders():
             with suppress(OSError, ValueError, KeyError, TypeError):
                 packets |= {
                     f"{line['tenant']}/{line['camera']}": line["last_packet_us"]
@@ -121,4 +121,6 @@ class MachineRecording:
             readiness = read_readiness(self._installation.data.run)
         except (OSError, ValueError, KeyError):
             return []  # a full disk, which need not be that of the footage
-        return [name for name in self._installation.recorder_names if not readiness.get(name)]
+        # A further recorder is listed only once it is ready or has failed.
+        names = self._installation.used_recorders()
+        return [name for name in names if not readiness.get(name, name != RECORDER_NAME)]

@@ -46,7 +46,7 @@ def test_only_workers_with_a_graphics_card_get_wider_limits() -> None:
 def test_worker_reports_a_missing_provider(kind: str, tmp_path: Path) -> None:
     models = models_directory()
     command = {
-        "look": analysis_worker_command(models, [tmp_path], tmp_path, DETECTOR_MODEL),
+        "look": analysis_worker_command(models, [tmp_path], [tmp_path], DETECTOR_MODEL),
         "compare": worker_command(models, "compare", DETECTOR_MODEL, DETECTOR_MODEL),
     }[kind]
     pool = AnalysisPool(with_accelerator(command, "openvino-gpu"), PoolOptions(workers=1))

@@ -29,6 +29,8 @@ def look(task: AnalysisTask) -> AnalysisOutcome:
             os._exit(3)
         case "freeze":
             os.kill(os.getpid(), signal.SIGSTOP)
+        case "slow":
+            time.sleep(0.05)
         case "hang":
             time.sleep(600)
         case "raise":

@@ -19,6 +19,7 @@ from kilocam.analysis.errors import FootageError, ModelError, WorkerError, Worke
 from kilocam.analysis.models.manifest import models_directory
 from kilocam.analysis.workers.worker_pool import AnalysisPool, PoolOptions, worker_command
 from kilocam.core import CameraKey, Window
+from kilocam.core.background import in_background
 from kilocam.roles.analyst.worker import installation_worker_command
 
 FAULTY = Path(__file__).with_name("faulty_worker.py")
@@ -299,3 +300,23 @@ async def test_real_worker_reports_a_missing_model(tmp_path: Path) -> None:
     with pytest.raises(ModelError, match="kilocam setup"):
         async with AnalysisPool(worker_command(tmp_path), PoolOptions(workers=1)):
             raise AssertionError
+
+
+@pytest.mark.asyncio
+async def test_further_worker_runs_only_while_the_load_needs_it(tmp_path: Path) -> None:
+    options = PoolOptions(workers=2, min_workers=1, grow_after_s=0.05, shrink_after_s=0.2)
+    pids: set[int] = set()
+
+    async def keep_busy() -> None:
+        while len(pids) < 2:
+            pids.add(await _pid(pool, "slow"))
+
+    async with _pool(tmp_path, options) as pool, asyncio.timeout(120):
+        assert len(set(await asyncio.gather(*(_pid(pool) for _ in range(4))))) == 1
+        async with in_background(pool.follow_load()):
+            await asyncio.gather(*(keep_busy() for _ in range(3)))
+            while not any(map(_gone, pids)):
+                await _pause()
+            assert pool.size == 1
+            assert await _pid(pool) in pids
+        assert (pool.counts.started, pool.counts.crashed) == (2, 0)

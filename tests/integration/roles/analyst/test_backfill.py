@@ -95,7 +95,7 @@ async def env(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Backfil
     await installation.prepare(partitions=True)
     models = models_directory()
     detector = load_manifest(DETECTOR_MODEL, models).reference
-    command = analysis_worker_command(models, [tmp_path], tmp_path / "no-recorder", detector)
+    command = analysis_worker_command(models, [tmp_path], [tmp_path / "no-recorder"], detector)
     async with (
         installation.control() as control,
         installation.database() as database,

@@ -70,7 +70,7 @@ async def test_result_equals_that_of_a_worker_that_gets_the_footage(
 ) -> None:
     models = models_directory()
     detector = load_manifest(DETECTOR_MODEL, models).reference
-    command = analysis_worker_command(models, [log], log / "no-recorder", detector)
+    command = analysis_worker_command(models, [log], [log / "no-recorder"], detector)
     task = _task(street.key, 2)
     assert task.footage_range is not None
     handed = replace(task, footage_range=None, footage=street.between(*task.footage_range))
