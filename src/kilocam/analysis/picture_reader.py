@@ -5,6 +5,7 @@ decode the whole GOP in order.
 """
 
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property, partial
 from itertools import chain, groupby, islice
@@ -16,28 +17,39 @@ from numpy.typing import NDArray
 
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.key_frame import read_key_frame
-from kilocam.analysis.pictures import Picture, StoredPieces
+from kilocam.analysis.pictures import TOLERANCE_US, Picture, StoredPieces
 from kilocam.core import CameraSession, PieceFlag, Track
+from kilocam.core.types.accelerators import DecoderDevices
 from kilocam.media import (
     DecodedPicture,
     DecodeError,
     FootageReader,
     H264Format,
+    H265Format,
     KeyFrameDecoder,
     PictureFormat,
     Sample,
     decode_all,
     decode_luma,
+    open_residual_decoder,
     rtp_picture_format,
 )
 from kilocam.media.footage_reader import timestamp_at
 from kilocam.media.grey import reduce_luma
+from kilocam.media.hwaccel import DecoderSelector, device_decoder
+from kilocam.media.video_decoder import DecoderFactory
 from kilocam.rtsp import AccessUnitReader, UnitKind
 
 _EncodedPicture: TypeAlias = tuple[Sample, PictureFormat]
 """The times of the sample are microseconds of wall time."""
 _KeyFrame = TypeVar("_KeyFrame", bound=Picture)
 _KEY = int(PieceFlag.KEY)
+_MIN_DEVICE_BYTES = 60_000
+"""A smaller key frame takes only a few milliseconds in software."""
+_RESIDUAL_CHOICE = 9
+"""The residual is that of one of the first so many frames."""
+_MIN_RESIDUAL_SHARE = 0.25
+"""A frame with a smaller share of the largest one's bytes may only repeat a picture."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,11 +119,22 @@ class LumaPicture:
 
 
 class PictureReader:
-    """A `PictureSource` for stored H.264, H.265, MPEG-4 part 2 and Motion JPEG."""
+    """A `PictureSource` for stored H.264, H.265, MPEG-4 part 2 and Motion JPEG.
 
-    def __init__(self, *, deblocking: bool = True) -> None:
-        """Without `deblocking`, single key frames decode faster but show block edges."""
+    Args:
+        deblocking: without it, pictures decode faster but show block edges.
+        on: gives the function that opens decoders on a device.
+    """
+
+    def __init__(
+        self, *, deblocking: bool = True, on: Callable[[str], DecoderFactory] = device_decoder
+    ) -> None:
+        self._on = on
+        self._devices: DecoderDevices = ()
+        self._on_device: KeyFrameDecoder | None = None
+        self._deblocking = deblocking
         self._key_frames = KeyFrameDecoder(deblocking=deblocking)
+        self._residuals = KeyFrameDecoder(opener=open_residual_decoder)
 
     def __call__(self, footage: StoredPieces, from_us: int) -> Iterator[StoredPicture]:
         """Yield pictures from `from_us` on, in presentation order.
@@ -121,9 +144,35 @@ class PictureReader:
         """
         return self._read(footage, from_us, self._key_frame)
 
+    def use_devices(self, devices: DecoderDevices) -> None:
+        """Decode large key frames on these devices from now on."""
+        if devices != self._devices:
+            selector = DecoderSelector(self._on)
+            selector.use(devices)
+            self._devices = devices
+            self._on_device = KeyFrameDecoder(opener=selector.open) if devices else None
+
     def luma_first(self, footage: StoredPieces, from_us: int) -> Iterator[Picture]:
         """The same without deblocking, if the colours of a first key frame are seldom needed."""
         return self._read(footage, from_us, self._key_frame_luma)
+
+    def residual(self, footage: StoredPieces, from_us: int) -> NDArray[np.uint8] | None:
+        """The brightness of a predicted frame soon after `from_us`, without its references.
+
+        None if no such frame of H.264 or H.265 is stored yet, or if it cannot be decoded.
+        """
+        frames = (
+            (sample, picture_format)
+            for sample, picture_format in _encoded_pictures(footage)
+            if sample.pts >= from_us - TOLERANCE_US
+            and not sample.key
+            and isinstance(picture_format, H264Format | H265Format)
+        )
+        chosen = _cheap_frame(list(islice(frames, _RESIDUAL_CHOICE)))
+        try:
+            return self._residuals.decode(*chosen).luma() if chosen else None
+        except DecodeError:
+            return None
 
     def _read(
         self,
@@ -141,23 +190,30 @@ class PictureReader:
             first = decode_key_frame(*run[0])
             yield first
             from_us = first.at_us + 1
-        for picture in _decode(chain(run, encoded)):
+        for picture in _decode(chain(run, encoded), deblocking=self._deblocking):
             if picture.at_us >= from_us:
                 yield picture
 
     def _key_frame_luma(self, sample: Sample, picture_format: PictureFormat) -> Picture:
         decode = partial(self._key_frame, sample, picture_format)
-        if isinstance(picture_format, H264Format):
+        if isinstance(picture_format, H264Format) and not self._device_for(sample, picture_format):
             plane = decode_luma(sample, picture_format)
             if plane is not None:
                 return LumaPicture(sample.pts, picture_format, plane, decode)
         return decode()
 
     def _key_frame(self, sample: Sample, picture_format: PictureFormat) -> StoredPicture:
+        if on_device := self._device_for(sample, picture_format):
+            with suppress(DecodeError):
+                return StoredPicture(sample.pts, on_device.decode(sample, picture_format))
         try:
             return StoredPicture(sample.pts, self._key_frames.decode(sample, picture_format))
         except DecodeError as error:
             raise FootageError(str(error)) from None
+
+    def _device_for(self, sample: Sample, picture_format: PictureFormat) -> KeyFrameDecoder | None:
+        has_device = any(codec == picture_format.decoder for codec, _ in self._devices)
+        return self._on_device if has_device and len(sample.data) >= _MIN_DEVICE_BYTES else None
 
 
 def usual_key_frame(footage: StoredPieces) -> _EncodedPicture | None:
@@ -201,10 +257,19 @@ def _run_until(encoded: Iterator[_EncodedPicture], at_us: int) -> list[_EncodedP
     return []
 
 
-def _decode(encoded: Iterable[_EncodedPicture]) -> Iterator[StoredPicture]:
+def _cheap_frame(frames: list[_EncodedPicture]) -> _EncodedPicture | None:
+    """A small frame that is a picture of its own. The first one also refines its key frame."""
+    frames = frames[1:] or frames
+    least = _MIN_RESIDUAL_SHARE * max((len(sample.data) for sample, _ in frames), default=0)
+    enough = (each for each in frames if len(each[0].data) >= least)
+    return min(enough, key=lambda each: len(each[0].data), default=None)
+
+
+def _decode(encoded: Iterable[_EncodedPicture], *, deblocking: bool) -> Iterator[StoredPicture]:
     """Decode in presentation order; a change of format first drains the decoder."""
     for picture_format, run in groupby(encoded, key=itemgetter(1)):
-        for picture in decode_all((sample for sample, _ in run), (picture_format,)):
+        samples = (sample for sample, _ in run)
+        for picture in decode_all(samples, (picture_format,), deblocking=deblocking):
             yield StoredPicture(picture.pts, picture)
 
 

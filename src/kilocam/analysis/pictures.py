@@ -47,6 +47,9 @@ class Picture(Protocol):
 PictureSource = Callable[[StoredPieces, int], Iterator[Picture]]
 """Yields the pictures from a given time on, in presentation order, and decodes them on demand. It
 raises `FootageError` if the footage cannot be decoded."""
+ResidualSource = Callable[[StoredPieces, int], NDArray[np.uint8] | None]
+"""Gives the brightness of one predicted frame from a given time on, decoded without the pictures
+that it refers to; None if there is none."""
 
 
 def picture_at(pictures: PictureSource, footage: StoredPieces, at_us: int, what: str) -> Picture:

@@ -21,6 +21,7 @@ from kilocam.analysis.detection.pipeline import (
 )
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.errors import FootageAwayError, FootageError, WorkerError, WorkerStartError
+from kilocam.analysis.hardware_decoders import HardwareDecoders
 from kilocam.analysis.interfaces import (
     AnalysisObserver,
     AnalysisSummary,
@@ -144,6 +145,7 @@ class AnalysisService:
         learnt: Mapping[CameraKey, ActivityBaseline] = MappingProxyType({}),
         companions: Sequence[AnalysisObserver] = (),
         states: DetectionStateStore | None = None,
+        decoders: HardwareDecoders | None = None,
     ) -> None:
         self._source = source
         self._storage = sink
@@ -153,6 +155,7 @@ class AnalysisService:
         self._observers = companions
         self._scheduler = Scheduler(options.scheduler, learnt)
         self._states = states or DetectionStateStore()
+        self._decoders = decoders or HardwareDecoders()
         self._sub_streams: dict[CameraKey, StreamMeasurement] = {}
         worker_count = options.scheduler.workers
         self._detection_budget = TokenBucket(
@@ -230,6 +233,7 @@ class AnalysisService:
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._start_analyses(tasks))
             tasks.create_task(self._writer.run())
+            tasks.create_task(self._decoders.choose())
             tasks.create_task(self._follow_leases(tasks))
 
     def _on_settled(self) -> None:
@@ -507,7 +511,13 @@ class AnalysisService:
 
     async def _analyse_once(self, job: ScheduledWindow) -> AnalysisOutcome:
         task = self._build_task(job)
-        outcome = await self._workers.do(task)
+        try:
+            outcome = await self._workers.do(task)
+        except WorkerError as error:
+            if not task.decoder_devices or isinstance(error, WorkerStartError):
+                raise
+            self._decoders.give_up(error)
+            return await self._analyse_once(job)
         if outcome.sub_stream is not None:
             self._sub_streams[job.key] = outcome.sub_stream
         detector = outcome.stages.get("detector")
@@ -535,6 +545,7 @@ class AnalysisService:
             previous=to_window(job.key, previous) if previous is not None else None,
             is_complete=is_backlog,
             audit=pending.audit,
+            may_skip_key_frame=job.may_skip_key_frame,
             detects_objects=not pending.left_to_camera,
             sample_interval_us=COARSE_SAMPLE_INTERVAL_US
             if self._clock.wall_us() - pending.end_us > COARSE_SAMPLING_AFTER_US
@@ -543,6 +554,7 @@ class AnalysisService:
             and not self._scheduler.key_frames_only,
             use_tiles=self._tiling_budget.is_available and not self._scheduler.key_frames_only,
             labels=self._options.labels(job.key),
+            decoder_devices=self._decoders.devices,
             footage_range=(from_us, to_us),
             sub_stream=self._sub_streams.get(job.key, _UNMEASURED)
             if pending.of_sub_stream

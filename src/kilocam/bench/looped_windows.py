@@ -11,7 +11,7 @@ from kilocam.ingest.activity.h264 import H264ActivityMeter
 from kilocam.ingest.activity.h265 import H265ActivityMeter
 from kilocam.media import FileTrack
 from kilocam.record.gop_tracker import GopTracker
-from kilocam.rtsp import frame, packetize_h264
+from kilocam.rtsp import frame, packetize_h264, packetize_h265
 
 _T0 = 1_700_000_000_000_000
 _HEAD_US = 600_000
@@ -41,7 +41,7 @@ class LoopedWindows:
         self.key = CameraKey("bench", name)
         self.activities = tuple(window_activities(video))
         """Activity of each window of the film."""
-        self._session = _session(name, "h264")
+        self._session = _session(name, video.codec)
         self._gops: list[list[Piece]] = []
         for piece in self._pieces(video):
             if piece.key_us:
@@ -82,9 +82,10 @@ class LoopedWindows:
     def _pieces(self, video: FileTrack) -> Iterator[Piece]:
         """One piece per picture."""
         sequence = 0
+        packetize = packetize_h264 if video.codec == "h264" else packetize_h265
         for sample, piece in zip(video.samples, _with_activity(video, self._session), strict=True):
             units = (*video.parameter_sets, *sample.units) if sample.key else sample.units
-            *bodies, last = packetize_h264(units)
+            *bodies, last = packetize(units)
             packets = [(96, body) for body in bodies] + [(96 | _MARKER, last)]
             payload = b""
             for kind, body in packets:

@@ -85,6 +85,7 @@ from kilocam.media.video_decoder import (
     decode_all,
     decode_until,
     encode_jpeg,
+    open_residual_decoder,
     open_video_decoder,
 )
 from kilocam.media.video_redaction import FINDER_INPUT_SIDE, ObjectFinder
@@ -160,6 +161,7 @@ __all__ = [
     "mime_type",
     "mp4_audio_format",
     "open_media",
+    "open_residual_decoder",
     "open_video_decoder",
     "pattern_media",
     "picture_size",

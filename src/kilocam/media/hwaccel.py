@@ -2,7 +2,7 @@
 
 Devices are tested in another process with generated video, because a driver may crash or hang. Then
 a new process continues with the next device. A device must give the same pictures as software. It
-is used for transcoding if it takes less CPU time, including the time to open a decoder.
+is used if it takes less CPU time, including the time to open a decoder.
 
 `python -m kilocam.media.hwaccel DEVICE...` writes one line at the start of each device, and one for
 each codec that works.
@@ -30,6 +30,7 @@ from blake3 import blake3
 
 from kilocam.bitstream import join_avcc
 from kilocam.core.child_process import start_process
+from kilocam.core.types.accelerators import DecoderDevices
 from kilocam.media.codec_config import h264_format, h265_format
 from kilocam.media.file_transcoder import H265Encoding, VideoEncoding
 from kilocam.media.media_file import encode_media
@@ -71,6 +72,12 @@ class DeviceTrial:
         return self.ms < self.software_ms
 
 
+def cheapest_devices(trials: Iterable[DeviceTrial]) -> DecoderDevices:
+    """The cheapest device for each codec, if it is cheaper than software."""
+    paying = sorted((each for each in trials if each.pays), key=lambda each: -each.ms)
+    return tuple({each.codec: each.device for each in paying}.items())
+
+
 def device_decoder(device: str, *, alone: bool = False) -> DecoderFactory:
     """A function that opens decoders on a device; `alone` forbids the fallback to software."""
 
@@ -100,12 +107,15 @@ class DecoderSelector:
 
     def __init__(self, on: Callable[[str], DecoderFactory] = device_decoder) -> None:
         self._on = on
-        self._chosen: dict[Codec, DecoderFactory] = {}
+        self._chosen: dict[str, DecoderFactory] = {}
 
     def choose(self, trials: Iterable[DeviceTrial]) -> None:
         """Use the cheapest device for each codec, if it is cheaper than software."""
-        paying = sorted((each for each in trials if each.pays), key=lambda each: -each.ms)
-        self._chosen = {each.codec: self._on(each.device) for each in paying}
+        self.use(cheapest_devices(trials))
+
+    def use(self, devices: DecoderDevices) -> None:
+        """Use these devices."""
+        self._chosen = {codec: self._on(device) for codec, device in devices}
 
     def open(self, entry: PictureFormat) -> VideoCodecContext:
         """Open a decoder; in software if the device is full or does not support the format."""

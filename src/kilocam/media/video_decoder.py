@@ -9,6 +9,7 @@ import threading
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from fractions import Fraction
+from functools import partial
 from typing import TypeAlias
 
 import av
@@ -157,11 +158,13 @@ def _encode_jpeg(frame: VideoFrame, width: int, height: int, quality: int) -> by
 class KeyFrameDecoder:
     """Decodes single key frames; reusing decoders takes a fifth less time than opening new ones.
 
-    Without `deblocking`, decoding takes an eighth less time, but block edges are visible.
+    Args:
+        deblocking: without it, decoding takes an eighth less time, but block edges are visible.
+        opener: opens decoders of another kind.
     """
 
-    def __init__(self, *, deblocking: bool = True) -> None:
-        self._deblocking = deblocking
+    def __init__(self, *, deblocking: bool = True, opener: DecoderFactory | None = None) -> None:
+        self._open = opener or partial(open_video_decoder, deblocking=deblocking)
         self._contexts: dict[PictureFormat, VideoCodecContext] = {}
 
     def decode(self, sample: Sample, entry: PictureFormat) -> DecodedPicture:
@@ -170,9 +173,7 @@ class KeyFrameDecoder:
         Raises:
             DecodeError: it cannot be decoded; the next call uses a new decoder.
         """
-        context = self._contexts.pop(entry, None) or open_video_decoder(
-            entry, deblocking=self._deblocking
-        )
+        context = self._contexts.pop(entry, None) or self._open(entry)
         try:
             frames = [*context.decode(_packet(sample)), *context.decode(None)]
             context.flush_buffers()
@@ -187,7 +188,7 @@ class KeyFrameDecoder:
 
 
 def decode_all(
-    samples: Iterable[Sample], formats: tuple[PictureFormat, ...]
+    samples: Iterable[Sample], formats: tuple[PictureFormat, ...], *, deblocking: bool = True
 ) -> Iterator[DecodedPicture]:
     """Decode all pictures of samples that start with a key frame, in display order.
 
@@ -199,7 +200,7 @@ def decode_all(
         if context is None or wanted != entry:
             if context is not None and entry is not None:
                 yield from _drain(context, entry)
-            context, entry = open_video_decoder(wanted), wanted
+            context, entry = open_video_decoder(wanted, deblocking=deblocking), wanted
         try:
             frames = context.decode(_packet(sample))
         except av.FFmpegError:
@@ -262,6 +263,16 @@ def open_video_decoder(entry: PictureFormat, *, deblocking: bool = True) -> Vide
     if not deblocking:
         context.options |= {"skip_loop_filter": "all"}
     context.thread_count = 1  # many decoders run in parallel; more threads would only add latency
+    return context
+
+
+def open_residual_decoder(entry: PictureFormat) -> VideoCodecContext:
+    """Open a decoder for single predicted frames of H.264 or H.265.
+
+    FFmpeg puts flat grey in place of the pictures that such a frame refers to.
+    """
+    context = open_video_decoder(entry, deblocking=False)
+    context.options |= {"flags": "output_corrupt", "flags2": "showall"}
     return context
 
 

@@ -24,6 +24,8 @@ LEARN_US = 30_000_000
 """Time constant of the background in unchanged cells ..."""
 ABSORB_US = 180_000_000
 """... and in changed cells: a parked car becomes background in minutes."""
+MAX_CHANGED_US = 6_000_000
+"""A change counts as so old at most, also if the last key frame was decoded a minute ago."""
 NOISE_FLOOR = 1.5
 """Grey levels; the codec's quantisation changes a cell by this much."""
 SIGMAS = 4.0
@@ -141,7 +143,8 @@ def background_picture(background: Background) -> Grey:
 
 def _learning_rates(elapsed: int) -> tuple[float, float]:
     """Share of a difference that is learnt in a time: in changed cells, and in others."""
-    return 1 - math.exp(-elapsed / ABSORB_US), 1 - math.exp(-elapsed / LEARN_US)
+    changed_us = min(elapsed, MAX_CHANGED_US)
+    return 1 - math.exp(-changed_us / ABSORB_US), 1 - math.exp(-elapsed / LEARN_US)
 
 
 def _as_floats(cells: bytes, grey: Grey) -> tuple[Cells, Cells, Cells]:

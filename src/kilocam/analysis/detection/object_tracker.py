@@ -116,10 +116,13 @@ class Tracker:
 
         It is the usual scene again after a car has passed that one key frame showed.
         """
-        for track in self.tracks:
-            movement = track.movement
-            if movement and (movement.gone_count or movement.may_be_passing(track.at_us)):
-                track.judge_movement(at_us, scene, ())
+        for track in filter(_may_have_gone, self.tracks):
+            track.judge_movement(at_us, scene, ())
+
+    def needs_picture(self, *, detection: bool) -> bool:
+        """Whether a picture without motion matters; `detection`: the detector would run on it."""
+        resting = (track for track in self.tracks if track.event_id and track.is_at_rest)
+        return any(detection or _may_have_gone(track) for track in resting if not track.has_left)
 
     def findings(self) -> tuple[Contribution, ...]:
         """Contributions of the current window so far, in order of opening."""
@@ -203,6 +206,11 @@ class Tracker:
         track.event_id = event_id(self.key, self.window_us, self.opened, self.kind)
         track.opened_us = self.window_us
         self.opened += 1
+
+
+def _may_have_gone(track: TrackedObject) -> bool:
+    movement = track.movement
+    return bool(movement and (movement.gone_count or movement.may_be_passing(track.at_us)))
 
 
 def _may_continue(id_: str, window_us: int) -> bool:

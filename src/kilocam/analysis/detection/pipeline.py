@@ -3,7 +3,7 @@
 An analysis covers up to three parts of the footage:
 1. the rest of the previous window, if its key frame showed a moving object;
 2. the window's key frame: motion detection, then object detection if something changed or the
-   last one is a while ago;
+   last one is a while ago. A residual without motion may replace it (`residual_check.py`);
 3. the rest of the window, if all of it is stored and a moving object was found.
 
 The camera's state is passed in and returned, so any worker process can do the next analysis.
@@ -39,12 +39,20 @@ from kilocam.analysis.detection.picture_detection import (
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks, sample_blocks
 from kilocam.analysis.detection.places import Scene
 from kilocam.analysis.detection.plugins import Detector, has_fixed_size
+from kilocam.analysis.detection.residual_check import Marks, ResidualCheck, ResidualState
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion, find_unexplained_motion
 from kilocam.analysis.errors import FootageError
-from kilocam.analysis.pictures import TOLERANCE_US, Picture, PictureSource, StoredPieces
+from kilocam.analysis.pictures import (
+    TOLERANCE_US,
+    Picture,
+    PictureSource,
+    ResidualSource,
+    StoredPieces,
+)
 from kilocam.analysis.streams.measurement import StreamMeasurement
 from kilocam.analysis.types import has_supported_audio
 from kilocam.core import CameraKey, Detection, Window
+from kilocam.core.types.accelerators import DecoderDevices
 from kilocam.core.types.analysis_results import Contribution, StageCount
 from kilocam.core.types.geometry import Box
 
@@ -77,6 +85,8 @@ class DetectionState:
     """The background was learnt from a sub stream with this area; None: from the main stream."""
     detected_us: int = 0
     """Time of the last object detection."""
+    residuals: ResidualState | None = None
+    """None while the camera's pictures are too small for that check, or not known."""
     tracker: bytes = b""
     """The pickled tracker; only worker processes unpickle it."""
     last_findings: WindowFindings | None = None
@@ -97,6 +107,8 @@ class AnalysisTask:
     """All footage of the window is stored."""
     audit: bool = False
     """Run object detection on all of the window, without regard to motion detection."""
+    may_skip_key_frame: bool = False
+    """The camera seems quiet, so a residual without motion can be enough."""
     sample_interval_us: int = SAMPLE_INTERVAL_US
     """Interval between the pictures in the rest of a window."""
     detects_objects: bool = True
@@ -110,6 +122,7 @@ class AnalysisTask:
     is_backfill: bool = False
     """An earlier analysis left out these labels. Object detection runs on every key frame, and
     events get ids of their own."""
+    decoder_devices: DecoderDevices = ()
     footage_range: tuple[int, int] | None = None
     """The footage to read, [from, to); a process with access to it fills `footage`."""
     footage: StoredPieces = ()
@@ -167,6 +180,7 @@ class WindowAnalyser:
         pictures: decodes the footage.
         stopwatch_ns: measures the stages.
         quiet_pictures: decodes it with less effort if object detection will probably not run.
+        residuals: decodes single predicted frames; without it, each key frame is decoded.
     """
 
     def __init__(
@@ -176,10 +190,12 @@ class WindowAnalyser:
         stopwatch_ns: Callable[[], int] = time.process_time_ns,
         *,
         quiet_pictures: PictureSource | None = None,
+        residuals: ResidualSource = lambda _footage, _from_us: None,
     ) -> None:
         self._detector = detector
         self._pictures = pictures
         self._quiet_pictures = quiet_pictures or pictures
+        self._residuals = residuals
         self._stopwatch_ns = stopwatch_ns
 
     def analyse(self, task: AnalysisTask) -> AnalysisOutcome:
@@ -188,7 +204,12 @@ class WindowAnalyser:
         Raises:
             FootageError: the window's key frame cannot be decoded.
         """
-        run = _Analysis(task, self._detector, self._stopwatch_ns)
+        run = _Analysis(task, self._detector, self._residuals, self._stopwatch_ns)
+        if not run.is_settled_by_residual():
+            self._analyse_pictures(run, task)
+        return run.outcome()
+
+    def _analyse_pictures(self, run: "_Analysis", task: AnalysisTask) -> None:
         sample_times = _sample_times(task)
         source = self._pictures if run.expects_objects else self._quiet_pictures
         if task.sub_stream:
@@ -205,7 +226,9 @@ class WindowAnalyser:
                 run.analyse_key_frame(picture)
             elif due:
                 run.analyse_rest(picture)
-        return run.outcome()
+                if sample_times and sample_times[0][1] is _WindowPart.KEY and _has_key_frame(task):
+                    # The frames between the last sample and the key frame need no decoding.
+                    pictures = source(task.footage, task.window.start_us - TOLERANCE_US)
 
     def _next_picture(self, run: "_Analysis", pictures: Iterator[Picture]) -> Picture | None:
         started_ns = self._stopwatch_ns()
@@ -234,6 +257,12 @@ def _sample_times(task: AnalysisTask) -> deque[tuple[int, _WindowPart]]:
     return sample_times
 
 
+def _has_key_frame(task: AnalysisTask) -> bool:
+    """Whether the window begins with a key frame; in a long GOP most do not."""
+    is_shifted = task.sub_stream is not None and task.sub_stream.alignment.offset_us != 0
+    return not is_shifted and any(each.key_us == task.window.start_us for _, each in task.footage)
+
+
 def _previous_findings(task: AnalysisTask) -> WindowFindings | None:
     """Results of the previous window's key frame, if the rest of that window is to be analysed."""
     last = task.state.last_findings
@@ -251,8 +280,13 @@ class _Analysis:
     """State of a running analysis."""
 
     def __init__(
-        self, task: AnalysisTask, detector: Detector, stopwatch_ns: Callable[[], int]
+        self,
+        task: AnalysisTask,
+        detector: Detector,
+        residuals: ResidualSource,
+        stopwatch_ns: Callable[[], int],
     ) -> None:
+        self._residuals = residuals
         self._task = task
         self._detector = detector
         self._stopwatch_ns = stopwatch_ns
@@ -262,6 +296,9 @@ class _Analysis:
         is_same_stream = self._area == task.state.sub_stream_area
         self._background = task.state.background if is_same_stream else None
         self._detected_us = task.state.detected_us if is_same_stream else 0
+        self._residual = ResidualCheck(
+            task.state.residuals if is_same_stream else None, self._residual_marks
+        )
         self._changed: Box | None = None
         self._grey: Grey | None = None
         self._unexplained: UnexplainedMotion | None = None
@@ -282,9 +319,14 @@ class _Analysis:
     @property
     def expects_objects(self) -> bool:
         """Whether object detection will probably run on the key frame."""
-        task, last = self._task, self._task.state.last_findings
-        had_change = last is not None and last.changed is not None
-        return task.detects_objects and (had_change or self._must_detect(task.window.start_us))
+        task = self._task
+        is_likely = self._had_change or self._residual.has_shown_motion
+        return task.detects_objects and (is_likely or self._must_detect(task.window.start_us))
+
+    @property
+    def _had_change(self) -> bool:
+        last = self._task.state.last_findings
+        return last is not None and last.changed is not None
 
     def _must_detect(self, at_us: int) -> bool:
         """Whether object detection runs on a key frame even without a change."""
@@ -292,6 +334,17 @@ class _Analysis:
         # Without a background, as after a restart, motion detection misses those who are in view.
         is_blind = self._background is None and any(not e.still for e in self._task.state.known)
         return is_due or is_blind or self._task.audit or self._task.is_backfill
+
+    def is_settled_by_residual(self) -> bool:
+        """Check the window's residual if it can replace the key frame; True if nothing moves."""
+        task, at_us = self._task, self._task.window.start_us
+        is_detection_due = task.detects_objects and self._must_detect(at_us)
+        if not task.may_skip_key_frame or self.tracker.needs_picture(detection=is_detection_due):
+            return False
+        self.done_with_key = self._residual.replaces_key_frame(at_us)
+        if self.done_with_key:
+            self.tracker.begin_window(at_us)
+        return self.done_with_key
 
     def analyse_rest(self, picture: Picture) -> None:
         """Analyse a picture after the key frame; object detection runs without a change, too."""
@@ -320,10 +373,16 @@ class _Analysis:
             scene = Scene(lambda: grey, usual)
             found = self._detect(picture, "detector", change, scene, closer=True)
             self._detected_us = max(self._detected_us, picture.at_us)
-            if change.changed_cells is not None and change.changed:
+            # A change that is new may be somebody whom the detector has missed.
+            if change.changed_cells is not None and change.changed and self._had_change:
                 self._learn_background(picture.at_us, change.changed_cells, found)
         elif self.tracker.tracks:
             self.tracker.update_unchanged(picture.at_us, Scene(lambda: grey, usual))
+        if not self._task.is_complete:
+            has_object = change.changed and self.tracker.moving
+            self._residual.learn(picture, changed=change.changed, has_object=has_object)
+            if has_object and not self._had_change:
+                self._residual.audit()
         self.done_with_key = True
 
     def count(self, stage: str, started_ns: int, *, seen: int, passed: int) -> None:
@@ -354,6 +413,7 @@ class _Analysis:
             background=self._background,
             sub_stream_area=self._area,
             detected_us=self._detected_us,
+            residuals=self._residual.state,
             tracker=pickle.dumps(self.tracker) if self.tracker.tracks else b"",
             last_findings=findings,
         )
@@ -378,6 +438,15 @@ class _Analysis:
         self._changed = change.box if change.changed else None
         self.count("difference", started_ns, seen=1, passed=int(change.changed))
         return change, grey
+
+    def _residual_marks(self, state: ResidualState) -> Marks | None:
+        started_ns = self._stopwatch_ns()
+        residual = self._residuals(self._task.footage, self._task.window.start_us)
+        if residual is None:
+            return None
+        marks = state.find_marks(residual)
+        self.count("residual", started_ns, seen=1, passed=int(marks.show_motion))
+        return marks
 
     def _learn_background(self, at_us: int, differs: Mask, found: list[Detection]) -> None:
         """Learn changes without an object as the new background."""

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 
 from kilocam.analysis.detection.motion_detection import Background
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, DetectionState, WindowFindings
+from kilocam.analysis.detection.residual_check import ResidualState
 from kilocam.analysis.detection.tracked_object import LOST_STILL_US, REJOIN_US
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import Contribution
@@ -27,10 +28,11 @@ MAX_OTHERS = 256
 @dataclass(slots=True)
 class _CameraStates:
     newest_us: int
-    """Start of the newest window, from which the next three values are."""
+    """Start of the newest window, from which the next four values are."""
     background: Background | None = None
     sub_stream_area: Box | None = None
     detected_us: int = 0
+    residuals: ResidualState | None = None
     starts_us: list[int] = field(default_factory=list)
     """The windows of the last analyses ..."""
     recent: list[tuple[bytes, WindowFindings | None]] = field(default_factory=list)
@@ -91,6 +93,7 @@ class DetectionStateStore:
             background=stored.background,
             sub_stream_area=stored.sub_stream_area,
             detected_us=stored.detected_us,
+            residuals=stored.residuals,
             tracker=tracker,
             last_findings=findings,
             known=() if is_in_order else stored.objects_near(window_us, unless_tracked=True),
@@ -115,6 +118,7 @@ class DetectionStateStore:
         if window_us >= stored.newest_us:
             stored.newest_us, stored.detected_us = window_us, state.detected_us
             stored.background, stored.sub_stream_area = state.background, state.sub_stream_area
+            stored.residuals = state.residuals
         if findings is None:
             return
         if window_us < stored.newest_us:

@@ -26,6 +26,7 @@ MARGIN = 0.01
 _normal_quantile = lru_cache(maxsize=4)(NormalDist().inv_cdf)
 """All cameras have the same level, and another one for onsets."""
 _SPREAD = _normal_quantile(MIN_LEVEL)
+_FAR_SPREADS, _FAR_MARGIN = 4, 0.2
 _MAX_FIRST = 64
 _SAVED_LEVELS = 32
 _MAX_BETWEEN = 8
@@ -97,6 +98,13 @@ class ActivityThreshold:
         if not self.is_trained or not _is_known(complexity):
             return True
         return math.log(complexity) > self._limit_at(level)
+
+    def is_far_from_usual(self, complexity: float) -> bool:
+        """Whether chance hardly explains a complexity. A frozen picture has one far below."""
+        if not self.is_trained or not _is_known(complexity):
+            return False
+        median, upper = _median_and_upper(self._sorted, MIN_LEVEL)
+        return abs(math.log(complexity) - median) > _FAR_SPREADS * (upper - median) + _FAR_MARGIN
 
     def exceeds_first_windows(self, complexity: float, level: float = MIN_LEVEL) -> bool:
         """The same, but an untrained threshold compares with the first windows of the camera.

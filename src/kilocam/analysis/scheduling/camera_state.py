@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 
 from kilocam.analysis.scheduling.activity_threshold import ActivityThreshold
+from kilocam.analysis.scheduling.quiet_interval import PacketReliability
 from kilocam.analysis.scheduling.types import (
     ActivityBaseline,
     PendingWindow,
@@ -43,6 +44,7 @@ class CameraQueueState:
     """The same for the first frame after the key frame. At a constant bit rate the key frame uses
     up the bits, so the next frame is quantised too coarsely for noise. Its size then shows
     motion."""
+    reliability: PacketReliability = field(default_factory=PacketReliability)
     of_sub_stream: bool = False
     """The stream that the thresholds are for; frames of the other one have other sizes."""
     active: bool = False
@@ -92,6 +94,11 @@ class CameraQueueState:
         self.settled.appendleft(start_us)
 
     @property
+    def quiet_since_us(self) -> int:
+        """Time from which the wait counts while the camera is quiet."""
+        return self.last_look_us + self.reliability.extra_wait_us
+
+    @property
     def baseline_key(self) -> CameraKey:
         """The name under which the baseline is stored."""
         return sub_stream_key(self.key) if self.of_sub_stream else self.key
@@ -100,6 +107,7 @@ class CameraQueueState:
         """Continue with the thresholds of a baseline."""
         self.threshold = ActivityThreshold.from_levels(known.levels)
         self.onset_threshold = ActivityThreshold.from_levels(known.onsets)
+        self.reliability = PacketReliability()
 
     def baseline(self) -> ActivityBaseline:
         """Usual activity, for the next analysis process."""

@@ -2,7 +2,8 @@
 
 The camera with the longest wait times weight is first. A quiet camera becomes due at a minimum
 rate. Then busy cameras still go first for some seconds, but a quiet camera is analysed within 10 s.
-A camera in which activity begins counts as if it had waited as long.
+A camera in which activity begins counts as if it had waited as long. All times of a quiet camera
+shift with the reliability of its packets (`quiet_interval.py`).
 """
 
 import heapq
@@ -30,7 +31,7 @@ class LiveQueue:
     """Cameras whose newest window waits for analysis; all operations are amortised O(log cameras).
 
     Args:
-        look_every_us: the longest interval between analyses of a quiet camera.
+        look_every_us: the usual interval between analyses of a quiet camera.
         weight: gives the current weight of a camera.
     """
 
@@ -63,7 +64,7 @@ class LiveQueue:
             ):
                 self._enqueue(camera, LiveQueueState.URGENT, since_us)
         elif camera.queue_state is LiveQueueState.NOT:
-            due_us = camera.last_look_us + self._look_every_us
+            due_us = camera.quiet_since_us + self._look_every_us
             self._push(self._held, camera, LiveQueueState.HELD, due_us)
 
     def remove(self, camera: CameraQueueState) -> None:
@@ -73,7 +74,7 @@ class LiveQueue:
     def note_wait(self, camera: CameraQueueState, now_us: int) -> None:
         """Record the wait of a camera that is about to be analysed."""
         if camera.queue_state is LiveQueueState.DUE:
-            waited_us = now_us - camera.last_look_us
+            waited_us = now_us - camera.quiet_since_us
             self._mean_wait_us += _ROUND_WEIGHT * (waited_us - self._mean_wait_us)
 
     def next_camera(self, now_us: int) -> CameraQueueState | None:
@@ -110,11 +111,11 @@ class LiveQueue:
         while (held := _first_valid(self._held)) and held[0] <= now_us:
             camera = heapq.heappop(self._held)[2]
             camera.due_since_us = now_us
-            self._push(self._patient, camera, LiveQueueState.DUE, camera.last_look_us)
+            self._push(self._patient, camera, LiveQueueState.DUE, camera.quiet_since_us)
         while (first := _first_valid(self._patient)) and now_us - first[0] >= QUIET_PATIENCE_US:
             camera = heapq.heappop(self._patient)[2]
-            self._enqueue(camera, LiveQueueState.DUE, camera.last_look_us + QUIET_PENALTY_US)
-            heapq.heappush(self._overdue_quiet, (camera.last_look_us, camera.token, camera))
+            self._enqueue(camera, LiveQueueState.DUE, camera.quiet_since_us + QUIET_PENALTY_US)
+            heapq.heappush(self._overdue_quiet, (camera.quiet_since_us, camera.token, camera))
 
     def _enqueue(self, camera: CameraQueueState, queued: LiveQueueState, since_us: int) -> None:
         camera.overdue_since_us = since_us

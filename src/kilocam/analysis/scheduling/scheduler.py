@@ -70,7 +70,9 @@ class SchedulerOptions:
     workers: int
     """Number of worker processes."""
     quiet_interval_us: int = 6_000_000
-    """Interval between analyses of a quiet camera; the promise is one in 10 s."""
+    """Interval between analyses of a quiet camera; it may wait 4 s longer."""
+    is_adaptive: bool = True
+    """The interval follows the camera's audit, and a residual may replace a key frame."""
     backlog_share: float = 0.2
     """Share of the workers' time for the backlog ..."""
     overload_backlog_share: float = 0.02
@@ -288,6 +290,8 @@ class Scheduler:
         self._counters.record_analysed(camera, job.pending)
         self._load_control.record_analysed(audit=job.pending.audit, found=found, moved=moved)
         if job.queue is WindowQueue.LIVE:
+            if found and not camera.active and camera.checked_us and self._options.is_adaptive:
+                camera.reliability.record_object(was_announced=job.pending.busy)
             camera.active, camera.shows_objects = changed or found, found
             self._skip_noise(camera, job.pending)
             was_trained = camera.threshold.is_trained
@@ -369,7 +373,7 @@ class Scheduler:
         duty = self._options.duty(key, pending.start_us)
         pending.left_to_camera = duty is DetectionDuty.CAMERA
         if duty is DetectionDuty.TRIGGERED:
-            pending.busy = pending.stands_out = True
+            pending.busy = pending.stands_out = pending.is_triggered = True
 
     def _note_time(self, now_us: int) -> None:
         """After the clock was set back, make all cameras wait from the new time on."""
@@ -405,9 +409,10 @@ class Scheduler:
         # The complexity that comes with a window is about the packets before it.
         newest.complexity += pending.complexity
         # While an analysis is not stored, `camera.active` may be out of date.
+        checked_for_us = UNCHECKED_AFTER_US + max(0, camera.reliability.extra_wait_us)
         newest.unchecked = (
             camera.in_flight is not None
-            or not 0 <= newest.start_us - camera.checked_us < UNCHECKED_AFTER_US
+            or not 0 <= newest.start_us - camera.checked_us < checked_for_us
         )
         if newest.stands_out or pending.stands_out or camera.active:
             newest.awaits_baseline = not (camera.threshold.is_trained or camera.active)
@@ -571,7 +576,8 @@ class Scheduler:
         self._live_queue.note_wait(camera, now_us)
         # The analysis of a late window says nothing about now: the camera stays due, behind others.
         is_late = late_us > LIVE_AGE_US
-        camera.last_look_us = now_us - self._options.quiet_interval_us * is_late
+        interval_us = self._options.quiet_interval_us + camera.reliability.extra_wait_us
+        camera.last_look_us = now_us - interval_us * is_late
         camera.threshold.analysis_started()
         camera.onset_threshold.analysis_started()
         job = self._start_analysis(
@@ -614,8 +620,16 @@ class Scheduler:
             pending=pending,
             previous=previous,
             estimated_cost_us=estimated_us,
+            may_skip_key_frame=queue is WindowQueue.LIVE and self._seems_quiet(camera, pending),
         )
         return camera.in_flight
+
+    def _seems_quiet(self, camera: CameraQueueState, pending: PendingWindow) -> bool:
+        return (
+            self._options.is_adaptive
+            and not (camera.active or pending.is_triggered)
+            and not camera.threshold.is_far_from_usual(pending.complexity[0])
+        )
 
     def _finish_analysis(self, job: ScheduledWindow, cost_us: int) -> CameraQueueState | None:
         """Release the camera of an analysis; None if its lease has ended."""

@@ -42,6 +42,8 @@ class PendingWindow:
     audit: bool = False
     """It was skipped as quiet, and is analysed to measure the miss rate."""
     of_sub_stream: bool = False
+    is_triggered: bool = False
+    """The camera's own detector has asked for it."""
     left_to_camera: bool = False
     """The camera's own detector answers for it. If it is analysed, no objects are detected."""
     stored_us: int = 0
@@ -59,6 +61,8 @@ class ScheduledWindow:
     previous: PendingWindow | None
     """The previous window, if an object was found in its key frame and the rest is not analysed."""
     estimated_cost_us: int
+    may_skip_key_frame: bool = False
+    """The camera was quiet, and its packets are about as usual."""
 
     @property
     def window(self) -> Window:

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, BinaryIO
 
 from kilocam.analysis.errors import AnalysisError, FootageAwayError, FootageError, format_error
+from kilocam.analysis.hardware_decoders import has_video_device
 from kilocam.analysis.models.manifest import (
     DETECTOR_MODEL,
     EMBEDDING_MODEL,
@@ -117,7 +118,7 @@ def prepare_process(
     if kind == "seek":  # a backfill may take days, so it uses idle time only
         os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    if accelerator in GRAPHICS_ACCELERATORS:
+    if accelerator in GRAPHICS_ACCELERATORS or (kind == "look" and has_video_device()):
         resource.setrlimit(resource.RLIMIT_DATA, (GRAPHICS_DATA_BYTES, GRAPHICS_DATA_BYTES))
     else:
         resource.setrlimit(resource.RLIMIT_AS, (ADDRESS_SPACE, ADDRESS_SPACE))
@@ -134,14 +135,10 @@ def load_analyser(
     models: Path, detector: str = DETECTOR_MODEL, *, accelerator: Accelerator = "cpu"
 ) -> "WindowAnalyser":
     """Load an analyser for tasks that contain their footage."""
-    from kilocam.analysis.detection.pipeline import WindowAnalyser
+    from kilocam.analysis.detection.footage_analyser import FootageAnalyser
     from kilocam.analysis.detection.plugins import make_detector
-    from kilocam.analysis.picture_reader import PictureReader
 
-    # Without deblocking, the detector misses 1 of 600 objects on key frames of a street.
-    pictures = PictureReader(deblocking=False)
-    network = make_detector(load_model(detector, models), accelerator)
-    return WindowAnalyser(network, pictures, quiet_pictures=pictures.luma_first)
+    return FootageAnalyser(make_detector(load_model(detector, models), accelerator))
 
 
 def _load_analyse(

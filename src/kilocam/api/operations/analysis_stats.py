@@ -27,7 +27,7 @@ from kilocam.events import (
 from kilocam.events.ask import AnalysisCoverage
 from kilocam.fleet import Role
 
-_STAGES = (GATE, "decode", "difference", "detector", "whole", "tiles", "detail", AUDIT)
+_STAGES = (GATE, "residual", "decode", "difference", "detector", "whole", "tiles", "detail", AUDIT)
 """In the order in which a window goes through them."""
 
 

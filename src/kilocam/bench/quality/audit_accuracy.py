@@ -11,9 +11,10 @@ from dataclasses import dataclass
 
 from kilocam.analysis import SchedulerOptions, StageCount
 from kilocam.analysis.detection.detector import SsdliteDetector
-from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask, WindowAnalyser
+from kilocam.analysis.detection.footage_analyser import FootageAnalyser
+from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
+from kilocam.analysis.detection.plugins import Detector
 from kilocam.analysis.detection.state_store import DetectionStateStore
-from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.scheduling.miss_rate import is_sampled
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ScheduledWindow, WindowQueue, to_window
@@ -23,6 +24,7 @@ from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef, wilson_interval
 
 _COST_US = 20_000
+_AUDIT_ALL = SchedulerOptions(workers=1, audit_every=1)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -128,19 +130,21 @@ def audit_coverage(
 class SimulatedCamera:
     """A camera that has the analyst for itself.
 
-    Every skipped window is audited, so that the result is known for all of them.
+    By default every skipped window is audited, so that the result is known for all of them.
     """
 
-    def __init__(self, film: LoopedWindows, detector: SsdliteDetector) -> None:
+    def __init__(
+        self, film: LoopedWindows, detector: Detector, options: SchedulerOptions = _AUDIT_ALL
+    ) -> None:
         self.audited: dict[int, bool] = {}
         """By start time of skipped windows: whether the audit found movement."""
         self.analyses: dict[int, AnalysisOutcome] = {}
         """Results of all other windows, by start time."""
         self._film = film
         self._numbers: dict[int, int] = {}
-        self._scheduler = Scheduler(SchedulerOptions(workers=1, audit_every=1))
+        self._scheduler = Scheduler(options)
         self._states = DetectionStateStore()
-        self._analyser = WindowAnalyser(detector, PictureReader(), lambda: 0)
+        self._analyser = FootageAnalyser(detector)
 
     def offer(self, number: int) -> None:
         """Add a new window and run the analyses that are due before the next one."""
@@ -172,6 +176,7 @@ class SimulatedCamera:
                 previous=to_window(scheduled.key, before) if before is not None else None,
                 is_complete=whole,
                 audit=scheduled.pending.audit,
+                may_skip_key_frame=scheduled.may_skip_key_frame,
                 footage=footage,
                 state=self._states.load(
                     scheduled.key, scheduled.pending.start_us, newest=not whole

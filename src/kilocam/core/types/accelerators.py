@@ -1,4 +1,4 @@
-"""The devices on which object detection can run, and how a worker process learns of one."""
+"""The devices on which analysis can run, and how a worker process learns of one."""
 
 from collections.abc import Sequence
 from typing import Literal, get_args
@@ -7,6 +7,8 @@ Accelerator = Literal["cpu", "openvino-cpu", "openvino-gpu", "cuda", "tensorrt"]
 ACCELERATORS: tuple[Accelerator, ...] = get_args(Accelerator)
 GRAPHICS_ACCELERATORS: tuple[Accelerator, ...] = ("openvino-gpu", "cuda", "tensorrt")
 """Their drivers need more memory and time to start than a worker usually gets."""
+DecoderDevices = tuple[tuple[str, str], ...]
+"""Pairs of a codec and the device that decodes it, by FFmpeg's names."""
 
 
 def with_accelerator(command: Sequence[str], accelerator: Accelerator) -> tuple[str, ...]:

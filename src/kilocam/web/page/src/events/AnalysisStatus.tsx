@@ -8,6 +8,7 @@ import { language, t } from "../i18n";
 const AGAIN_MS = 60_000;
 const STAGES: Record<string, string> = {
   gate: t("Gate: packet headers"),
+  residual: t("Motion in one frame between key frames"),
   decode: t("Decoder"),
   difference: t("Difference from the background"),
   detector: t("Detector"),

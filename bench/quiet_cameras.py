@@ -1,0 +1,122 @@
+"""Compares the two rules for quiet cameras: missed and late appearances, and the workers' CPU time.
+
+    python -m bench.quiet_cameras [--visits 24] [--only h265]
+
+The shipped scheduler and analysis get one camera in simulated time, so the machine's load does not
+matter. It is quiet for 20 to 90 s, then people appear for 3 s, and so on. The delay is the time
+from their first picture until the key frame at whose arrival they are found.
+"""
+
+import sys
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from random import Random
+
+from bench.harness import real_films
+from bench.harness.real_films import FPS, H264, H265, SUB, VISIT_S, Light
+from bench.harness.report import at_most, parse_options, percentile, print_result
+
+from kilocam.analysis import SchedulerOptions, models_directory
+from kilocam.analysis.detection.default_detector import make_default_detector
+from kilocam.analysis.detection.plugins import Detector
+from kilocam.bench.looped_windows import LoopedWindows
+from kilocam.bench.quality.audit_accuracy import SimulatedCamera
+from kilocam.media import VideoEncoding
+
+CAMERAS = {
+    "h264": (H264, real_films.DAY),
+    "h264, constant": (replace(H264, strict_cbr=True), real_films.DAY),
+    "h264, night": (H264, real_films.NIGHT),
+    "h265": (H265, real_films.DAY),
+    "h265, constant": (replace(H265, strict_cbr=True), real_films.DAY),
+    "sub stream": (SUB, real_films.DAY),
+}
+_VISITS_PER_FILM = 8
+"""A longer film would take too much memory."""
+
+
+@dataclass(frozen=True, slots=True)
+class Film:
+    """The windows of a camera, and the times at which people appear."""
+
+    windows: LoopedWindows
+    appearances_us: list[int]
+
+
+def films(encoding: VideoEncoding, light: Light, visits: int) -> Iterator[Film]:
+    """Films with so many visits in all."""
+    for seed in range(visits // _VISITS_PER_FILM):
+        random = Random(seed)
+        pauses_s = [2 * random.randint(10, 45) for _ in range(_VISITS_PER_FILM)]
+        media, pictures = real_films.with_visits(encoding, light, list(enumerate(pauses_s)), 4)
+        assert media.video is not None
+        windows = LoopedWindows("camera", media.video)
+        first_us = windows.window(0).start_us
+        yield Film(windows, [first_us + each * 1_000_000 // FPS for each in pictures])
+
+
+def delays_s(film: Film, detector: Detector, *, is_adaptive: bool) -> list[float | None]:
+    """For each appearance its delay, or None if it was missed."""
+    options = SchedulerOptions(workers=1, is_adaptive=is_adaptive)
+    camera = SimulatedCamera(film.windows, detector, options)
+    found: list[tuple[int, int]] = []
+    """When a person was in view, and when that became known."""
+    for number in range(len(film.windows.activities)):
+        camera.offer(number)
+        now_us = film.windows.window(number).start_us
+        for outcome in camera.analyses.values():
+            people = (each for each in outcome.findings.objects if each.label == "person")
+            found += [(each.first_us, now_us) for each in people]
+        camera.analyses.clear()
+    return [
+        min(
+            ((known - at) / 1e6 for seen, known in found if 0 <= seen - at < VISIT_S * 1e6),
+            default=None,
+        )
+        for at in film.appearances_us
+    ]
+
+
+def compare(encoding: VideoEncoding, light: Light, visits: int, detector: Detector) -> dict:
+    """The figures of both rules for one camera."""
+    delays: dict[str, list[float | None]] = {"fixed": [], "adaptive": []}
+    cpu_s, footage_s = dict.fromkeys(delays, 0.0), 0
+    for film in films(encoding, light, visits):
+        footage_s += 2 * len(film.windows.activities)
+        for rule in delays:
+            began_s = time.process_time()
+            delays[rule] += delays_s(film, detector, is_adaptive=rule == "adaptive")
+            cpu_s[rule] += time.process_time() - began_s
+    return {
+        rule: {
+            "appearances": len(some),
+            "missed": some.count(None),
+            "delay_p95_s": percentile([each for each in some if each is not None], 0.95),
+            "percent_of_core": round(100 * cpu_s[rule] / footage_s, 2),
+        }
+        for rule, some in delays.items()
+    }
+
+
+def main() -> int:
+    options = parse_options(
+        __doc__,
+        visits=(24, f"for each camera; a multiple of {_VISITS_PER_FILM}"),
+        only=("", "a part of the cameras' names"),
+    )
+    _, detector = make_default_detector(models_directory())
+    figures = {
+        name: compare(*camera, options.visits, detector)
+        for name, camera in CAMERAS.items()
+        if options.only in name
+    }
+    checks = [
+        at_most(f"{name}: missed", each["adaptive"]["missed"], each["fixed"]["missed"])
+        for name, each in figures.items()
+    ]
+    return print_result(figures, checks)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

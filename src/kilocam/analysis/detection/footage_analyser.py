@@ -1,0 +1,21 @@
+"""Joins the analysis of a window with the decoders for stored footage; only workers need both."""
+
+from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask, WindowAnalyser
+from kilocam.analysis.detection.plugins import Detector
+from kilocam.analysis.picture_reader import PictureReader
+
+
+class FootageAnalyser(WindowAnalyser):
+    """An analyser that decodes with the least effort."""
+
+    def __init__(self, detector: Detector) -> None:
+        # Without deblocking, the detector misses 1 of 600 objects on key frames of a street.
+        self._reader = reader = PictureReader(deblocking=False)
+        super().__init__(
+            detector, reader, quiet_pictures=reader.luma_first, residuals=reader.residual
+        )
+
+    def analyse(self, task: AnalysisTask) -> AnalysisOutcome:
+        """See `WindowAnalyser`."""
+        self._reader.use_devices(task.decoder_devices)
+        return super().analyse(task)

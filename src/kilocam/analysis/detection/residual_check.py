@@ -1,0 +1,139 @@
+"""Finds motion in the residual of one predicted frame, so that a key frame need not be decoded.
+
+A predicted frame holds what has changed since the frame before it. Decoded without that frame, it
+is flat grey with sharp marks where something moves. It has a tenth of a key frame's bytes, but does
+not show what stands still. So key frames are decoded all the same, at growing intervals while the
+scene stays as it is. The objects that they show also test the residual.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Grey
+from kilocam.analysis.pictures import Picture
+from kilocam.media.grey import reduce_luma
+
+MIN_PIXELS = 1280 * 720
+"""Smaller key frames cost hardly more than the check."""
+MAX_KEY_FRAME_INTERVAL_US = 60_000_000
+MISS_DOUBT, MAX_DOUBT, DISTRUST = 2, 8, 3
+"""Each object that the residual does not show adds doubt, and each one that it shows takes 1 away.
+A single miss proves nothing: the object may have stood still."""
+_GAIN = 8
+"""Strengths are in eighths of a grey level."""
+_NOISE_RANK = WIDTH * HEIGHT * 3 // 4
+_NOISE_FACTOR, _MIN_STRENGTH, _MAX_LIMIT = 1.5, 14, 48
+_RESTLESS_FACTOR = 1.25
+_RESTLESS_HALF_LIFE_US = 600_000_000
+
+
+class Marks(NamedTuple):
+    """What one residual shows."""
+
+    strengths: Grey
+    """For each cell of motion detection."""
+    show_motion: bool
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ResidualState:
+    """What the key frames of a camera have taught about its residuals."""
+
+    key_frame_us: int
+    """Time of the last decoded key frame ..."""
+    changed_us: int
+    """... and of the last one with a change that no object explains, or of the first one."""
+    doubt: int = 0
+    restless: bytes = b""
+    """For each cell, the strength of marks that were no change, as of leaves; empty without any."""
+
+    def find_marks(self, residual: NDArray[np.uint8]) -> Marks:
+        """Motion needs two neighbouring cells with marks that noise does not explain."""
+        strengths = _strengths(residual)
+        noise = int(np.partition(strengths, _NOISE_RANK, axis=None)[_NOISE_RANK])
+        marked = strengths > min(_MAX_LIMIT, int(_NOISE_FACTOR * noise) + _MIN_STRENGTH)
+        if self.restless:
+            marked &= strengths > _RESTLESS_FACTOR * _as_cells(self.restless)
+        has_pair = (marked[1:] & marked[:-1]).any() or (marked[:, 1:] & marked[:, :-1]).any()
+        return Marks(strengths, bool(has_pair))
+
+
+class ResidualCheck:
+    """The part of one analysis that concerns the residual.
+
+    Args:
+        state: from the camera's last analysis; None if its pictures are small or not known.
+        find_marks: decodes the window's residual; gives None if there is none.
+    """
+
+    def __init__(
+        self, state: ResidualState | None, find_marks: Callable[[ResidualState], Marks | None]
+    ) -> None:
+        self.state = state
+        self._find_marks = find_marks
+        self._marks: Marks | None = None
+
+    @property
+    def has_shown_motion(self) -> bool:
+        """Whether the residual was decoded, and showed motion."""
+        return self._marks is not None and self._marks.show_motion
+
+    def replaces_key_frame(self, at_us: int) -> bool:
+        """Whether the residual is trusted, no key frame is due, and nothing moves."""
+        if (state := self.state) is None or state.doubt >= DISTRUST:
+            return False
+        interval_us = min(MAX_KEY_FRAME_INTERVAL_US, state.key_frame_us - state.changed_us)
+        if not 0 < at_us - state.key_frame_us < interval_us:
+            return False
+        self._marks = self._find_marks(state)
+        return self._marks is not None and not self._marks.show_motion
+
+    def learn(self, key_frame: Picture, *, changed: bool, has_object: bool) -> None:
+        """Record a key frame: whether it differs from the background, and by a moving object."""
+        at_us = key_frame.at_us
+        if key_frame.width * key_frame.height < MIN_PIXELS:
+            self.state = None
+            return
+        state = self.state or ResidualState(key_frame_us=at_us, changed_us=at_us)
+        restless = _faded(state.restless, at_us - state.key_frame_us)
+        if self._marks is not None and self._marks.show_motion and not changed:
+            known = _as_cells(restless) if restless else 0
+            restless = np.maximum(self._marks.strengths, known).tobytes()
+        changed_us = at_us if changed and not has_object else state.changed_us
+        self.state = replace(state, key_frame_us=at_us, changed_us=changed_us, restless=restless)
+
+    def audit(self) -> None:
+        """A moving object has come into a quiet scene; record whether the residual shows it."""
+        if self.state is None or (marks := self._marks or self._find_marks(self.state)) is None:
+            return
+        doubt = self.state.doubt + (-1 if marks.show_motion else MISS_DOUBT)
+        self.state = replace(self.state, doubt=min(MAX_DOUBT, max(0, doubt)))
+
+
+def _strengths(residual: NDArray[np.uint8]) -> Grey:
+    """For each cell, the mean step between nearby pixels.
+
+    Brightness itself does not count, because a block that is coded without a reference is smeared
+    over its neighbours.
+    """
+    left = np.ascontiguousarray(residual[::4, :-2:4])
+    right = np.ascontiguousarray(residual[::4, 2::4])
+    steps = np.maximum(left, right) - np.minimum(left, right)
+    scaled = np.minimum(steps, 255 // _GAIN) * np.uint8(_GAIN)
+    return reduce_luma(scaled, WIDTH, HEIGHT, full_range=True)
+
+
+def _faded(restless: bytes, elapsed_us: int) -> bytes:
+    if not restless:
+        return b""
+    kept = 0.5 ** (max(0, elapsed_us) / _RESTLESS_HALF_LIFE_US)
+    cells = np.round(_as_cells(restless) * kept).astype(np.uint8)
+    return cells.tobytes() if cells.max() > _MIN_STRENGTH else b""
+
+
+def _as_cells(cells: bytes) -> Grey:
+    return np.frombuffer(cells, np.uint8).reshape(HEIGHT, WIDTH)
