@@ -1,6 +1,6 @@
 """The section `analysis`."""
 
-from typing import Annotated
+from typing import Annotated, Literal
 
 from pydantic import (
     AfterValidator,
@@ -49,6 +49,10 @@ class AnalysisSettings(Section):
     processes: Annotated[int, Field(ge=1, le=64)] | None = None
     """Analyst processes, which share the cameras and the workers. Default: as the load needs them,
     up to one for 8 workers."""
+    quiet_rule: Literal["adaptive", "fixed"] = "adaptive"
+    """How a quiet camera is checked. `adaptive`: every 4 to 18 s, by how well its packets have
+    announced objects, and mostly without a key frame if its pictures are large. `fixed`: by a key
+    frame every 6 s."""
     canary: ModelReference = ""
     """Another detector, on trial on some cameras. It is promoted if it agrees with `detector`, and
     rolled back if not."""

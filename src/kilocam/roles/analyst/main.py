@@ -240,7 +240,10 @@ class _AnalystProcess:
         batcher = TaskBatcher(pool)
         self._models.follow(footage)
         scheduler = SchedulerOptions(
-            workers=self._workers, weight=by_camera.weight_of, duty=devices.duty_at
+            workers=self._workers,
+            weight=by_camera.weight_of,
+            duty=devices.duty_at,
+            is_adaptive=settings.quiet_rule == "adaptive",
         )
         states = DetectionStateStore()
         strong = StrongLookService(
