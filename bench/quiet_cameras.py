@@ -28,6 +28,7 @@ CAMERAS = {
     "h264": (H264, real_films.DAY),
     "h264, constant": (replace(H264, strict_cbr=True), real_films.DAY),
     "h264, night": (H264, real_films.NIGHT),
+    "h264, amplified": (H264, real_films.GAIN),
     "h265": (H265, real_films.DAY),
     "h265, constant": (replace(H265, strict_cbr=True), real_films.DAY),
     "sub stream": (SUB, real_films.DAY),
@@ -112,8 +113,9 @@ def main() -> int:
         if options.only in name
     }
     checks = [
-        at_most(f"{name}: missed", each["adaptive"]["missed"], each["fixed"]["missed"])
+        at_most(f"{name}: {figure}", each["adaptive"][figure], each["fixed"][figure])
         for name, each in figures.items()
+        for figure in ("missed", "delay_p95_s")
     ]
     return print_result(figures, checks)
 

@@ -35,7 +35,8 @@ class Light(NamedTuple):
     sigma: float
 
 
-DAY, NIGHT = Light(1, 2.0), Light(0.35, 4.5)
+DAY, NIGHT, GAIN = Light(1, 2.0), Light(0.35, 4.5), Light(0.8, 10.0)
+"""`GAIN` is a night that the camera amplifies."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -89,6 +89,8 @@ class AnalysisOptions:
     scheduler: SchedulerOptions
     labels: Callable[[CameraKey], frozenset[str] | None] = lambda _: None
     """Gives the labels to detect for a camera; None: all."""
+    needs_pictures: Callable[[CameraKey], bool] = lambda _: False
+    """Whether no residual may replace the key frames of a camera now."""
     live_read_us: int = 600_000
     """Footage read after the start of a live window."""
     key_frame_waits_s: tuple[float, ...] = (0.3, 0.6, 1.2)
@@ -545,7 +547,7 @@ class AnalysisService:
             previous=to_window(job.key, previous) if previous is not None else None,
             is_complete=is_backlog,
             audit=pending.audit,
-            may_skip_key_frame=job.may_skip_key_frame,
+            may_skip_key_frame=job.may_skip_key_frame and not self._options.needs_pictures(job.key),
             detects_objects=not pending.left_to_camera,
             sample_interval_us=COARSE_SAMPLE_INTERVAL_US
             if self._clock.wall_us() - pending.end_us > COARSE_SAMPLING_AFTER_US

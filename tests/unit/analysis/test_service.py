@@ -15,6 +15,7 @@ from kilocam.analysis.detection.pipeline import (
     WindowFindings,
 )
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError, WorkerStartError
+from kilocam.analysis.hardware_decoders import HardwareDecoders
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.result_writer import ResultWriterOptions
 from kilocam.analysis.scheduling.scheduler import SchedulerOptions
@@ -29,6 +30,7 @@ from kilocam.bus import (
     StreamPosition,
 )
 from kilocam.core import CameraKey, GopRef, SystemClock, Window, now_us
+from kilocam.core.types.accelerators import DecoderDevices
 from kilocam.core.types.analysis_results import (
     Contribution,
     ResultDeferred,
@@ -253,6 +255,8 @@ class RunningService:
     """An analysis service with its fakes."""
 
     def __init__(self, writer_options: ResultWriterOptions, backlog_delay_s: float = 0.0) -> None:
+        self.decoders, self.doubtful = HardwareDecoders(self._find_devices), set()
+        self.devices: DecoderDevices = ()
         self.queue, self.workers, self.storage = FakeWindowSource(), FakeWorkers(), MemoryStorage()
         self.observer = RecordingObserver()
         options = AnalysisOptions(
@@ -262,6 +266,7 @@ class RunningService:
             writer=writer_options,
             backlog_delay_s=backlog_delay_s,
             handover_timeout_s=0.5,
+            needs_pictures=self.doubtful.__contains__,
         )
         self.service = AnalysisService(
             source=self.queue,
@@ -270,7 +275,11 @@ class RunningService:
             options=options,
             clock=SystemClock(),
             companions=(self.observer,),
+            decoders=self.decoders,
         )
+
+    async def _find_devices(self) -> DecoderDevices:
+        return self.devices
 
     def grant(self, partition: int = PARTITION) -> None:
         self.queue.changes.put_nowait(LeaseGranted(partition, 1))
@@ -504,6 +513,29 @@ async def test_failed_window_is_skipped_and_others_are_analysed() -> None:
         await stage.until(lambda: stage.storage.positions == {PARTITION: StreamPosition(1, 2)})
         assert stage.storage.skipped == {("gate", first): SkipReason.FAILED}
         assert stage.storage.starts == [second]
+
+
+async def test_worker_that_fails_with_a_device_repeats_the_window_in_software() -> None:
+    async with _running() as stage:
+        stage.devices = (("hevc", "vaapi"),)
+        stage.workers.error = lambda task: WorkerError("hung") if task.decoder_devices else None
+        await stage.until(lambda: bool(stage.decoders.devices))
+        stage.grant()
+        start = stage.queue.offer()
+        await stage.until(lambda: stage.storage.starts == [start])
+        assert [task.decoder_devices for task in stage.workers.tasks] == [stage.devices, ()]
+
+
+async def test_camera_that_may_have_a_fault_gets_key_frames() -> None:
+    async with _running() as stage:
+        other = CameraKey("default", "yard")
+        stage.doubtful.add(other)
+        for key in (GATE, other):
+            stage.grant(key.partition)
+            stage.queue.offer(key.camera)
+        await stage.until(lambda: len(stage.storage.written) == 2)
+        may_skip = {task.key: task.may_skip_key_frame for task in stage.workers.tasks}
+        assert may_skip == {GATE: True, other: False}
 
 
 async def test_failures_in_a_row_are_logged_once_until_a_success(

@@ -380,7 +380,7 @@ class _Analysis:
             self.tracker.update_unchanged(picture.at_us, Scene(lambda: grey, usual))
         if not self._task.is_complete:
             has_object = change.changed and self.tracker.moving
-            self._residual.learn(picture, changed=change.changed, has_object=has_object)
+            self._residual.learn(picture, grey, changed=change.changed, has_object=has_object)
             if has_object and not self._had_change:
                 self._residual.audit()
         self.done_with_key = True

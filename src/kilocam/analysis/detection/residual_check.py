@@ -3,7 +3,8 @@
 A predicted frame holds what has changed since the frame before it. Decoded without that frame, it
 is flat grey with sharp marks where something moves. It has a tenth of a key frame's bytes, but does
 not show what stands still. So key frames are decoded all the same, at growing intervals while the
-scene stays as it is. The objects that they show also test the residual.
+scene stays as it is. The objects that they show also test the residual. In a dim or very noisy
+picture an object's marks are too like those of noise, and the residual is not used.
 """
 
 from collections.abc import Callable
@@ -27,6 +28,9 @@ _GAIN = 8
 """Strengths are in eighths of a grey level."""
 _NOISE_RANK = WIDTH * HEIGHT * 3 // 4
 _NOISE_FACTOR, _MIN_STRENGTH, _MAX_LIMIT = 1.5, 14, 48
+_MIN_CONTRAST = 2 * _MIN_STRENGTH
+"""Standard deviation of the key frame's cells. A distant person's marks are about as strong."""
+_CLUTTER_RANK, _CONTRAST_PER_CLUTTER = WIDTH * HEIGHT * 99 // 100, 3
 _RESTLESS_FACTOR = 1.25
 _RESTLESS_HALF_LIFE_US = 600_000_000
 
@@ -37,6 +41,8 @@ class Marks(NamedTuple):
     strengths: Grey
     """For each cell of motion detection."""
     show_motion: bool
+    are_clear: bool
+    """An object would stand out from the other marks."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,6 +53,8 @@ class ResidualState:
     """Time of the last decoded key frame ..."""
     changed_us: int
     """... and of the last one with a change that no object explains, or of the first one."""
+    contrast: float = 0.0
+    """Of the last key frame."""
     doubt: int = 0
     restless: bytes = b""
     """For each cell, the strength of marks that were no change, as of leaves; empty without any."""
@@ -54,12 +62,13 @@ class ResidualState:
     def find_marks(self, residual: NDArray[np.uint8]) -> Marks:
         """Motion needs two neighbouring cells with marks that noise does not explain."""
         strengths = _strengths(residual)
-        noise = int(np.partition(strengths, _NOISE_RANK, axis=None)[_NOISE_RANK])
+        ranks = [_NOISE_RANK, _CLUTTER_RANK]
+        noise, clutter = np.partition(strengths, ranks, axis=None)[ranks].tolist()
         marked = strengths > min(_MAX_LIMIT, int(_NOISE_FACTOR * noise) + _MIN_STRENGTH)
         if self.restless:
             marked &= strengths > _RESTLESS_FACTOR * _as_cells(self.restless)
         has_pair = (marked[1:] & marked[:-1]).any() or (marked[:, 1:] & marked[:, :-1]).any()
-        return Marks(strengths, bool(has_pair))
+        return Marks(strengths, bool(has_pair), _CONTRAST_PER_CLUTTER * clutter <= self.contrast)
 
 
 class ResidualCheck:
@@ -86,13 +95,15 @@ class ResidualCheck:
         """Whether the residual is trusted, no key frame is due, and nothing moves."""
         if (state := self.state) is None or state.doubt >= DISTRUST:
             return False
+        if state.contrast < _MIN_CONTRAST:
+            return False
         interval_us = min(MAX_KEY_FRAME_INTERVAL_US, state.key_frame_us - state.changed_us)
         if not 0 < at_us - state.key_frame_us < interval_us:
             return False
         self._marks = self._find_marks(state)
-        return self._marks is not None and not self._marks.show_motion
+        return self._marks is not None and self._marks.are_clear and not self._marks.show_motion
 
-    def learn(self, key_frame: Picture, *, changed: bool, has_object: bool) -> None:
+    def learn(self, key_frame: Picture, grey: Grey, *, changed: bool, has_object: bool) -> None:
         """Record a key frame: whether it differs from the background, and by a moving object."""
         at_us = key_frame.at_us
         if key_frame.width * key_frame.height < MIN_PIXELS:
@@ -104,7 +115,10 @@ class ResidualCheck:
             known = _as_cells(restless) if restless else 0
             restless = np.maximum(self._marks.strengths, known).tobytes()
         changed_us = at_us if changed and not has_object else state.changed_us
-        self.state = replace(state, key_frame_us=at_us, changed_us=changed_us, restless=restless)
+        self.state = replace(
+            state, key_frame_us=at_us, changed_us=changed_us, restless=restless,
+            contrast=float(grey.std()),
+        )  # fmt: skip
 
     def audit(self) -> None:
         """A moving object has come into a quiet scene; record whether the residual shows it."""

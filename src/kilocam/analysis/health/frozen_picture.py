@@ -53,6 +53,11 @@ class FrozenPictureCheck:
         self._usual = 0.0
         """Share of equal blocks in live pictures: some, with little noise and a low bit rate."""
 
+    @property
+    def has_hints(self) -> bool:
+        """Whether the last key frames have more equal blocks than live pictures."""
+        return self._has_match or self._hints > 0
+
     def observe(
         self, at_us: int, gop_us: int, grey: Grey, blocks: PixelBlocks
     ) -> tuple[bool, int] | None:

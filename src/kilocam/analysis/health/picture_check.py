@@ -134,6 +134,13 @@ class PictureCheck:
         self._check_frozen(at_us, gop_us, grey, blocks)
         return self._decide()
 
+    @property
+    def is_undecided(self) -> bool:
+        """Whether a fault may be beginning, lasting or ending, which only more pictures tell."""
+        has_fault = any(each.is_present for each in self.verdicts.values())
+        has_sign = any(is_present for is_present, _ in self._seen.values())
+        return has_fault or has_sign or self._frozen.has_hints
+
     def forget_view(self) -> None:
         """Learn the view anew, because the camera was turned on purpose."""
         self._usual = self._other = None

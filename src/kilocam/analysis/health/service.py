@@ -49,6 +49,10 @@ class PictureHealthService:
             self._unsaved[key, verdict.label] = verdict
             self._has_news.set()
 
+    def needs_pictures(self, key: CameraKey) -> bool:
+        """Whether each analysis of a camera needs a key frame, because it may have a fault."""
+        return key in self._checks and self._checks[key].is_undecided
+
     def dropped(self, partition: int) -> None:
         """Forget the cameras of a partition; another analyst continues their events."""
         for key in [key for key in self._checks if key.is_in(partition)]:

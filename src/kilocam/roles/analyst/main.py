@@ -256,7 +256,11 @@ class _AnalystProcess:
             source=BusWindowSource(self._bus, leases),
             sink=storage,
             workers=self._models.guard(batcher),
-            options=AnalysisOptions(scheduler=scheduler, labels=by_camera.labels_of),
+            options=AnalysisOptions(
+                scheduler=scheduler,
+                labels=by_camera.labels_of,
+                needs_pictures=health.needs_pictures,
+            ),
             clock=self._clock,
             learnt=await asyncio.to_thread(load_machine_thresholds, self._installation),
             companions=[by_camera, health, *enrichments.companions, self._models, strong],

@@ -123,3 +123,19 @@ async def test_verdict_waits_for_the_database_and_a_turn_is_no_fault():
     show(OTHER, range(22, 45))
     await service.flush()
     assert saved == ["moved"]
+
+
+@pytest.mark.parametrize(
+    ("light", "frozen"), [(SCENE, True), (SCENE * 0 + 5, False), (OTHER, False), (BLURRED, False)]
+)
+def test_first_signs_of_a_fault_ask_for_pictures_until_it_has_ended(light, frozen):
+    camera = Camera()
+    camera.show(SCENE, 120)
+    assert not camera.check.is_undecided
+    assert camera.show(light, 12, frozen=frozen) == []
+    assert camera.check.is_undecided
+    assert camera.show(light, 66, frozen=frozen)
+    camera.show(SCENE, 6)
+    assert camera.check.is_undecided == bool(camera.lasting)
+    camera.show(SCENE, 60)
+    assert not camera.check.is_undecided

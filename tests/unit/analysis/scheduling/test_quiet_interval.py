@@ -1,0 +1,70 @@
+from dataclasses import replace
+
+import pytest
+from tests.unit.analysis.scheduling.test_scheduler import SchedulerWithClock
+
+from kilocam.analysis.scheduling.quiet_interval import PacketReliability
+from kilocam.analysis.scheduling.scheduler import Scheduler, SchedulerOptions
+
+S = 1_000_000
+OPTIONS = SchedulerOptions(workers=1, audit_every=1 << 40)
+
+
+def camera(*, is_adaptive: bool = True) -> SchedulerWithClock:
+    harness = SchedulerWithClock()
+    harness.scheduler = Scheduler(replace(OPTIONS, is_adaptive=is_adaptive))
+    harness.learn_quiet_scene("gate", 300)
+    return harness
+
+
+def play(harness: SchedulerWithClock, seconds: int, *, complexity=100.0, found=False):
+    """The live analyses of so many seconds of windows."""
+    jobs = []
+    for _ in range(seconds // 2):
+        harness.offer("gate", harness.now, complexity=complexity, onset=complexity / 5)
+        while (job := harness.take()) is not None:
+            harness.complete(job, changed=found, found=found)
+            jobs += [job] if job.queue.name == "LIVE" else []
+        harness.now += 2
+    return jobs
+
+
+def interval_s(harness: SchedulerWithClock) -> float:
+    *_, before, last = play(harness, 80)
+    return (last.pending.start_us - before.pending.start_us) / S
+
+
+def visit(harness: SchedulerWithClock, *, is_announced: bool) -> None:
+    while not play(harness, 2, complexity=400.0 if is_announced else 100.0, found=True):
+        pass
+    play(harness, 60)
+
+
+def test_interval_has_limits_and_a_failure_needs_six_objects_to_heal():
+    reliability, waits = PacketReliability(), []
+    for was_announced in [True] * 30 + [False] + [True] * 6:
+        reliability.record_object(was_announced=was_announced)
+        waits.append(reliability.extra_wait_us // S)
+    assert waits == [0] * 5 + [6] * 6 + [12] * 19 + [-2] * 6 + [0]
+
+
+@pytest.mark.parametrize(("is_adaptive", "expected"), [(True, [6, 12, 18, 4]), (False, [6] * 4)])
+def test_interval_follows_the_audit_unless_the_rule_is_fixed(is_adaptive, expected):
+    harness = camera(is_adaptive=is_adaptive)
+    intervals = [interval_s(harness)]
+    for visits in ([True] * 6, [True] * 6, [False]):
+        for is_announced in visits:
+            visit(harness, is_announced=is_announced)
+        intervals.append(interval_s(harness))
+    assert intervals == expected
+
+
+def test_key_frame_is_needed_with_unusual_packets_motion_or_the_fixed_rule():
+    def may_skip(harness, **window):
+        return play(harness, 8, **window)[-1].may_skip_key_frame
+
+    assert may_skip(camera())
+    assert not may_skip(camera(), complexity=400.0)
+    assert not may_skip(camera(), complexity=5.0)  # as of a frozen picture
+    assert not play(camera(), 12, found=True)[-1].may_skip_key_frame
+    assert not may_skip(camera(is_adaptive=False))
