@@ -13,8 +13,10 @@ Half of the cameras have a strictly constant bit rate. At any time, the share `-
 Half of this share always does. The other half comes from cameras that are quiet but for 3 s in each
 minute, in which one or two people appear. Such an appearance is missed if no event begins in it.
 
-Both checkouts get the same cameras in turn; the figures are the medians of the rounds. CPU time is
-that of all processes, in percent of one core for each camera.
+The checkouts run in turn; the figures are the medians of the rounds. CPU time is that of all
+processes, in percent of one core for each camera. Kilocam spends idle time on further pictures and
+on text, so each checkout gets about as many cameras as fill two cores. `--cameras` gives both the
+same number; the figure of the cheaper one then includes that further work.
 """
 
 import shutil
@@ -59,14 +61,15 @@ class Line:
 
     mains: tuple[VideoEncoding, ...]
     has_sub_stream: bool
-    cameras: int
+    cameras: tuple[int, int]
+    """For the earlier checkout, and for this one."""
     limit: float
 
 
 LINES = {
-    "h264": Line((H264,), has_sub_stream=False, cameras=200, limit=0.40),
-    "h265": Line((H265,), has_sub_stream=False, cameras=100, limit=0.80),
-    "sub": Line((H264, H265), has_sub_stream=True, cameras=300, limit=0.20),
+    "h264": Line((H264,), has_sub_stream=False, cameras=(200, 400), limit=0.40),
+    "h265": Line((H265,), has_sub_stream=False, cameras=(100, 200), limit=0.80),
+    "sub": Line((H264, H265), has_sub_stream=True, cameras=(400, 400), limit=0.20),
 }
 
 
@@ -87,7 +90,7 @@ class Run:
     by_process: dict[str, float] = field(default_factory=dict)
     by_stage: dict[str, float] = field(default_factory=dict)
     appearances: int = 0
-    missed: int = 0
+    missed_percent: float = 0.0
     delay_p95_s: float = 0.0
 
 
@@ -204,7 +207,8 @@ def _match_appearances(
         ]
         run.appearances += 1
         delays_s += [(min(received) - at_us) / 1e6] if received else []
-    run.missed, run.delay_p95_s = run.appearances - len(delays_s), percentile(delays_s, 0.95)
+    run.missed_percent = round(100 - 100 * len(delays_s) / run.appearances, 1)
+    run.delay_p95_s = percentile(delays_s, 0.95)
 
 
 def checks_of(name: str, before: Sequence[Run], now: Sequence[Run]) -> list[Check]:
@@ -213,11 +217,11 @@ def checks_of(name: str, before: Sequence[Run], now: Sequence[Run]) -> list[Chec
     def middle(runs: Sequence[Run], figure: str) -> float:
         return round(median(getattr(each, figure) for each in runs), 3)
 
-    missed = f"{name}: missed of {now[0].appearances} appearances"
+    missed = f"{name}: % missed of {now[0].appearances} appearances"
     return [
         Check(f"{name}: % of a core for each camera, before", middle(before, "percent")),
         at_most(f"{name}: the same, now", middle(now, "percent"), LINES[name].limit),
-        at_most(missed, middle(now, "missed"), middle(before, "missed")),
+        at_most(missed, middle(now, "missed_percent"), middle(before, "missed_percent")),
         at_most(
             f"{name}: appearance to event, p95 s",
             middle(now, "delay_p95_s"),
@@ -239,10 +243,11 @@ def main() -> int:
     load, figures, checks = load_average(), {}, []
     for name in options.lines.split(","):
         line = LINES[name]
-        cameras = cameras_of(line, options.cameras or line.cameras, options.busy)
+        fleets = [cameras_of(line, options.cameras or n, options.busy) for n in line.cameras]
         runs: dict[str, list[Run]] = {"before": [], "now": []}
         for _ in range(options.rounds):
-            for which, python in (("before", options.python), ("now", sys.executable)):
+            pythons = options.python, sys.executable
+            for which, python, cameras in zip(runs, pythons, fleets, strict=True):
                 runs[which].append(measure(python, cameras, options.settling))
                 print(name, which, runs[which][-1], file=sys.stderr, flush=True)
         figures[name] = {which: [vars(run) for run in some] for which, some in runs.items()}

@@ -117,18 +117,21 @@ class RecorderProcess:
 
 
 @contextmanager
-def recorder(folder: Path, urls: Sequence[str], *, extra: str = "") -> Iterator[RecorderProcess]:
+def recorder(
+    folder: Path, urls: Sequence[str], *, extra: str = "", python: str = sys.executable
+) -> Iterator[RecorderProcess]:
     """Record `urls`; messages are in `recorder.log`.
 
     Args:
         folder: for the settings, the data directory and the messages.
         urls: addresses of the cameras.
         extra: further lines for the settings file.
+        python: runs Kilocam; that of another checkout runs its code.
     """
     config, data = folder / "kilocam.toml", folder / "data"
     entries = [f'[[camera]]\nid = "{camera_id(n)}"\nurl = "{u}"\n' for n, u in enumerate(urls)]
     config.write_text(extra + "".join(entries))
-    argv = [sys.executable, "-m", "kilocam", "up", "--roles", "recorder",
+    argv = [python, "-m", "kilocam", "up", "--roles", "recorder",
             "--config", str(config), "--data", str(data), "--http", "127.0.0.1:0"]  # fmt: skip
     log = (folder / "recorder.log").open("ab")
     with log, process(argv, stdout=subprocess.DEVNULL, stderr=log) as running:

@@ -1,0 +1,120 @@
+"""Measures the CPU time of recording alone, beside MediaMTX and an earlier checkout.
+
+    micromamba create -p ../mediamtx --override-channels -c conda-forge mediamtx
+    python -m bench.recording_cost ../mediamtx/bin/mediamtx ../before/.venv/bin/python
+
+The programs record the same cameras in turn: 1920x1080, H.264, 4 Mbit/s, over TCP. MediaMTX writes
+fragmented MP4 with its default settings, and has all its servers switched off. The figures are the
+medians of the rounds. For Kilocam they include the supervisor. `bench.real_cameras` says how to
+make the earlier checkout.
+"""
+
+import json
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from functools import partial
+from pathlib import Path
+from statistics import median
+
+from bench.harness import real_films
+from bench.harness.recorder_harness import process, recorder, simulated_cameras, wait_until
+from bench.harness.report import Check, at_least, load_average, parse_options, print_result
+
+from kilocam.bench.cpu_usage import UsageMeter
+from kilocam.simulate import CameraGroup
+
+_SETTLING_S = 15
+"""Kilocam reads a new camera more often at first."""
+_SERVERS = ("rtsp", "rtmp", "hls", "webrtc", "srt")
+Recorder = Callable[[Path, Sequence[str]], AbstractContextManager[int]]
+"""Records cameras into a folder; gives its process."""
+
+
+@contextmanager
+def kilocam(python: str, folder: Path, urls: Sequence[str]) -> Iterator[int]:
+    """`kilocam up --roles recorder`."""
+    with recorder(folder, urls, python=python) as running:
+        running.wait_recording(len(urls))
+        yield running.process.pid
+
+
+@contextmanager
+def mediamtx(program: str, folder: Path, urls: Sequence[str]) -> Iterator[int]:
+    """MediaMTX; JSON is valid YAML."""
+    footage, config = folder / "data" / "footage", folder / "mediamtx.yml"
+    defaults = {
+        "record": True,
+        "recordPath": f"{footage}/%path/%Y-%m-%d_%H-%M-%S-%f",
+        "rtspTransport": "tcp",
+    }
+    paths = {f"cam{number}": {"source": url} for number, url in enumerate(urls)}
+    settings = {"logLevel": "error", "pathDefaults": defaults, "paths": paths}
+    config.write_text(json.dumps(settings | dict.fromkeys(_SERVERS, False)))
+    with process([program, str(config)], cwd=folder, stdin=subprocess.DEVNULL) as running:
+        wait_until(lambda: len(list(footage.glob("*"))) >= len(urls), 60, "MediaMTX records")
+        yield running.pid
+
+
+def _stored_bytes(folder: Path) -> int:
+    def size(file: Path) -> int:
+        return file.stat().st_size if file.is_file() else 0
+
+    return sum(map(size, (folder / "data" / "footage").rglob("*")))
+
+
+def measure(start: Recorder, urls: Sequence[str], parent: str, seconds: float) -> dict[str, float]:
+    """One run of one program."""
+    with tempfile.TemporaryDirectory(dir=parent or None) as name, start(Path(name), urls) as pid:
+        time.sleep(_SETTLING_S)
+        before, meter = _stored_bytes(Path(name)), UsageMeter([pid])
+        time.sleep(seconds)
+        usage, stored_mb = meter.stop(), (_stored_bytes(Path(name)) - before) / 1e6
+    return {
+        "percent_per_camera": round(usage.cpu_percent_of_core / len(urls), 4),
+        "mb_per_s": round(stored_mb / usage.wall_s, 1),
+        "mb_per_cpu_s": round(stored_mb / usage.cpu_s),
+    }
+
+
+def main() -> int:
+    options = parse_options(
+        __doc__,
+        "mediamtx",
+        "python",
+        cameras=200,
+        seconds=20.0,
+        rounds=3,
+        folder=("", "where the footage goes, such as /dev/shm; by default the temporary folder"),
+    )
+    programs: dict[str, Recorder] = {
+        "MediaMTX": partial(mediamtx, str(Path(options.mediamtx).resolve())),
+        "before": partial(kilocam, options.python),
+        "now": partial(kilocam, sys.executable),
+    }
+    film, load = real_films.quiet(real_films.H264), load_average()
+    groups = [CameraGroup(source=film, phase_s=n * 7.37 % 30) for n in range(options.cameras)]
+    runs: dict[str, list[dict[str, float]]] = {name: [] for name in programs}
+    with tempfile.TemporaryDirectory() as name, simulated_cameras(groups, Path(name)) as played:
+        urls = [played.url(number) for number in range(options.cameras)]
+        for _ in range(options.rounds):
+            for which, start in programs.items():
+                runs[which].append(measure(start, urls, options.folder, options.seconds))
+                print(which, runs[which][-1], file=sys.stderr, flush=True)
+    rate = {which: median(run["mb_per_cpu_s"] for run in some) for which, some in runs.items()}
+    stored = {which: median(run["mb_per_s"] for run in some) for which, some in runs.items()}
+    checks = [
+        Check("MB for each CPU second, MediaMTX", rate["MediaMTX"]),
+        Check("the same, before", rate["before"]),
+        at_least("the same, now", rate["now"], 850),
+        at_least("times MediaMTX", round(rate["now"] / rate["MediaMTX"], 1), 8),
+        at_least("stored MB/s", stored["now"], round(0.97 * stored["MediaMTX"])),
+    ]
+    return print_result(runs, checks, load_before=load)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
