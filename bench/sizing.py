@@ -5,7 +5,7 @@
 A recorder and an API server run as two machines. For a small and a large bit rate there are three
 cases: each viewer watches another camera live; eight more viewers join each camera; each viewer
 plays stored footage of another camera. The figures are % of a core for one viewer, above what the
-processes use without viewers. Then five times as many cameras are recorded at both bit rates.
+processes use without viewers. Then 25 times as many cameras are recorded at the large bit rate.
 `cli/planning/costs.py` explains the names. The exit status is 1 if a cost there is far too low.
 """
 
@@ -145,17 +145,15 @@ def measure_viewers(count: int, seconds: float) -> Iterator[bool]:
 
 
 def measure_recording(count: int, seconds: float) -> Iterator[bool]:
-    """With few cameras the process itself costs most, so only the difference is measured here."""
-    used = []
-    for stream in STREAMS.values():
-        groups = [CameraGroup(count=count, source=stream)]
-        with running_kilocam(groups=groups, roles="recorder") as it:
-            it.wait_recording()
-            time.sleep(SETTLING_S)
-            meter = UsageMeter([it.pid("recorder-0")])
-            time.sleep(seconds)
-            used.append(meter.stop().cpu_percent_of_core / count)
-    yield show("RECORDING", max(STREAMS), 100 * costs.RECORDING.small + used[1] - used[0])
+    """Among few cameras each one costs more, so this needs about 200."""
+    groups = [CameraGroup(count=count, source=STREAMS[max(STREAMS)])]
+    with running_kilocam(groups=groups, roles="recorder") as it:
+        it.wait_recording()
+        time.sleep(SETTLING_S)
+        meter = UsageMeter([it.pid("recorder-0")])
+        time.sleep(seconds)
+        used = meter.stop().cpu_percent_of_core / count
+    yield show("RECORDING", max(STREAMS), used)
 
 
 def main() -> int:
@@ -164,7 +162,7 @@ def main() -> int:
     )
     print(f"{'cost':18}{'kbit/s':>8}{'measured':>12}{'planned':>10}")
     passed = [*measure_viewers(options.cameras, options.seconds)]
-    passed += measure_recording(5 * options.cameras, options.seconds)
+    passed += measure_recording(25 * options.cameras, options.seconds)
     return not all(passed)
 
 

@@ -33,12 +33,14 @@ from kilocam.bus.leases import (
 )
 from kilocam.bus.message_codec import Schema
 from kilocam.bus.ordered_consumer import DeliveredMessage, StreamBacklog
+from kilocam.bus.partition_division import DIVIDE_ABOVE
 from kilocam.bus.peers import PeerGroup
 from kilocam.bus.work_queue import Job
 from kilocam.core import StreamPosition
 
 __all__ = [
     "DEAD_LETTERS_STREAM",
+    "DIVIDE_ABOVE",
     "EVENTS_STREAM",
     "WINDOWS_STREAM",
     "Bus",

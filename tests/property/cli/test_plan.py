@@ -7,7 +7,10 @@ from hypothesis import strategies as st
 
 from kilocam.cli.planning import costs, quantities
 from kilocam.cli.planning.report import plan_json, plan_text
-from kilocam.cli.planning.sizing import Demand, Hardware, make_plan
+from kilocam.cli.planning.sizing import Hardware, make_plan
+from kilocam.cli.planning.workload import Demand
+from kilocam.core.machine.limits import machine_limits
+from kilocam.core.settings import Settings
 
 
 def values(quantity):
@@ -20,6 +23,9 @@ DEMANDS = st.builds(
     Demand,
     cameras=values(quantities.CAMERAS),
     bits_per_s=values(quantities.BIT_RATE),
+    codec=st.sampled_from(list(costs.DECODING)),
+    size=st.none() | st.tuples(st.integers(90, 16_384), st.integers(90, 16_384)),
+    sub_stream=st.booleans(),
     days=values(quantities.DAYS),
     viewers=values(quantities.VIEWERS),
     busy_percent=values(quantities.PERCENT),
@@ -56,6 +62,22 @@ def test_plan_fits_without_its_spare_machines(demand, hardware):
             assert processes >= max(plan.cores_used["api"], demand.viewers / costs.MAX_API_VIEWERS)
     json.dumps(plan_json(demand, hardware, plan), allow_nan=False)
     assert "e+" not in plan_text(demand, hardware, plan).partition("object store")[0]
+
+
+@settings(derandomize=True)
+@given(DEMANDS, HARDWARE)
+def test_one_kilocam_up_starts_the_planned_processes(demand, hardware):
+    for group in make_plan(demand, hardware).machines:
+        given_settings = Settings(
+            machine={"recorders": group.settings.get("machine.recorders")},
+            http={"processes": group.settings.get("http.processes")},
+        )
+        most = machine_limits(group.cores, group.memory_gb << 30, given_settings)
+        started = {"recorder": most.recorders, "analyst": most.analysts, "api": most.api_processes}
+        assert group.processes.items() <= {**started, "control": 1}.items()
+        assert group.workers == (most.workers if "analyst" in group.processes else 0)
+        if group.task == "everything":
+            assert group.database_connections == most.database_connections
 
 
 @given(st.integers(16, 100_000), st.sampled_from(["k", " kbit/s", "Kbps"]))

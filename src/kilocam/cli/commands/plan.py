@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Callable
+from typing import TypeVar
 
 import click
 from typing_extensions import override
@@ -10,28 +11,31 @@ from kilocam.cli.options import Command
 from kilocam.cli.planning import quantities
 from kilocam.cli.planning.quantities import Quantity
 from kilocam.cli.planning.report import plan_json, plan_text
-from kilocam.cli.planning.sizing import Demand, Hardware, make_plan
+from kilocam.cli.planning.sizing import Hardware, make_plan
+from kilocam.cli.planning.workload import Demand
 from kilocam.core import ConfigError
 
+_Value = TypeVar("_Value")
 
-class _QuantityType(click.ParamType[float]):
+
+class _ParsedType(click.ParamType[_Value]):
     name = "value"
 
-    def __init__(self, quantity: Quantity) -> None:
-        self._quantity = quantity
+    def __init__(self, parse: Callable[[str], _Value]) -> None:
+        self._parse = parse
 
     @override
     def convert(
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
-    ) -> float:
+    ) -> _Value:
         try:
-            return self._quantity.parse(str(value))
+            return self._parse(str(value))
         except ConfigError as error:
             self.fail(str(error), param, ctx)
 
 
 def _option(name: str, quantity: Quantity, default: str, text: str) -> Callable[[Command], Command]:
-    kind = _QuantityType(quantity)
+    kind = _ParsedType(quantity.parse)
     return click.option(name, type=kind, default=default, show_default=True, help=text)
 
 
@@ -42,7 +46,8 @@ class _PlanCommand(click.Command):
         joined: list[str] = []
         for word in args:
             follows_number = bool(joined) and joined[-1][-1:].isdigit()
-            if follows_number and not word.startswith("-"):
+            follows_width = bool(joined) and joined[-1].lower().endswith(" x")
+            if (follows_number or follows_width) and not word.startswith("-"):
                 joined[-1] += f" {word}"
             else:
                 joined.append(word)
@@ -54,16 +59,32 @@ class _PlanCommand(click.Command):
     epilog="\b\nExample:\n  kilocam plan --cameras 200 --bitrate 2M --days 30 --viewers 20",
 )
 @click.option(
-    "--cameras", type=_QuantityType(quantities.CAMERAS), required=True, help="Number of cameras."
+    "--cameras",
+    type=_ParsedType(quantities.CAMERAS.parse),
+    required=True,
+    help="Number of cameras.",
 )
 @_option("--bitrate", quantities.BIT_RATE, "2M", "Of one camera, such as 256k or 2.5 Mbit/s.")
+@click.option(
+    "--codec",
+    type=_ParsedType(quantities.parse_codec),
+    default="h264",
+    show_default=True,
+    help="Of the cameras: h264 or h265.",
+)
+@click.option(
+    "--size",
+    type=_ParsedType(quantities.parse_picture_size),
+    help="Of the pictures, such as 1920x1080, 1080p or 4MP. Default: usual for the bit rate.",
+)
+@click.option("--sub-stream", is_flag=True, help="Each camera has a sub stream, which is analysed.")
 @_option("--days", quantities.DAYS, "7", "How long all footage is stored; also 36h or 2w.")
 @_option("--viewers", quantities.VIEWERS, "4", "Videos shown at once; a wall of 16 counts as 16.")
 @_option("--busy", quantities.PERCENT, "10%", "Cameras that show people or vehicles at any time.")
 @_option("--playback", quantities.PERCENT, "10%", "Viewers who play stored footage.")
 @click.option(
     "--local-days",
-    type=_QuantityType(quantities.DAYS),
+    type=_ParsedType(quantities.DAYS.parse),
     help="Plan with an object store, and only so many days on the disks.",
 )
 @_option("--cores", quantities.CORES, "16", "CPU cores of a machine, at most.")
@@ -73,15 +94,26 @@ class _PlanCommand(click.Command):
 @_option("--disk-price", quantities.PRICE, "20", "Price of one TB of disk.")
 @_option("--store-price", quantities.PRICE, "7", "Price of one TB in an object store, a month.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
-def plan(*, as_json: bool, local_days: float | None, **values: float) -> None:
+def plan(
+    *,
+    as_json: bool,
+    codec: str,
+    size: tuple[int, int] | None,
+    sub_stream: bool,
+    local_days: float | None,
+    **values: float,
+) -> None:
     """Estimate machines, disks, network and the price of storage.
 
-    The estimate comes from measured costs of cameras and viewers. It says what is extrapolated, and
-    what is assumed.
+    The estimate comes from measured costs of cameras and viewers. It says what is derived,
+    extrapolated or assumed.
     """
     demand = Demand(
         cameras=int(values["cameras"]),
         bits_per_s=values["bitrate"],
+        codec=codec,
+        size=size,
+        sub_stream=sub_stream,
         days=values["days"],
         viewers=int(values["viewers"]),
         busy_percent=values["busy"],

@@ -6,8 +6,8 @@ is in cores of the machine that is described there.
 
 from dataclasses import dataclass
 
-SMALL_MBITS, FULL_HD_MBITS = 0.256, 2.0
-"""The bit rates that stand for 640x360 and 1920x1080 in the measurements of analysis."""
+SMALL_MBITS, LARGE_MBITS = 0.256, 4.0
+"""The bit rates of the measurements."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -16,16 +16,54 @@ class Cost:
 
     small: float
     large: float
-    large_mbits: float = 4.0
 
     def at(self, mbits: float) -> float:
         """Cores at this bit rate. Less than the small bit rate saves nothing."""
-        slope = max(0.0, self.large - self.small) / (self.large_mbits - SMALL_MBITS)
+        slope = max(0.0, self.large - self.small) / (LARGE_MBITS - SMALL_MBITS)
         return self.small + slope * max(0.0, mbits - SMALL_MBITS)
 
 
-# Measured by `python -m bench.sizing`; the first one by `kilocam bench record`.
-RECORDING = Cost(0.00014, 0.0017)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DecodingCost:
+    """CPU time for one frame of a size. At other sizes it follows the number of pixels."""
+
+    name: str
+    size: tuple[int, int]
+    key_frame_s: float
+    predicted_frame_s: float
+
+
+# Measured on single frames.
+DECODING = {
+    "h264": DecodingCost(
+        name="H.264", size=(1920, 1080), key_frame_s=0.0177, predicted_frame_s=0.005
+    ),
+    "h265": DecodingCost(
+        name="H.265", size=(2560, 1440), key_frame_s=0.070, predicted_frame_s=0.012
+    ),
+}
+SMALL_DETECTION_S, LARGE_DETECTION_S = 0.011, 0.035
+"""What a key frame with people costs beside its decoding. One core analyses 77 such windows a
+second at 640x360 (`kilocam bench analyse`), and 19 at 1920x1080 (`bench.analysis_cost`)."""
+
+# Measured with running cameras of H.264, 3 % of them busy, on a full machine. The small cameras
+# are those of `python -m bench.capacity`. The large ones are one run of `bench.real_cameras`.
+MEASURED_CAMERAS = {(640, 360): 2000, (1920, 1080): 400}
+MEASURED_BUSY = 0.03
+MEASURED_CORES = 2
+WORKER_OVERHEAD = 1.3
+"""The workers took 0.284 % of a core for each large camera, of which the frames above explain
+0.217 %. The rest is reading, and further analyses of quiet cameras."""
+SCHEDULING = Cost(0.00015, 0.00023)
+"""In the analyst process."""
+SERVICES = Cost(0.19 / 2000, 0.0005)
+"""Queue, database, control and all other processes."""
+RECORDER_BYTES_PER_S = 750e6
+"""For each core of CPU time."""
+RECORDING = Cost(0.00014, LARGE_MBITS * 1e6 / 8 / RECORDER_BYTES_PER_S)
+"""Below 4 Mbit/s a byte costs more, because each camera has a cost of its own."""
+
+# Measured by `python -m bench.sizing`.
 LIVE_CAMERA = Cost(0.017, 0.025)
 """In the API process, for the first viewer of a camera."""
 LIVE_VIEWER = Cost(0.0013, 0.0015)
@@ -38,35 +76,39 @@ PLAYBACK = Cost(0.0045, 0.013)
 """In the API process, for a viewer of stored footage."""
 PLAYBACK_SENDING = Cost(0.0024, 0.0058)
 """The same in footage server and recorder."""
-MAX_MEASURED_MBITS = 4.0
 MAX_MEASURED_VIEWERS = 72
 
-# Measured by `kilocam bench analyse` and `python -m bench.analysis_cost`, as windows a second.
-# A quiet camera is analysed every 6 s, a busy one every 2 s. `python -m bench.capacity` used 1.5
-# times that, for reading, scheduling and storing; the figures of 1920x1080 need a quarter more.
-QUIET_ANALYSIS = Cost(1.5 / 6 / 539, 1.25 / 6 / 71, FULL_HD_MBITS)
-BUSY_ANALYSIS = Cost(1.5 / 2 / 77, 1.25 / 2 / 26, FULL_HD_MBITS)
-"""With key frames only. Spare time goes into more pictures."""
-
-# Measured by `python -m bench.capacity` and `kilocam bench search`.
-SERVICES_PER_CAMERA = 0.19 / 2000
-"""Queue, database and control."""
-MAX_MEASURED_CAMERAS = 2000
+# Measured in the database.
 EVENT_BYTES = 2300
+WINDOW_BYTES_PER_DAY = 10e6
+"""Of one camera: a row of 230 bytes for each 2 s."""
 
-# Limits of the program.
-ANALYST_CORES = 2
-"""Object detection of one analyst process uses no more."""
-ENRICHMENT_CORES = 1
-"""OCR, speech, embeddings and captions of one analyst process, at most."""
-MAX_RECORDERS = 64
+# Rules of the program. Those for the number of processes are in `core/machine/limits.py`.
+BUSY_INTERVAL_S, QUIET_INTERVAL_S = 2, 6
+"""Between two analyses of a camera."""
+LARGE_PIXELS = 1280 * 720
+"""From this size on, a quiet camera is checked by a predicted frame, and detection costs more."""
+QUIET_KEY_FRAME_INTERVAL_S = 30
+"""Such a camera's key frames are decoded each 30 to 60 s."""
+SUB_STREAM_COMPARISON_INTERVAL_S = 900
+SUB_STREAM_DAYS = 75 / 60 / 24
 MAX_API_VIEWERS = 500
 MAX_RECORDER_FOLLOWERS = 256
 MAX_RELAYED_FOLLOWERS = 4096
 
 # Assumed.
+SIZE_BY_MBITS = {
+    0: (640, 360),
+    0.6: (1280, 720),
+    1.5: (1920, 1080),
+    5: (2560, 1440),
+    8: (3840, 2160),
+}
+"""The size of cameras from each bit rate on, if none is given."""
+SUB_STREAM_CODEC, SUB_STREAM_SIZE, SUB_STREAM_MBITS = "h264", (640, 360), 0.4
 LOAD = 0.6
 """Share of a core, a network link or a disk's speed that a plan uses. The rest is for peaks."""
+MAX_DATABASE_CONNECTIONS = 5000
 DISK_FILL = 0.9
 STORAGE_OVERHEAD = 1.02
 """Headers of packets and records, and indexes."""
@@ -78,6 +120,6 @@ VIEWER_READS_PER_S = 2
 """The cameras of a disk share one file, so each half second of a camera is a read of its own."""
 EVENTS_PER_BUSY_DAY = 20_000
 """Events of a camera that shows people or vehicles all day."""
-BASE_GB, RECORDER_GB, ANALYST_GB, API_GB, DATABASE_GB = 1.0, 0.25, 2.0, 0.5, 4.0
-"""Memory of a system, and of one process of each kind."""
+BASE_GB, DATABASE_GB = 1.0, 4.0
+"""Memory of a system, and of the database of 1000 cameras."""
 DISK_BUFFER_GB = 0.067

@@ -1,5 +1,6 @@
 """Reads numbers with units as people type them: `2 Mbit/s`, `256k`, `2,5`, `10,000`, `2 weeks`."""
 
+import math
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -17,6 +18,25 @@ _BIT_RATES = {
     for unit in ("", "b", "b/s", "bps", "bit", "bit/s", "bits", "bits/s")
     if prefix + unit
 }
+_WIDTH_AND_HEIGHT = re.compile(r"(\d{2,5})[x\u00d7*](\d{2,5})", re.ASCII)
+_LINES = re.compile(r"(\d{3,4})p", re.ASCII)
+_MEGAPIXELS = re.compile(r"(\d{1,2}(?:[.,]\d{1,2})?)(?:mp|mpx|megapixels?)", re.ASCII)
+_NAMED_SIZES = {
+    "hd": (1280, 720),
+    **dict.fromkeys(("fullhd", "fhd"), (1920, 1080)),
+    **dict.fromkeys(("2k", "qhd"), (2560, 1440)),
+    **dict.fromkeys(("4k", "uhd"), (3840, 2160)),
+}
+_SOLD_MEGAPIXELS: dict[float, tuple[int, int]] = {
+    1: (1280, 720),
+    2: (1920, 1080),
+    3: (2304, 1296),
+    4: (2560, 1440),
+    5: (2592, 1944),
+    8: (3840, 2160),
+}
+_MIN_SIDE, _MAX_SIDE = 90, 16_384
+_CODECS = {"h264": "h264", "avc": "h264", "h265": "h265", "hevc": "h265"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,6 +104,46 @@ class _CameraBitRate(Quantity):
         if unit:
             return self.units[unit]
         return 1e6 if number < 64 else 1e3 if number < 64_000 else 1.0
+
+
+def parse_codec(text: str) -> str:
+    """`h264` or `h265`, from a name such as `H.265` or `HEVC`.
+
+    Raises:
+        ConfigError: it is another codec, or none.
+    """
+    if codec := _CODECS.get(re.sub(r"[\s.-]", "", text).lower()):
+        return codec
+    raise ConfigError(f"{text[:40]!r} has no measured costs: write h264 or h265")
+
+
+def parse_picture_size(text: str) -> tuple[int, int]:
+    """Width and height, from `1920x1080`, `1080p`, `4MP` or `4K`.
+
+    Raises:
+        ConfigError: it is no size of a camera's picture.
+    """
+    size = _read_picture_size(re.sub(r"[\s-]", "", text).lower())
+    if size and min(size) >= _MIN_SIDE and max(size) <= _MAX_SIDE:
+        return size
+    raise ConfigError(
+        f"{text[:40]!r} is no size of a picture: write it like 1920x1080, 1080p or 4MP"
+    )
+
+
+def _read_picture_size(word: str) -> tuple[int, int] | None:
+    if found := _WIDTH_AND_HEIGHT.fullmatch(word):
+        return int(found[1]), int(found[2])
+    if found := _LINES.fullmatch(word):
+        return _wide_size(int(found[1]))
+    if found := _MEGAPIXELS.fullmatch(word):
+        megapixels = float(found[1].replace(",", "."))
+        return _SOLD_MEGAPIXELS.get(megapixels) or _wide_size(math.sqrt(megapixels * 1e6 * 9 / 16))
+    return _NAMED_SIZES.get(word)
+
+
+def _wide_size(height: float) -> tuple[int, int]:
+    return round(height * 16 / 9), round(height)
 
 
 CAMERAS = Quantity(

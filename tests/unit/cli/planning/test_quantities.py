@@ -2,7 +2,17 @@
 
 import pytest
 
-from kilocam.cli.planning.quantities import BIT_RATE, CAMERAS, DAYS, LINK, PRICE, TERABYTES, VIEWERS
+from kilocam.cli.planning.quantities import (
+    BIT_RATE,
+    CAMERAS,
+    DAYS,
+    LINK,
+    PRICE,
+    TERABYTES,
+    VIEWERS,
+    parse_codec,
+    parse_picture_size,
+)
 from kilocam.core import ConfigError
 
 
@@ -45,3 +55,35 @@ def test_refusals_name_the_cause(quantity, keyword, texts):
     for text in texts:
         with pytest.raises(ConfigError, match=keyword):
             quantity.parse(text)
+
+
+@pytest.mark.parametrize(
+    ("text", "size"),
+    [
+        ("1920x1080", (1920, 1080)),
+        ("704 X 576", (704, 576)),
+        ("2688\u00d71520", (2688, 1520)),
+        ("2560*1440", (2560, 1440)),
+        ("1080p", (1920, 1080)),
+        ("720P", (1280, 720)),
+        ("4MP", (2560, 1440)),
+        ("2 megapixels", (1920, 1080)),
+        ("1,44 mp", (1600, 900)),
+        ("4K", (3840, 2160)),
+        ("Full HD", (1920, 1080)),
+    ],
+)
+def test_picture_size_is_read_as_people_type_it(text, size):
+    assert parse_picture_size(text) == size
+
+
+@pytest.mark.parametrize("text", ["", "1080", "4", "0MP", "16x9", "1920x", "99999x1080", "4MB"])
+def test_other_picture_size_is_refused(text):
+    with pytest.raises(ConfigError, match="1920x1080"):
+        parse_picture_size(text)
+
+
+def test_codec_has_several_names():
+    assert [parse_codec(each) for each in ("H.264", "avc", "h265", "HEVC")] == [
+        "h264", "h264", "h265", "h265",
+    ]  # fmt: skip
