@@ -51,7 +51,7 @@ control:
     requests: {cpu: 100m, memory: 384Mi}
 
 analyst:
-  # Without autoscaling. One pod uses up to three cores.
+  # Without autoscaling. A pod uses the cores and memory of its node, up to resources.limits.
   replicas: 1
   resources:
     requests: {cpu: "2", memory: 2Gi}
