@@ -179,7 +179,8 @@ on conflict do nothing;
 select member from partition_tenant where tenant = $1 and partition = $2 order by member;
 
 -- name: settled
--- Recently finished windows of a partition. The few rows of counts give its cameras.
+-- Recently finished windows of a partition. The few rows of counts give its cameras. Folded windows
+-- have left the queue.
 select camera, start as start_us, queue_epoch, queue_sequence from window_state
 where tenant = $1 and version = $3 and start >= $4 and camera in (
   select camera from window_count where tenant = $1 and partition = $2

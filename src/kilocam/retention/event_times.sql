@@ -17,9 +17,8 @@ from unnest($1::text[], $2::text[]) each (tenant, camera), lateral (
 select each.tenant, each.camera, lower(span) as start_us, upper(span) as end_us
 from unnest($1::text[], $2::text[]) each (tenant, camera), lateral (
   select unnest(range_agg(tstzrange(start, start + $5::bigint * interval '1 microsecond'))) as span
-  from window_state
-  where tenant = each.tenant and camera = each.camera and start >= $3 and start < $4
-    and outcome <> all($6::text[])
+  from camera_windows(each.tenant, each.camera, $3, $4)
+  where outcome <> all($6::text[])
 ) spans;
 
 -- name: cameras_past
@@ -27,6 +26,10 @@ from unnest($1::text[], $2::text[]) each (tenant, camera), lateral (
 select tenant, camera from unnest($1::text[], $2::text[]) each (tenant, camera)
 where exists (
   select from window_state where tenant = each.tenant and camera = each.camera and start >= $3
+) or exists (
+  select from window_state_folded
+  where tenant = each.tenant and camera = each.camera and last >= $3
+    and hour >= date_trunc('hour', $3::timestamptz, 'UTC')
 );
 
 -- name: any_camera_past

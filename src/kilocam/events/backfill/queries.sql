@@ -25,8 +25,8 @@ group by camera, class, run order by camera, start_us, class;
 select asked.camera, missing.start_us, missing.end_us
 from unnest($2::text[]) asked (camera), lateral (
   with steps as materialized (
-    select start, lag(start, 1, $3::timestamptz) over (order by start) as before from window_state
-    where tenant = $1 and camera = asked.camera and start >= $3
+    select start, lag(start, 1, $3::timestamptz) over (order by start) as before
+    from camera_windows($1, asked.camera, $3, 'infinity')
   ), usual as materialized (
     select greatest(interval '2 s', case when count(*) >= 8
       then percentile_disc(0.25) within group (order by start - before) end) as distance
@@ -60,7 +60,7 @@ where tenant = $1 and (cardinality($2::text[]) = 0 or camera = any($2))
 -- the key frame.
 select count(distinct (sample.camera, sample.start)) as stretches, count(w.start) as windows,
   count(*) filter (where stages ? 'detector') as looks,
-  count(*) filter (where stages ? 'detector' and changed is not null) as changed,
+  count(*) filter (where stages ? 'detector' and has_change) as changed,
   (avg(cost) filter (where stages ? 'detector' and not stages ? 'whole'))::float8 as key_us,
   (avg(cost) filter (where stages ? 'whole'))::float8 as whole_us
 from (
@@ -70,11 +70,10 @@ from (
   order by hashtext(camera || start::text) limit $7
 ) sample
 left join lateral (
-  select start, stages, changed,
+  select start, stages, has_change,
     (select sum((stage.value->>2)::bigint) from jsonb_each(stages) stage) as cost
-  from window_state w
-  where w.tenant = $1 and w.camera = sample.camera and w.start >= sample.start
-    and w.start < sample.start + $6 * interval '1 microsecond'
+  from camera_windows($1, sample.camera, sample.start,
+    sample.start + $6 * interval '1 microsecond')
 ) w on true;
 
 -- name: earlier_cost
@@ -155,8 +154,8 @@ order by camera, start limit 1;
 -- name: windows_to_analyse
 -- Windows of a range that live analysis passed to the detector: those with changes, and a sample of
 -- the others.
-select start as start_us, max(ends) as end_us from window_state
-where tenant = $1 and camera = $2 and start >= $3 and start < $4 and stages ? 'detector'
+select start as start_us, max(ends) as end_us from camera_windows($1, $2, $3, $4)
+where stages ? 'detector'
 group by start order by start;
 
 -- name: mark_analysed

@@ -1,4 +1,4 @@
-"""Vacuums the partitions of past days and builds indexes for searches in them.
+"""Vacuums the partitions of past days, builds indexes for searches, and folds their windows.
 
 The control process runs this for each day that ended two hours ago, the newest first.
 
@@ -7,6 +7,8 @@ The control process runs this for each day that ended two hours ago, the newest 
 3. For a model with many vectors, build an index by class that holds copies of the vectors. An exact
    search then reads only the wanted class, from neighbouring pages.
 4. Build a vector index (HNSW) for each tenant with many vectors of one model.
+
+Then it folds the windows of all such days, also those that came late (`window_folding.py`).
 
 Today's tables have none of these indexes, so they cost the writers of new events nothing. Builds
 run concurrently with writers, one at a time, with a pause as long as the build after each.
@@ -26,6 +28,7 @@ from kilocam.core.units import HOUR_US
 from kilocam.database import ControlDatabase, DatabaseError, SchemaLocation, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import day_of, day_start_us
+from kilocam.events.store.window_folding import fold_closed_days
 
 _SQL = load_event_queries()
 
@@ -63,16 +66,16 @@ class PartitionMaintenance:
     async def run(self, now_us: int, since_us: int) -> int:
         """Maintain the past days between two times; returns the number of new vector indexes.
 
+        The windows of earlier days are folded too.
+
         Raises:
             DatabaseError: the database is unavailable or a step failed; call it again later.
         """
-        made = 0
+        made, first_open = 0, _first_open_day(now_us)
         for place in await self._control.schema_locations():
             days = [
                 d for d in _days_over(now_us, since_us) if (place, d) not in self._finished_days
             ]
-            if not days:
-                continue
             async with self._control.session(place, statement_s=_STATEMENT_S) as session:
                 if not await session.fetchval(_SQL["try_lock"], _LOCK):
                     continue  # another control process does it
@@ -80,6 +83,9 @@ class PartitionMaintenance:
                 for day in days:
                     made += await self._maintain_day(session, day)
                     self._finished_days.add((place, day))
+                await fold_closed_days(
+                    self._control, place, session, first_open, pausing=self._pausing
+                )
         return made
 
     async def _maintain_day(self, session: Transaction, day: date) -> int:
@@ -157,7 +163,11 @@ def index_name(day: date, tenant: str, model: str) -> str:
     return f"likeness_{day:%Y%m%d}_near_{of}"
 
 
+def _first_open_day(now_us: int) -> date:
+    return day_of(now_us - _WRITE_GRACE_US).date()
+
+
 def _days_over(now_us: int, since_us: int) -> list[date]:
     """Days that get no more windows, the newest first."""
-    today, first = day_of(now_us - _WRITE_GRACE_US).date(), day_of(since_us).date()
+    today, first = _first_open_day(now_us), day_of(since_us).date()
     return [today - timedelta(days=back) for back in range(1, (today - first).days + 1)]

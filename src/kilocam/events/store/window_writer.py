@@ -53,6 +53,7 @@ from kilocam.events.store.contributions import (
     replace_contributions,
 )
 from kilocam.events.store.unstorable_windows import UnstorableWindows
+from kilocam.events.store.window_folding import unfold_windows
 from kilocam.events.store.window_rows import (
     SavedWindow,
     replace_windows,
@@ -353,7 +354,7 @@ class WindowWriter:
     async def _locked_transaction(
         self, tenant: str, windows: Sequence[OfferedWindow]
     ) -> AsyncIterator[Transaction]:
-        """A transaction that locks the tenant's part of the windows' partitions."""
+        """A transaction that locks the tenant's part of the partitions and unfolds the windows."""
         partitions = sorted({whole_partition(each.partition) for each in windows})
         for partition in partitions:
             if (partition, tenant) not in self._members:
@@ -361,6 +362,7 @@ class WindowWriter:
         cameras = self._cameras_to_update(windows)
         async with self._database.for_tenant(tenant) as transaction:
             await transaction.execute(_SQL["hold"], tenant, partitions)
+            await unfold_windows(transaction, tenant, windows)
             if cameras:
                 ids, last = [key.camera for key in cameras], list(cameras.values())
                 await transaction.execute(_SQL["put_cameras"], tenant, ids, last)

@@ -232,7 +232,7 @@ class _ControlLoop:
         return max(keeps)
 
     async def _maintain_partitions_regularly(self) -> None:
-        """Build the indexes of past days."""
+        """Build the indexes of past days, and fold their windows."""
         maintenance = PartitionMaintenance(self._control)
         while True:
             await asyncio.sleep(_MAINTAIN_EVERY_S)
@@ -242,7 +242,7 @@ class _ControlLoop:
             try:
                 count = await maintenance.run(now_us(), oldest_us)
             except DatabaseError as error:
-                _log.warning("indexes of past days were not built, retry in 10 min: %s", error)
+                _log.warning("past days were not indexed or folded, retry in 10 min: %s", error)
             else:
                 if count:
                     _log.info("%d embedding indexes of past days were built", count)

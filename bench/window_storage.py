@@ -1,0 +1,71 @@
+"""Measures the database space of a camera's windows for a closed day, before and after folding.
+
+    python -m bench.window_storage
+
+Generated windows of 2 s are stored by Kilocam's writer in a real Postgres, and folded by its
+maintenance. Their times and costs are random. Rows, indexes and TOAST count.
+
+The exit status is 1 if a folded day takes more than 1 MB.
+"""
+
+import asyncio
+import random
+import sys
+
+from bench.harness.day_of_windows import random_windows, write_windows
+from bench.harness.postgres import Installation, PostgresServer, running_postgres
+from bench.harness.report import Check, at_most, parse_options, print_checks
+from bench.harness.sample_windows import NOW_US, VERSION
+
+from kilocam.core import CameraKey
+from kilocam.core.units import DAY_US
+from kilocam.database import ControlDatabase
+from kilocam.events import PartitionMaintenance, WindowWriter
+from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+
+_LIMIT_BYTES = 1_000_000
+_BUSY_SHARES = (0.03, 0.3, 1.0)
+_DAY_BYTES = """
+  select sum(pg_total_relation_size(name || day))
+  from unnest(array['window_state_', 'window_state_folded_']) name,
+    to_char($1::timestamptz at time zone 'UTC', 'YYYYMMDD') day"""
+
+
+async def _day_bytes(control: ControlDatabase, day_us: int) -> int:
+    async with control.all_tenants() as transaction:
+        return int(await transaction.fetchval(_DAY_BYTES, day_us))
+
+
+async def _measure(server: PostgresServer, cameras: int, busy_share: float) -> list[Check]:
+    installation = Installation(server, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS))
+    await installation.prepare(partitions=True)
+    day_us, chance = NOW_US // DAY_US * DAY_US, random.Random(1)
+    async with installation.database() as database, installation.control() as control:
+        writer = WindowWriter(database, VERSION)
+        for number in range(cameras):
+            key = CameraKey("default", f"entrance-{number}")
+            windows = random_windows(chance, key, day_us, day_us + DAY_US, busy_share)
+            await write_windows(writer, windows)
+        before = await _day_bytes(control, day_us)
+        maintenance = PartitionMaintenance(control, pausing=False)
+        for _ in range(2):  # the second run frees the space
+            await maintenance.run(day_us + 2 * DAY_US, day_us)
+        after = await _day_bytes(control, day_us)
+    name = f"bytes for each camera and day, {busy_share:.0%} busy"
+    return [
+        Check(f"{name}, before", before // cameras),
+        at_most(f"{name}, folded", after // cameras, _LIMIT_BYTES),
+    ]
+
+
+async def main() -> int:
+    options = parse_options(__doc__, cameras=3)
+    checks = []
+    async with running_postgres() as server:
+        for busy_share in _BUSY_SHARES:
+            checks += await _measure(server, options.cameras, busy_share)
+    return print_checks(checks)
+
+
+if __name__ == "__main__":
+    sys.exit(asyncio.run(main()))
