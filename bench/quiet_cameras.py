@@ -1,6 +1,6 @@
 """Compares the two rules for quiet cameras: missed and late appearances, and the workers' CPU time.
 
-    python -m bench.quiet_cameras [--visits 24] [--only h265]
+    python -m bench.quiet_cameras [--visits 96] [--only h265]
 
 The shipped scheduler and analysis get one camera in simulated time, so the machine's load does not
 matter. It is quiet for 20 to 90 s, then people appear for 3 s, and so on. The delay is the time
@@ -103,7 +103,7 @@ def compare(encoding: VideoEncoding, light: Light, visits: int, detector: Detect
 def main() -> int:
     options = parse_options(
         __doc__,
-        visits=(24, f"for each camera; a multiple of {_VISITS_PER_FILM}"),
+        visits=(96, f"for each camera; a multiple of {_VISITS_PER_FILM}"),
         only=("", "a part of the cameras' names"),
     )
     _, detector = make_default_detector(models_directory())

@@ -80,8 +80,8 @@ MAX_MEASURED_VIEWERS = 72
 
 # Measured in the database.
 EVENT_BYTES = 2300
-WINDOW_BYTES_PER_DAY = 10e6
-"""Of one camera: a row of 230 bytes for each 2 s."""
+OPEN_WINDOW_BYTES, FOLDED_WINDOW_BYTES_PER_DAY = 25e6, 1e6
+"""Of one camera, at most: the windows that are not folded yet, and those of a closed day."""
 
 # Rules of the program. Those for the number of processes are in `core/machine/limits.py`.
 BUSY_INTERVAL_S, QUIET_INTERVAL_S = 2, 6

@@ -139,7 +139,8 @@ def _storage(
     footage_tb = demand.terabytes(demand.days)
     busy_days = demand.cameras * demand.busy_percent / 100 * demand.days
     events_gb = busy_days * costs.EVENTS_PER_BUSY_DAY * costs.EVENT_BYTES / 1e9
-    windows_gb = demand.cameras * demand.days * costs.WINDOW_BYTES_PER_DAY / 1e9
+    window_bytes = costs.OPEN_WINDOW_BYTES + demand.days * costs.FOLDED_WINDOW_BYTES_PER_DAY
+    windows_gb = demand.cameras * window_bytes / 1e9
     return StoragePlan(
         footage_tb=footage_tb,
         on_disks_tb=on_disks_tb,

@@ -34,8 +34,11 @@ _WORD_CLASSES = frozenset({SPEECH, TEXT})
 """Classes that have words; a backfill cannot find them."""
 NORMAL_LAG_US = 15_000_000
 """Analysis is normally no further behind than this."""
+_NORMAL_LOOK_LAG_US = NORMAL_LAG_US + 12_000_000
+"""A quiet camera with reliable packets is checked so much less often. Its windows between two
+checks are stored as quiet, so an analysis that has stopped shows sooner, by missing windows."""
 _MAX_UNSEEN_US = 10_000_000
-"""Each camera is analysed once in this time, so a shorter time without stored windows is normal."""
+"""A shorter time without stored windows is normal."""
 _MAX_QUIET_ALONE = 20
 """Quiet windows that may lie between the start of an hour and its first analysis."""
 LIVE_LAG_US = 60_000_000
@@ -238,7 +241,7 @@ def _describe_unanalysed_footage(analysis: AnalysisCoverage, coverage: CameraCov
     spans = _unanalysed_spans(analysis.missing_windows, coverage)
     if analysis.windows.last_look_us is not None:
         since_us = max(analysis.windows.last_look_us, coverage.start_us)
-        if _recorded_us(since_us, coverage.end_us, coverage.gaps) > NORMAL_LAG_US:
+        if _recorded_us(since_us, coverage.end_us, coverage.gaps) > _NORMAL_LOOK_LAG_US:
             spans = merge_spans([*spans, Span(start_us=since_us, end_us=coverage.end_us)])
     if not spans:
         return ""

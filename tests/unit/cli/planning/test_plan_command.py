@@ -109,7 +109,7 @@ def test_sub_streams_are_written_but_hardly_stored():
 def test_database_has_the_windows_of_quiet_cameras():
     storage = planned("--cameras 100 --days 10 --busy 0")["storage"]
     assert storage["events_gb"] == 0
-    assert storage["database_gb"] == pytest.approx(1000 * costs.WINDOW_BYTES_PER_DAY / 1e9)
+    assert storage["database_gb"] == pytest.approx(100 * (25 + 10) / 1000)
 
 
 def test_connections_of_all_machines_are_added():

@@ -52,6 +52,7 @@ class FakeData:
         """States of cameras that do not record."""
         self.added_us = NOW - 10 * 86_400_000_000
         self.gaps: tuple[Gap, ...] = ()
+        self.last_look_us = NOW
         self.stored_rules: list[CameraRule] = []
         self.unheard: list[Span | None] = []
         """Results of successive calls; later calls return nothing."""
@@ -78,7 +79,7 @@ class FakeData:
         span = self.unheard.pop(0) if self.unheard else None
         return [
             AnalysisCoverage(
-                windows=CameraWindowCounts(camera=each, looked=9, last_look_us=NOW),
+                windows=CameraWindowCounts(camera=each, looked=9, last_look_us=self.last_look_us),
                 unanalysed_audio=(span,) if span else (),
             )
             for each in self.names
