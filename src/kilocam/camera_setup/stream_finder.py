@@ -30,7 +30,7 @@ from kilocam.core import GapCause, redact_camera_url
 from kilocam.core.types.camera_address import CameraHost, is_onvif_address, parse_camera_host
 from kilocam.core.types.camera_options import Transport
 from kilocam.fleet.camera_logins import mark_login, split_login, url_host, with_login
-from kilocam.ingest import ConnectFailed
+from kilocam.ingest import CertificatePins, ConnectFailed
 from kilocam.ingest.probe import CameraSample, TrackReport, play_camera
 from kilocam.ingest.rtsp_greeting import read_greeting
 from kilocam.media import GStreamerPipelines
@@ -77,13 +77,15 @@ class FoundCamera:
 
 
 @asynccontextmanager
-async def open_player(transport: Transport = "auto") -> AsyncIterator[StreamPlayer]:
-    """A player for all kinds of addresses."""
+async def open_player(
+    transport: Transport = "auto", pins: CertificatePins | None = None
+) -> AsyncIterator[StreamPlayer]:
+    """A player for all kinds of addresses; `pins` are for a camera that is recorded already."""
     # A temporary folder, so that films of a folder do not count as recorded.
     with TemporaryDirectory() as notes:
         pipelines = GStreamerPipelines(Path(notes))
         try:
-            yield lambda url, seconds: play_camera(url, seconds, pipelines, transport)
+            yield lambda url, seconds: play_camera(url, seconds, pipelines, transport, pins)
         finally:
             await pipelines.close()
 

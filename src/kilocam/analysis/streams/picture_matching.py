@@ -28,6 +28,10 @@ _MIN_CHANGE = 20.0
 _MIN_MOVING_CELLS = 12
 _MAX_ERROR_SHARE = 0.6
 """The picture of the same moment differs at most by this share of the median difference."""
+_TILE_ROWS, _TILE_COLUMNS = 6, 8
+_MIN_TILE_COUNT = 16
+"""A clock, a camera's name and a logo together cover fewer tiles."""
+_MIN_MATCHING_SHARE = 0.6
 
 Grey = NDArray[np.uint8]
 _Cells = NDArray[np.float32]
@@ -50,6 +54,31 @@ def find_area(main: Grey, sub: Grey, expected: Box = WHOLE_AREA) -> Box | None:
     best = _refine(max(_usual_areas(), key=score), score)
     found = best if score(best) >= score(usual) + MIN_GAIN else usual
     return found if score(found) >= MIN_SCORE else None
+
+
+def has_detail(grey: Grey) -> bool:
+    """Whether a picture shows a scene, and not only text on a plain ground."""
+    strengths = np.array([tile.std() for tile in _tile_edges(_blur(grey))])
+    return int((strengths >= _MIN_EDGES).sum()) >= _MIN_TILE_COUNT
+
+
+def find_same_scene(main: Grey, sub: Grey) -> Box | None:
+    """Like `find_area`, for streams that may be of different cameras.
+
+    Text that is drawn on both pictures has the strongest edges, and makes a recorder's channels
+    look alike. So each tile has one vote, however strong its edges are.
+    """
+    smooth_main, smooth_sub = _blur(main), _blur(sub)
+    for area in filter(None, (find_area(main, sub), WHOLE_AREA)):
+        part, window = _resample(smooth_sub, area)
+        matches = [
+            _correlation(one, other) >= MIN_SCORE
+            for one, other in zip(_tile_edges(smooth_main[window]), _tile_edges(part), strict=True)
+            if max(one.std(), other.std()) >= _MIN_EDGES
+        ]
+        if sum(matches) >= max(_MIN_TILE_COUNT, _MIN_MATCHING_SHARE * len(matches)):
+            return area
+    return None
 
 
 def find_moment(main: Grey, subs: Sequence[Grey], area: Box) -> int | None:
@@ -126,6 +155,11 @@ def _blur(grey: Grey) -> _Cells:
 
 def _edges(cells: _Cells) -> _Cells:
     return np.concatenate((np.diff(cells, axis=0).ravel(), np.diff(cells, axis=1).ravel()))
+
+
+def _tile_edges(cells: _Cells) -> Iterator[_Cells]:
+    for row in np.array_split(cells, _TILE_ROWS):
+        yield from map(_edges, np.array_split(row, _TILE_COLUMNS, axis=1))
 
 
 def _correlation(one: _Cells, other: _Cells) -> float:
