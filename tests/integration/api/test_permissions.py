@@ -45,7 +45,7 @@ TABLE = [
     (OPERATORS, None, "get_retention list_retention_rules change_retention_rule"),
     (OPERATORS, None, """list_plate_lists get_plate_list put_plate_list import_plates
         remove_plate_list"""),
-    (OPERATORS, OPERATORS, "change_camera remove_camera restore_camera"),
+    (OPERATORS, OPERATORS, "change_camera remove_camera restore_camera find_sub_stream"),
     (GATE_OPERATORS, OPERATORS, """get_pipeline put_rule remove_rule evaluate_rule keep_footage
         remove_case add_case_note get_kept_clip export_case share_case revoke_share_link"""),
     (GATE_OPERATORS, OPERATORS, "get_card get_device"),

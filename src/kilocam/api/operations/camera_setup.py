@@ -5,19 +5,20 @@ import shutil
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
-from typing import Annotated, Protocol
+from typing import Annotated, Literal, Protocol
 
 from pydantic import Field
 
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
-from kilocam.api.operations.cameras import CameraAddress
+from kilocam.api.operations.cameras import CameraAddress, OneCamera
 from kilocam.api.problems import Problem
 from kilocam.api.tenant_reach import NetworkGuard, address_check
 from kilocam.camera_setup.brands import known_brands
 from kilocam.core import format_duration, redact_camera_url
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import ApiModel
-from kilocam.fleet import Fleet, Role, check_camera_url
+from kilocam.core.types.sub_streams import StreamFit
+from kilocam.fleet import Assignment, CameraChange, Fleet, FleetConflict, Role, check_camera_url
 from kilocam.fleet.camera_logins import address_with_login
 
 _MAX_PROBES = 4
@@ -87,6 +88,34 @@ class FoundStreamsOut(ProbeOut):
     advice: list[str]
 
 
+class FindSubStream(OneCamera):
+    """A camera without a sub stream."""
+
+    use: Annotated[
+        Literal["never", "without_advice", "always"],
+        Field(description="When the stream that is found becomes the camera's `detect_url`."),
+    ] = "never"
+
+
+class SubStreamOut(ApiModel):
+    """The result of the search for a camera's sub stream."""
+
+    found: Annotated[bool, Field(description="A smaller stream shows the same scene.")]
+    reason: Annotated[str, Field(description="Why none was found.")] = ""
+    used: Annotated[bool, Field(description="It is the camera's `detect_url` now.")] = False
+    detect_url: Annotated[str, Field(description="Its address, without the login.")] = ""
+    source: Annotated[
+        Literal["brand", "onvif"] | None, Field(description="What has named the address.")
+    ] = None
+    codec: str = ""
+    width: Annotated[int, Field(description="In square pixels.")] = 0
+    height: int = 0
+    fit: Annotated[
+        StreamFit | None, Field(description="How it shows the main stream's picture.")
+    ] = None
+    advice: Annotated[str, Field(description="What analysis would lose with it.")] = ""
+
+
 class CameraProber(Protocol):
     """Connects to cameras; raises `InvalidField` with the field to correct."""
 
@@ -96,6 +125,10 @@ class CameraProber(Protocol):
 
     async def find(self, address: str, brand: str, *, is_onvif: bool) -> FoundStreamsOut:
         """Search the streams at an address with its login, and play them."""
+        ...
+
+    async def find_sub_stream(self, camera: Assignment) -> tuple[SubStreamOut, str]:
+        """The result, and the sub stream's address with its login; none found is no error."""
         ...
 
 
@@ -144,6 +177,12 @@ class CameraSetupOperations:
             takes=FindStreams, gives=FoundStreamsOut, call=self.find_streams,
         ))  # fmt: skip
         catalogue.add(Operation(
+            name="find_sub_stream",
+            summary="Find a camera's sub stream, check that it shows the same scene, and use it.",
+            method="POST", path="/v1/cameras/{id}/sub-stream", needs=Role.OPERATOR,
+            takes=FindSubStream, gives=SubStreamOut, call=self.find_sub_stream,
+        ))  # fmt: skip
+        catalogue.add(Operation(
             name="get_storage", summary="Get the default retention and the space for footage.",
             method="GET", path="/v1/storage", needs=Role.OPERATOR,
             takes=Nothing, gives=StorageOut, call=self.storage,
@@ -170,15 +209,38 @@ class CameraSetupOperations:
             found = await self._prober.find(address, given.brand, is_onvif=given.onvif)
         return found.model_copy(update={"same_as": await self._cameras_with(caller, found.url)})
 
+    async def find_sub_stream(self, caller: Caller, given: FindSubStream) -> SubStreamOut:
+        """Search at the stored address. The server stores the result, as it may have a secret."""
+        camera = await self._fleet.enabled_assignment(caller.tenant, given.id)
+        if camera is None:
+            raise FleetConflict(f"camera {given.id!r} is switched off: switch it on first")
+        if camera.detect_url:
+            raise FleetConflict(f"camera {given.id!r} has a sub stream: remove detect_url first")
+        async with self._turn(caller, camera.url, restricted=camera.restricted):
+            result, url = await self._prober.find_sub_stream(camera)
+        if not url or given.use == "never" or (given.use == "without_advice" and result.advice):
+            return result
+        await self._fleet.update_camera(
+            caller.tenant, given.id, CameraChange(detect_url=url), actor=caller.actor,
+            expected=camera.version, check=address_check(self._networks, caller),
+        )  # fmt: skip
+        self._networks.note_change(caller.tenant)
+        return result.model_copy(update={"used": True})
+
     @asynccontextmanager
-    async def _turn(self, caller: Caller, url: str) -> AsyncIterator[None]:
-        """One of the few places for a test, in which the caller's network rule applies."""
+    async def _turn(
+        self, caller: Caller, url: str, *, restricted: bool = False
+    ) -> AsyncIterator[None]:
+        """One of the few places for a test, in which the caller's network rule applies.
+
+        With `restricted`, the tenant's rule applies to the installation's owner, too.
+        """
         if check := address_check(self._networks, caller):
             await check((url,))
         if self._probing.locked():
             raise Problem(503, "busy", "other cameras are being tested; try again in a moment")
         async with self._probing:
-            with self._networks.limit(caller.tenant, restricted=not caller.is_owner):
+            with self._networks.limit(caller.tenant, restricted=restricted or not caller.is_owner):
                 yield
 
     async def _cameras_with(self, caller: Caller, url: str) -> list[str]:

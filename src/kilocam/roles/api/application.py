@@ -291,9 +291,10 @@ def _camera_operations(
         fleet, storage, _reports(StorageReport, installation, stores), copies
     )
     preview = RetentionPreview(fleet, retention, stores.playback, health)
+    prober = PlayingProber(installation.data.certificate_pins)
     return (
         cameras,
-        CameraSetupOperations(fleet, PlayingProber(), storage, installation.footage, networks),
+        CameraSetupOperations(fleet, prober, storage, installation.footage, networks),
         CameraDiscoveryOperations(fleet, discover_cameras, own_networks),
         CameraCsvOperations(fleet, cameras, stores.users, preview),
         retention,

@@ -5,12 +5,14 @@ import base64
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import asdict
+from pathlib import Path
 
-from kilocam.api.operations.camera_setup import FoundStreamsOut, ProbeOut, TrackOut
+from kilocam.api.operations.camera_setup import FoundStreamsOut, ProbeOut, SubStreamOut, TrackOut
 from kilocam.camera_setup.stream_finder import LoginRefused, StreamFinder, StreamPlayer, open_player
-from kilocam.core import GapCause
-from kilocam.fleet import InvalidField
-from kilocam.ingest import ConnectFailed, advise_on_track
+from kilocam.camera_setup.sub_stream_finder import NoSubStream, SubStreamFinder
+from kilocam.core import GapCause, redact_camera_url
+from kilocam.fleet import Assignment, InvalidField
+from kilocam.ingest import CertificatePins, ConnectFailed, advise_on_track
 from kilocam.ingest.probe import CameraSample
 from kilocam.playback import first_picture
 
@@ -18,7 +20,10 @@ PLAY_S = 5.0
 
 
 class PlayingProber:
-    """The API's `CameraProber`."""
+    """The API's `CameraProber`; `pin_folder` has the certificates of recorded cameras."""
+
+    def __init__(self, pin_folder: Path) -> None:
+        self._pin_folder = pin_folder
 
     async def probe(self, url: str) -> ProbeOut:
         """Describe the stream at `url`."""
@@ -42,6 +47,21 @@ class PlayingProber:
             picture=await _picture(found.main),
             same_as=[],
         )
+
+    async def find_sub_stream(self, camera: Assignment) -> tuple[SubStreamOut, str]:
+        """Describe the sub stream of a recorded camera."""
+        pins = CertificatePins(self._pin_folder, camera.tenant)
+        try:
+            async with open_player(camera.transport, pins) as play:
+                sub = await SubStreamFinder(play, camera.url, camera.options.onvif_url, pins).find()
+        except NoSubStream as error:
+            return SubStreamOut(found=False, reason=str(error)), ""
+        shown = SubStreamOut(
+            found=True, detect_url=redact_camera_url(sub.url), source=sub.source, fit=sub.fit,
+            codec=sub.picture.codec, width=sub.picture.width, height=sub.picture.height,
+            advice=sub.advice,
+        )  # fmt: skip
+        return shown, sub.url
 
 
 @asynccontextmanager
