@@ -31,6 +31,7 @@ from kilocam.analysis.workers.worker_pool import PoolOptions, WorkerPool, worker
 from kilocam.cli.check_result import CheckResult
 from kilocam.cli.doctor_outputs import examine_outputs
 from kilocam.cli.startup import check_cameras, choose_address, listen_address
+from kilocam.cli.sub_stream_offer import examine_sub_streams
 from kilocam.core import ConfigError, url_scheme
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import LlmSettings, Settings
@@ -55,6 +56,7 @@ def run_checks(installation: Installation, http: str | None = None) -> Iterator[
     yield _files()
     yield _clock()
     yield examine_cameras(installation.settings)
+    yield from examine_sub_streams(installation.settings, installation.data.root)
     yield examine_streams(installation.settings)
     yield from examine_outputs(installation)
     marks = DiskIdentities(installation.data.storage_marks)

@@ -20,11 +20,22 @@ from kilocam.cli.doctor import (
     examine_port,
     own_address,
 )
+from kilocam.cli.sub_stream_offer import examine_sub_streams
 from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import CameraSettings, LlmSettings, Settings
 from kilocam.installation.installation import Installation
 from kilocam.media.hwaccel import Codec, DeviceTrial
+
+
+def test_doctor_offers_sub_streams_for_cameras_without_one(tmp_path: Path) -> None:
+    both = CameraSettings(id="yard", url="rtsp://cam/1", detect_url="rtsp://cam/2")
+    others = (both, CameraSettings(id="usb", url="v4l2:///dev/video0"))
+    assert not list(examine_sub_streams(Settings(camera=others), tmp_path))
+    gate = CameraSettings(id="gate", url="rtsp://me:secret@cam/1")
+    [offer] = examine_sub_streams(Settings(camera=(gate, *others)), tmp_path)
+    assert offer.ok
+    assert "none for gate;" in offer.text
 
 
 def test_doctor_reports_an_invalid_camera_address() -> None:

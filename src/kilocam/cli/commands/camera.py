@@ -14,6 +14,7 @@ from kilocam.cli.discover_command import discover
 from kilocam.cli.login_prompt import brand_option, prompt_password, user_option
 from kilocam.cli.options import client_options
 from kilocam.cli.stream_table import stream_lines
+from kilocam.cli.sub_stream_offer import sub_stream
 from kilocam.cli.url_prompt import prompt_url
 from kilocam.core.types.camera_address import is_onvif_address, parse_camera_host
 from kilocam.core.types.camera_url import url_login
@@ -27,6 +28,7 @@ def camera() -> None:
 
 
 camera.add_command(discover)
+camera.add_command(sub_stream)
 
 
 def _other_camera_options(command: Callable[..., None]) -> Callable[..., None]:
