@@ -21,6 +21,7 @@ import { keepFootage } from "../evidence/KeepFootage";
 import { RecordedVideo, ScrubPreview } from "./RecordedVideo";
 import { setQuery } from "../route";
 import { operates, useCameraName, useShared } from "../session";
+import { SubStreamOffer } from "./SubStreamOffer";
 import { SyncedVideos } from "./SyncedVideos";
 import { useKeys } from "../ui/useKeys";
 import { RulesOverlay, RulesEditor, useRules } from "./RulesEditor";
@@ -290,6 +291,7 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
       )}
       {trouble ? <p class="trouble">{trouble.message}</p> : <GapList found={found} onSeek={seek} />}
       <AwayFootage found={found} onSeek={seek} />
+      {!several && camera && <SubStreamOffer key={id} camera={camera} />}
       {!several && !sub && <RulesEditor camera={id} {...rules} />}
       <p class="keys">
         {t(
