@@ -79,6 +79,7 @@ from kilocam.client.schemas import (
     SimilarList,
     StorageOut,
     StreamList,
+    SubStreamOut,
     TimeZoneOut,
     TokenList,
     UserList,
@@ -261,6 +262,12 @@ class ClientOperations:
         self, *, url: str, onvif: bool = ..., brand: str = ..., user: str = ..., password: str = ...
     ) -> FoundStreamsOut:
         """Find and test the streams of a camera, by its host or its ONVIF address."""
+
+    @operation("POST", "/v1/cameras/{id}/sub-stream")
+    def find_sub_stream(
+        self, *, id: str, use: Literal["never", "without_advice", "always"] = ...
+    ) -> SubStreamOut:
+        """Find a camera's sub stream, check that it shows the same scene, and use it."""
 
     @operation("GET", "/v1/storage")
     def get_storage(self) -> StorageOut:

@@ -333,6 +333,19 @@ class FoundStreamsOut(TypedDict):
     advice: list[str]
 
 
+class SubStreamOut(TypedDict):
+    found: bool
+    reason: NotRequired[str]
+    used: NotRequired[bool]
+    detect_url: NotRequired[str]
+    source: NotRequired[Literal["brand", "onvif"] | None]
+    codec: NotRequired[str]
+    width: NotRequired[int]
+    height: NotRequired[int]
+    fit: NotRequired[Literal["same", "squeezed", "cropped", "letterboxed"] | None]
+    advice: NotRequired[str]
+
+
 class StorageOut(TypedDict):
     keep: str
     max_bytes: int

@@ -370,3 +370,11 @@ def test_model_is_not_asked_while_sound_is_late() -> None:
     model = AnswerModel(chat=NothingFoundModel(), name="m", most_tokens=30_000)
     reply = ask("what was the last thing said?", tools, model)
     assert (reply.refused, reply.by, reply.citations) == (True, "built-in", ())
+
+
+@pytest.mark.parametrize(("ago_s", "is_late"), [(22, False), (28, True)])
+def test_longest_interval_of_a_quiet_camera_is_no_delay(ago_s: int, *, is_late: bool) -> None:
+    tools = FakeData(1)
+    tools.last_look_us = NOW - ago_s * 1_000_000
+    reply = ask("was there a person today?", tools)
+    assert ("is not analysed yet" in reply.answer) == is_late

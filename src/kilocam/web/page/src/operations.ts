@@ -39,6 +39,7 @@ export type BrandList = { items: Array<string>; next_cursor?: null; };
 export type TrackOut = { media: string; codec: string; clock_rate: number; channels: number; width: number; height: number; fps: number; bitrate_bps: number; key_frame_s: number; advice: string; };
 export type ProbeOut = { tracks: Array<TrackOut>; picture: string; same_as: Array<string>; };
 export type FoundStreamsOut = { tracks: Array<TrackOut>; picture: string; same_as: Array<string>; searched: boolean; url: string; detect_url: string; onvif_url: string; sub_tracks: Array<TrackOut>; transport: string; brand: string; model: string; firmware: string; clock_offset_s: number | null; features: Array<string>; advice: Array<string>; };
+export type SubStreamOut = { found: boolean; reason?: string; used?: boolean; detect_url?: string; source?: "brand" | "onvif" | null; codec?: string; width?: number; height?: number; fit?: "same" | "squeezed" | "cropped" | "letterboxed" | null; advice?: string; };
 export type StorageOut = { keep: string; max_bytes: number; free_bytes: number; };
 export type CameraFaultOut = { class: string; text: string; start: string; event_id: string; };
 export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; faults?: Array<CameraFaultOut>; transport?: string; lost_packets?: number; pipeline?: string; sub_stream_problem?: string; };
@@ -185,6 +186,7 @@ export type Operations = {
   list_brands: [{ }, BrandList];
   probe_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; }, ProbeOut];
   find_streams: [{ url: string; onvif?: boolean; brand?: string; user?: string; password?: string; }, FoundStreamsOut];
+  find_sub_stream: [{ id: string; use?: "never" | "without_advice" | "always"; }, SubStreamOut];
   get_storage: [{ }, StorageOut];
   list_cameras: [{ cursor?: string | null; limit?: number; }, CameraList];
   add_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id?: string; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; }, CameraOut];
@@ -327,6 +329,7 @@ export const ROUTES = {
   list_brands: ["GET", "/v1/brands"],
   probe_camera: ["POST", "/v1/probe"],
   find_streams: ["POST", "/v1/cameras/probe"],
+  find_sub_stream: ["POST", "/v1/cameras/{id}/sub-stream"],
   get_storage: ["GET", "/v1/storage"],
   list_cameras: ["GET", "/v1/cameras"],
   add_camera: ["POST", "/v1/cameras"],
