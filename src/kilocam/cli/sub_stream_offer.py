@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from http import HTTPStatus
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -12,9 +12,9 @@ from kilocam.cli.api_client import ApiClient, ServerError, one_line
 from kilocam.cli.check_result import CheckResult
 from kilocam.cli.options import client_options
 from kilocam.core import ConfigError, url_scheme
-from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import Settings
-from kilocam.supervisor.status import running_supervisor
+
+if TYPE_CHECKING:
+    from kilocam.core.settings import Settings
 
 _SEARCH_S = 90.0
 _MAX_NAMED = 5
@@ -76,8 +76,12 @@ def _cameras_without_sub_stream(client: ApiClient, tenant: str | None) -> Iterat
             yield camera
 
 
-def examine_sub_streams(settings: Settings, data: Path) -> Iterator[CheckResult]:
+def examine_sub_streams(settings: "Settings", data: Path) -> Iterator[CheckResult]:
     """Name the cameras whose main stream is analysed, without connecting to one."""
+    # Only `doctor` needs these; they would slow down each camera command.
+    from kilocam.core.data_dir import DataDir
+    from kilocam.supervisor.status import running_supervisor
+
     ids = [each.id for each in settings.camera if _lacks_sub_stream(each.url, each.detect_url)]
     if running_supervisor(DataDir(data).run) is not None:
         # Without its API, only the cameras of the file are known.
