@@ -9,8 +9,18 @@ from kilocam.analysis.pictures import PictureSource
 from kilocam.analysis.streams.alignment import MAX_OFFSET_US
 from kilocam.analysis.streams.comparison import FootageLookup, compare_streams
 from kilocam.analysis.streams.measurement import StreamMeasurement
+from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import StageCount
 from kilocam.core.types.sub_streams import sub_stream_key
+
+
+def footage_to_read(task: AnalysisTask) -> tuple[CameraKey, int, int]:
+    """The stream and the times [from, to) of a task that has a `footage_range`."""
+    assert task.footage_range is not None
+    from_us, to_us = task.footage_range
+    if task.sub_stream is None:
+        return task.key, from_us, to_us
+    return sub_stream_key(task.key), from_us, to_us - min(0, task.sub_stream.alignment.offset_us)
 
 
 def analyse_sub_stream(
@@ -27,7 +37,7 @@ def analyse_sub_stream(
     assert task.sub_stream is not None
     assert task.footage_range is not None
     known, (from_us, to_us) = task.sub_stream, task.footage_range
-    footage = read(sub_stream_key(task.key), from_us, to_us - min(0, known.alignment.offset_us))
+    footage = task.footage or read(*footage_to_read(task))
     if not footage and task.is_complete:  # such as on a machine that is away; it has no copy
         return analyse(replace(task, sub_stream=None, footage=read(task.key, from_us, to_us)))
     started_ns, costs = time.process_time_ns(), {}

@@ -18,7 +18,7 @@ from kilocam.analysis.errors import AnalysisError, FootageAwayError, FootageErro
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.analysis.retry import TEMPORARY_ERRORS
-from kilocam.analysis.sub_stream_analysis import analyse_sub_stream
+from kilocam.analysis.sub_stream_analysis import analyse_sub_stream, footage_to_read
 from kilocam.analysis.workers.worker import load_analyser, prepare_process, serve_tasks
 from kilocam.core import CameraKey, GapCause
 from kilocam.core.types.accelerators import split_accelerator
@@ -79,9 +79,9 @@ def with_footage(
 def read_batch(reader: BatchReader, tasks: Sequence[AnalysisTask]) -> list[AnalysisTask]:
     """Add the usual footage of tasks; all else is left to `with_footage`."""
     ranges = {
-        number: (task.key, *task.footage_range)
+        number: footage_to_read(task)
         for number, task in enumerate(tasks)
-        if task.footage_range is not None and task.sub_stream is None
+        if task.footage_range is not None
     }
     completed = list(tasks)
     for number, footage in zip(ranges, reader.read([*ranges.values()]), strict=True):
@@ -92,9 +92,9 @@ def read_batch(reader: BatchReader, tasks: Sequence[AnalysisTask]) -> list[Analy
 
 def read_ahead(archive: Archive, task: AnalysisTask) -> AnalysisTask:
     """Add the footage from this machine's disks; all else is left to `with_footage`."""
-    if task.footage_range is not None and task.sub_stream is None and not archive.has_sources:
+    if task.footage_range is not None and not archive.has_sources:
         with suppress(FootageError):
-            return replace(task, footage=_read(archive, task, task.key, *task.footage_range))
+            return replace(task, footage=_read(archive, task, *footage_to_read(task)))
     return task
 
 

@@ -60,11 +60,12 @@ def _select_sub(streams: _Streams, ref: GopRef) -> Sequence[GopRef]:
     streams.problem = _find_problem(ref)
     # Events need footage to show, so nothing is analysed while the main stream is down.
     has_main = abs(ref.start_us - streams.main_us) <= SILENT_US
-    is_covered = 0 <= streams.published_main_us - ref.start_us < _CLOCK_STEP_US
-    if streams.problem or not has_main or is_covered:
+    if streams.problem or not has_main:
         return ()
+    # Also for a window that is left out: with key frames in step, each of them would be.
     streams.sub_us = ref.start_us
-    return (to_camera_window(ref),)
+    is_covered = 0 <= streams.published_main_us - ref.start_us < _CLOCK_STEP_US
+    return () if is_covered else (to_camera_window(ref),)
 
 
 def _select_main(streams: _Streams, ref: GopRef) -> Sequence[GopRef]:

@@ -40,6 +40,12 @@ def test_main_stream_takes_over_while_the_sub_stream_is_down() -> None:
     assert starts(found, "h264") == [0, 2, 8, 10, 12, 14, 16, 18, 20]
 
 
+def test_sub_stream_takes_over_if_both_have_their_key_frames_in_step() -> None:
+    found = select(range(0, 10, 2), range(0, 10, 2))
+    assert starts(found, "h264") == [0]
+    assert starts(found, "h264/sub") == [2, 4, 6, 8]
+
+
 def test_sub_stream_is_not_analysed_without_footage_of_the_main_stream() -> None:
     assert max(starts(select(range(0, 10, 2), range(1, 60, 2)), "h264/sub")) <= 12
 
@@ -53,7 +59,7 @@ def test_sub_stream_that_cannot_be_decoded_is_reported() -> None:
 
 
 @settings(max_examples=40)
-@given(st.lists(st.booleans(), min_size=30, max_size=30), st.floats(0.01, 1.99))
+@given(st.lists(st.booleans(), min_size=30, max_size=30), st.floats(0, 1.99))
 def test_no_time_is_left_out_however_the_sub_stream_fails(sends: list[bool], phase: float) -> None:
     sub = [2 * n + phase for n, does in enumerate(sends) if does]
     times = sorted(ref.start_us for ref in select(range(0, 70, 2), sub))
