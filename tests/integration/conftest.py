@@ -1,7 +1,7 @@
 """What integration tests of several packages share: one real Postgres a session."""
 
 import asyncio
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -10,8 +10,11 @@ import pytest
 import pytest_asyncio
 from bench.harness.postgres import Installation, PostgresServer, running_postgres
 from fastapi.dependencies import models as fastapi_models
+from tests.fakes import ordinary_worker
 from tests.fakes.whole_api import WholeApi, store_ten_seconds, whole_api
 
+from kilocam.analysis.workers import worker_pool
+from kilocam.core.child_process import ChildProcess, start_process
 from kilocam.events.store import change_feed
 
 _SHARED: list[PostgresServer] = []
@@ -42,6 +45,20 @@ def forgotten_applications() -> Iterator[None]:
     for each in vars(fastapi_models).values():
         if hasattr(each, "cache_clear"):
             each.cache_clear()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def ordinary_workers() -> Iterator[None]:
+    """Beside the other tests, a worker of low priority would get a hundredth of a core."""
+
+    async def start(command: Sequence[str]) -> ChildProcess:
+        if command[1:2] == ("-m",) and command[2].startswith("kilocam."):
+            command = (command[0], "-P", ordinary_worker.__file__, *command[2:])
+        return await start_process(command)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(worker_pool, "start_process", start)
+        yield
 
 
 @pytest.fixture(scope="session")
