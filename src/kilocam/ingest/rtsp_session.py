@@ -5,9 +5,11 @@ session is held back, because `MediaClock` needs the end of the server's first b
 """
 
 import contextlib
+import fcntl
 import logging
 import socket
 import struct
+import termios
 from collections.abc import Callable
 
 from kilocam.core import CameraSession, GapCause, PieceFlag, Track
@@ -62,6 +64,9 @@ GARBAGE_STEPS = 25_000
 """Work for unusual data between two rounds of periodic tasks; a step takes some microseconds.
 It is enough for garbage before each packet of 16 Mbit/s."""
 _READS_PER_POLL = 8
+_UNCOPIED_BYTES = 48 << 10
+"""From this size on, copying a read costs more than asking the kernel for its size."""
+_INT = struct.Struct("i")
 _LAST_READ_BYTES = 1 << 20
 _INTERNAL_ERROR = "camera %s/%s: internal error while processing its data"
 
@@ -263,17 +268,17 @@ class RtspSession(SessionState):
         received = 0
         for _ in range(_READS_PER_POLL):
             try:
-                count = self._socket.recv_into(buffer)
+                data = self._receive(buffer)
             except BlockingIOError:
                 break
             except OSError as error:
                 raise ConnectFailed(
                     GapCause.ENDED, f"the connection broke: {error.strerror}"
                 ) from None
-            if not count:
+            if not (count := len(data)):
                 raise ConnectFailed(GapCause.ENDED, "the camera closed the connection")
             received += count
-            self._process(bytes(buffer[:count]), now_us)
+            self._process(data, now_us)
             if count < len(buffer):
                 break
         if self._bye_us and now_us - self._bye_us >= BYE_TIMEOUT_US:
@@ -281,6 +286,15 @@ class RtspSession(SessionState):
         if not received and now_us - self._last_data_us > SILENCE_US:
             self._check_silence(now_us - self._last_data_us)
         return received
+
+    def _receive(self, buffer: memoryview) -> bytes:
+        connection = self._socket
+        if self.read_bytes > _UNCOPIED_BYTES and type(connection) is socket.socket:
+            # With the exact size, the allocation is not shrunk, which would fragment the heap.
+            (waiting,) = _INT.unpack(fcntl.ioctl(connection, termios.FIONREAD, bytes(_INT.size)))
+            if waiting:
+                return connection.recv(min(waiting, len(buffer)))
+        return bytes(buffer[: connection.recv_into(buffer)])
 
     def _check_silence(self, silent_us: int) -> None:
         """End the session, unless the camera is so slow that its next frame is not due yet."""

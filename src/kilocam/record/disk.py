@@ -1,13 +1,24 @@
 """File operations of the log; tests replace them with a disk that fails."""
 
+import ctypes
 import fcntl
 import os
 from collections.abc import Sequence
+from functools import cache
 from pathlib import Path
 
 from kilocam.core.files import sync_directory
 
 _IOV_MAX = 1024
+_ALLOCATED_BYTES = 2 << 20
+"""A write of this size gets its blocks in one step; ext4 would reserve them one by one."""
+_KEEP_SIZE = 1
+"""FALLOC_FL_KEEP_SIZE. With `os.posix_fallocate`, readers and recovery could find zeros."""
+
+
+@cache
+def _libc() -> ctypes.CDLL:
+    return ctypes.CDLL(None)
 
 
 class Disk:
@@ -25,6 +36,9 @@ class Disk:
 
     def write(self, fd: int, buffers: Sequence[bytes], offset: int) -> int:
         """Write once; returns the number of bytes written."""
+        if (length := sum(map(len, buffers))) >= _ALLOCATED_BYTES:
+            # If this fails, the write allocates the blocks itself, or reports the error.
+            _libc().fallocate(fd, _KEEP_SIZE, ctypes.c_int64(offset), ctypes.c_int64(length))
         return os.pwritev(fd, buffers, offset)
 
     def sync(self, fd: int) -> None:

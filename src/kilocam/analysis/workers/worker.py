@@ -38,6 +38,7 @@ from kilocam.analysis.workers.ipc import (
     encode,
     read_tasks,
 )
+from kilocam.core.machine.heap import keep_freed_memory
 from kilocam.core.types.accelerators import GRAPHICS_ACCELERATORS, Accelerator, split_accelerator
 
 if TYPE_CHECKING:
@@ -125,6 +126,7 @@ def prepare_process(
     tasks, answers = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)
     if kind == "look":
+        keep_freed_memory()
         with suppress(OSError):  # the system's limit is lower; small pipes are only slower
             for pipe in (tasks, answers):
                 fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, _PIPE_BYTES)

@@ -13,6 +13,7 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from kilocam.core import GapCause, GStreamerPipeline, KilocamError, RetryDelay, SystemClock
+from kilocam.core.machine.heap import keep_freed_memory
 from kilocam.fleet import AddressCipher, Keyring
 from kilocam.footage_server import FootageServer
 from kilocam.ingest import ConnectionManager, PipelineHandle, TcpDialler
@@ -100,6 +101,7 @@ async def _record(
     retention = RecorderRetention(installation, child.name, writer, ingest.status)
     retention.show_metrics(child)
     freeze_garbage_collector()
+    keep_freed_memory()
     try:
         async with asyncio.TaskGroup() as group:
             tasks = [
