@@ -66,7 +66,7 @@ TILING_SHARE = 0.2
 """The same share for detection in enlarged parts of pictures."""
 BACKLOG_READ_DELAY_S = 0.000_2
 """Pause between two backlog windows of all partitions: an hour of 1000 cameras in 6 minutes."""
-EXTRA_TASKS = 4
+EXTRA_TASKS, EXTRA_TASKS_PER_WORKER = 4, 2
 """Additional analyses, which wait for a worker or for their key frame."""
 WORK_AHEAD_US = 60_000
 """Cheap analyses begin together, up to so much time of each worker. Workers then get them in
@@ -416,7 +416,7 @@ class AnalysisService:
     async def _start_analyses(self, tasks: asyncio.TaskGroup) -> None:
         """Start an analysis for each window that is due, as far as the workers can take them."""
         workers = self._options.scheduler.workers
-        least = limit = workers + EXTRA_TASKS
+        least = limit = workers + max(EXTRA_TASKS, EXTRA_TASKS_PER_WORKER * workers)
         while True:
             self._wake.clear()
             now_us = self._clock.wall_us()

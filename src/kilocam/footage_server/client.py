@@ -2,10 +2,12 @@
 
 import asyncio
 import contextlib
+import math
 import socket as sockets
+import time
 import weakref
 from collections import defaultdict
-from collections.abc import AsyncGenerator, AsyncIterator, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Sequence
 from pathlib import Path
 from typing import TypeAlias
 
@@ -28,6 +30,8 @@ from kilocam.record.format import (
 from kilocam.record.read.batch_reader import CameraRange, UnsealedEntries
 
 _RECEIVE = 1 << 16
+_OWNERS_S, _UNKNOWN_OWNER_S = 60.0, 5.0
+"""The recorders are asked for their cameras again after these times; sooner for an unknown one."""
 _Socket: TypeAlias = sockets.socket
 
 
@@ -170,13 +174,15 @@ class UnsealedFileClient:
         self._timeout = timeout_s
         self._idle_connections: dict[Path, list[_Socket]] = defaultdict(list)
         """Unused connections. Taking and returning one is atomic."""
+        self._owners: dict[str, list[Path]] = {}
+        self._owners_s = -math.inf
         weakref.finalize(self, _close_all, self._idle_connections)
 
     def where(self, key: CameraKey, from_us: int, to_us: int) -> UnsealedFileList | None:
         """Index entries from all recorders that answer; None if none does."""
         request = protocol.encode_line(_request("where", key, from_us=from_us, to_us=to_us))
         answers = []
-        for answer in self._ask_all(request):
+        for answer in self._ask(self._sockets, request).values():
             with contextlib.suppress(FootageServerError):
                 answers.append(protocol.answer_from_json(answer))
         if not answers:
@@ -191,25 +197,37 @@ class UnsealedFileClient:
         ]
         request = protocol.encode_line({"op": "where_many", "ranges": asked})
         files: dict[str, UnsealedEntries] = {}
-        for answer in self._ask_all(request):
+        recorders = {path for key, _, _ in ranges for path in self._recorders_of(str(key))}
+        for answer in self._ask(recorders, request).values():
             with contextlib.suppress(FootageServerError):
                 files |= protocol.answers_from_json(answer, len(ranges))
         return files
 
-    def _ask_all(self, request: bytes) -> list[protocol.Json]:
+    def _recorders_of(self, camera: str) -> list[Path]:
+        """Those that know a camera; otherwise each recorder would answer for every window."""
+        max_age_s = _OWNERS_S if camera in self._owners else _UNKNOWN_OWNER_S
+        if len(self._sockets) > 1 and time.monotonic() - self._owners_s > max_age_s:
+            answers = self._ask(self._sockets, protocol.encode_line({"op": "cameras"}))
+            self._owners, self._owners_s = {}, time.monotonic()
+            for path, answer in answers.items():
+                for each in answer.get("cameras", ()):
+                    self._owners.setdefault(each, []).append(path)
+        return self._owners.get(camera, self._sockets)
+
+    def _ask(self, recorders: Iterable[Path], request: bytes) -> dict[Path, protocol.Json]:
         """The answers of the recorders. All are asked first, so that their delays do not add up."""
         asked: list[tuple[Path, _Socket]] = []
-        for path in self._sockets:
+        for path in recorders:
             with contextlib.suppress(OSError):
                 asked.append((path, self._send(path, request)))
-        answers = []
+        answers = {}
         for path, connection in asked:
             with contextlib.suppress(OSError, FootageServerError):
                 try:
                     values = self._receive(path, connection)
                 except ConnectionError:  # it has closed an unused connection just now
                     values = self._receive(path, _send(_connect(path, self._timeout), request))
-                answers.append(protocol.check_response(values))
+                answers[path] = protocol.check_response(values)
         return answers
 
     def _send(self, path: Path, request: bytes) -> _Socket:

@@ -156,6 +156,9 @@ class FootageServer:
         match request.get("op"):
             case "status":
                 await self._line(writer, protocol.status_to_json(self._writer.status()))
+            case "cameras":
+                cameras = [str(key) for key in self._writer.camera_keys()]
+                await self._line(writer, {"ok": True, "cameras": cameras})
             case "where":
                 await self._send(writer, await self._where(request))
             case "where_many":
@@ -168,7 +171,7 @@ class FootageServer:
                 return False
             case other:
                 raise RequestRefusedError(
-                    f"unknown op {other!r}; use range, follow, where, where_many or status"
+                    f"unknown op {other!r}; use range, follow, where, where_many, cameras or status"
                 )
         return True
 

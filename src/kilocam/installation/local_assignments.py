@@ -13,6 +13,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from kilocam.core import CameraKey
+from kilocam.core.ids import PARTITIONS
 from kilocam.core.machine.demand import HIGH_LOAD
 from kilocam.core.machine.limits import CAMERAS_PER_RECORDER
 from kilocam.fleet import AddressCipher
@@ -89,6 +90,10 @@ class LocalAssignments:
                 name = min(takers, key=lambda name: loads[name])
             owners[key] = name
             loads[name] += 1
+        new = sorted(owners.keys() - before.keys(), key=lambda key: (key.partition, key))
+        if len(new) > PARTITIONS:
+            # The windows of one partition share a message only if they have the same recorder.
+            owners.update(zip(new, sorted(owners[key] for key in new), strict=True))
         return owners
 
     def _choose_takers(self, used: Sequence[str], camera_count: int) -> list[str]:

@@ -325,6 +325,10 @@ class LogWriter:
             files.append(UnsealedFile(path=file.path, epoch=file.epoch, entries=touching))
         return UnsealedFileList(files=tuple(files))
 
+    def camera_keys(self) -> list[CameraKey]:
+        """The cameras that this writer knows."""
+        return [CameraKey(*each) for each in self._cameras]
+
     def unsealed(self, key: CameraKey) -> int:
         """Number of index entries of a camera that `where` has to read."""
         return sum(file.index.count(key) for file in self._disk_writers.files())

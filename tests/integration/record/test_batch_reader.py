@@ -2,6 +2,7 @@
 
 import asyncio
 import shutil
+from contextlib import AsyncExitStack
 from pathlib import Path
 
 import pytest
@@ -27,10 +28,10 @@ RANGES = [
 ]
 
 
-def record(writer: LogWriter) -> LogWriter:
-    for key in (GATE, YARD):
+def record(writer: LogWriter, keys=(GATE, YARD)) -> LogWriter:
+    for key in keys:
         writer.open_session(session(key, epoch=writer.epoch))
-    for both in zip(stretch(GATE, pieces=40), stretch(YARD, pieces=40), strict=True):
+    for both in zip(*(stretch(key, pieces=40) for key in keys), strict=True):
         for each in both:
             writer.append(each)
     assert writer.flush(60)
@@ -62,6 +63,23 @@ async def test_pieces_of_sealed_and_active_files_equal_those_of_the_archive(
     finally:
         await server.close()
     assert found == [*(tuple(Archive([log]).pieces(*each)) for each in usual), None, None, None]
+
+
+@pytest.mark.asyncio
+async def test_only_the_recorder_of_a_camera_is_asked(open_log: OpenLog, tmp_path: Path) -> None:
+    log, sockets = tmp_path / "log", [tmp_path / f"r{number}.sock" for number in range(3)]
+    async with AsyncExitStack() as stack:
+        for key, socket in zip((GATE, YARD), sockets, strict=False):
+            writer = record(open_log(recorder=socket.stem), [key])
+            server = FootageServer(socket, writer, Archive([log]))
+            await server.start()
+            stack.push_async_callback(server.close)
+        lookup = UnsealedFileClient(sockets).where_many
+        (file,) = await asyncio.to_thread(lookup, RANGES[1::2])
+        assert "_r1_" in file
+        for ranges in (RANGES[::2], RANGES):
+            found = await asyncio.to_thread(BatchReader([log], lookup).read, ranges)
+            assert found == [tuple(Archive([log]).pieces(*each)) for each in ranges]
 
 
 def test_ranges_cross_files(open_log: OpenLog, tmp_path: Path) -> None:

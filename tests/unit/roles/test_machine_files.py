@@ -62,6 +62,21 @@ def test_cameras_stay_with_their_recorder_until_the_next_start(tmp_path):
     assert known[0] == replace(camera("a"), url="", hosts=("h",), paused=True, elsewhere=True)
 
 
+def test_many_new_cameras_are_shared_by_partition(tmp_path):
+    home = installed(tmp_path, machine={"recorders": 2})
+    LocalAssignments(home).write([camera(f"cam{number}") for number in range(400)])
+    first, second = (
+        [
+            e.key.partition
+            for e in read_assignment(file, AddressCipher(home.keyring))
+            if not e.paused
+        ]
+        for file in home.data.assignments.iterdir()
+    )
+    assert len(first) == len(second) == 200
+    assert len(set(first) & set(second)) <= 1
+
+
 def test_cameras_of_a_recorder_that_no_longer_exists_go_to_the_others(tmp_path):
     LocalAssignments(installed(tmp_path, machine={"recorders": 3})).write([*map(camera, "abc")])
     home = installed(tmp_path, machine={"cores": 2})

@@ -4,7 +4,6 @@ No task waits for a batch to fill: a free worker gets its share of the tasks tha
 """
 
 import asyncio
-import math
 from collections import deque
 from collections.abc import Sequence
 from typing import Generic
@@ -54,7 +53,7 @@ class TaskBatcher(Generic[Task, Outcome]):
             while not self._waiting:
                 self._has_tasks.clear()
                 await self._has_tasks.wait()
-            share = math.ceil(self._unanswered / self._pool.size)
+            share = self._unanswered // self._pool.size  # with more, some workers would get none
             taken = [self._waiting.popleft() for _ in range(min(share or 1, len(self._waiting)))]
             if batch := [(task, future) for task, future in taken if not future.cancelled()]:
                 await self._send(batch)

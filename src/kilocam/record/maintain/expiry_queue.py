@@ -7,8 +7,8 @@ from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 
+from kilocam.record.directory_watch import DirectoryWatch
 from kilocam.record.file_names import FileName, list_directory, parse_name
-from kilocam.record.maintain.directory_watch import DirectoryWatch
 from kilocam.record.maintain.retention_policy import FileContents, RetentionPolicy
 
 _LIST_EVERY_S = 3600.0

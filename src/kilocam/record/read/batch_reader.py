@@ -18,7 +18,6 @@ from kilocam.record.errors import FormatError
 from kilocam.record.format import RecordHeader, RecordKind, payload_matches, piece_of, session_of
 from kilocam.record.index import IndexEntry
 from kilocam.record.read.file_cache import FileCache
-from kilocam.record.read.file_listing import FileListing
 from kilocam.record.scan import read_raw_record
 from kilocam.record.sealed_file import SealedFile
 
@@ -37,7 +36,7 @@ class UnsealedEntries(NamedTuple):
 
 
 BatchLookup: TypeAlias = Callable[[Sequence[CameraRange]], dict[str, UnsealedEntries]]
-"""Asks the recorders; returns the unsealed files of those that answer, by their names."""
+"""Asks the cameras' recorders; returns the unsealed files of those that answer, by their names."""
 
 
 class _FileEntries(NamedTuple):
@@ -91,20 +90,29 @@ class BatchReader:
     def read(self, ranges: Sequence[CameraRange]) -> list[_Footage | None]:
         """For each range its pieces from the key frame on, or None if `Archive` must read it."""
         found: list[_Footage | None] = [None] * len(ranges)
-        listing = self._cache.current_listing()
-        answers = self._lookup(ranges) if listing.active and ranges else {}
-        if any(file.path.name not in answers for file in listing.active):
+        if not ranges:
             return found
-        active = [(file.path, answers[file.path.name]) for file in listing.active]
+        listing = self._cache.current_listing(min(from_us for _, from_us, _ in ranges))
+        answers = self._lookup(ranges) if listing.active else {}
+        silent = {file.name.recorder for file in listing.active if file.path.name not in answers}
+        active = [
+            (file.path, answers[file.path.name])
+            for file in listing.active
+            if file.name.recorder not in silent
+        ]
         files = _OpenFiles(self._cache)
         try:
-            for number, wanted in enumerate(ranges):
+            for number, (key, from_us, to_us) in enumerate(ranges):
                 with suppress(OSError, FormatError):
-                    entries = _sealed_entries(files, listing, *wanted)
+                    entries = [
+                        files.sealed_entries(file.path, key)
+                        for file in listing.sealed(from_us, to_us)
+                        if file.name.recorder not in silent
+                    ]
                     for path, (epoch, by_range) in active:
                         if by_range[number]:
                             entries += [_FileEntries(path, files.fd(path), epoch, by_range[number])]
-                    found[number] = self._footage(entries, *wanted)
+                    found[number] = self._footage(entries, key, from_us, to_us)
         finally:
             files.close()
         return found
@@ -139,12 +147,6 @@ class BatchReader:
             if entry.kind == _SESSION and entry.session == number:
                 return self._sessions.put(name, session_of(_intact_record(file, entry)[1]))
         raise FormatError("the session of a piece is missing", file.path, 0)
-
-
-def _sealed_entries(
-    files: _OpenFiles, listing: FileListing, key: CameraKey, from_us: int, to_us: int
-) -> list[_FileEntries]:
-    return [files.sealed_entries(file.path, key) for file in listing.sealed(from_us, to_us)]
 
 
 def _intact_record(file: _FileEntries, entry: IndexEntry) -> tuple[RecordHeader, bytes]:

@@ -6,6 +6,7 @@ and so are active files if no recorder answers.
 
 import contextlib
 import logging
+import math
 import threading
 from collections.abc import Iterator, Sequence
 from itertools import chain
@@ -60,9 +61,9 @@ class FileCache:
         """All files, oldest first."""
         return self.current_listing().files
 
-    def current_listing(self) -> FileListing:
-        """The files as they are now."""
-        parts = tuple(directory.files() for directory in self._directories)
+    def current_listing(self, from_us: float = -math.inf) -> FileListing:
+        """The files as they are now; those that end before `from_us` may be left out."""
+        parts = tuple(directory.files(from_us) for directory in self._directories)
         with self._lock:
             if any(map(is_not, parts, self._parts)) or len(parts) != len(self._parts):
                 self._parts, self._listing = parts, FileListing(chain.from_iterable(parts))
@@ -82,7 +83,7 @@ class FileCache:
         With `outline` a sealed file in which the camera has no hole gives a single entry. So the
         timeline of a day with 10,000 files needs no entries of these files.
         """
-        listing = self.current_listing()
+        listing = self.current_listing(from_us)
         for log_file in listing.sealed(from_us, to_us):
             found = self._sealed_entries(log_file, key, outline=outline)
             if found is not None:
@@ -196,7 +197,13 @@ class FileCache:
     def _find(self, identity: FileIdentity) -> LogFile | None:
         for directory in self._directories:
             directory.invalidate()
-        return next((log_file for log_file in self.files() if log_file.identity == identity), None)
+        created_us = identity[1]
+        # A file that was just sealed is among the recent ones.
+        for from_us in (created_us, -math.inf):
+            for log_file in reversed(self.current_listing(from_us).files):
+                if log_file.name.created_us == created_us and log_file.identity == identity:
+                    return log_file
+        return None
 
     def _with_current_name(self, log_file: LogFile) -> LogFile:
         """The file with its current name: once it is sealed, its index replaces a scan."""

@@ -19,6 +19,7 @@ from typing import Protocol
 
 from kilocam.bus import Bus, BusError, BusUnavailable
 from kilocam.core import GopRef, GopRefs, now_us
+from kilocam.core.ids import PARTITIONS
 from kilocam.core.status_file import StatusFile
 from kilocam.core.units import HOUR_US
 from kilocam.installation.message_schemas import gop_subject, gops_message_id
@@ -91,6 +92,7 @@ class WindowPublisher:
         self._acknowledged = self._mark
         """The queue has all collected windows up to here."""
         self._collected: list[tuple[GopRef, LogPosition]] = []
+        self._subjects: set[str] = set()
         self._waiting = asyncio.Event()
         self._is_collecting = False
         self._missing_upto: int | None = None
@@ -152,18 +154,18 @@ class WindowPublisher:
             await self._waiting.wait()
             self._waiting.clear()
             pause_s = _pause_s(len(self._collected), clock() - started_s)
-            started_s, messages = clock(), 0
+            started_s, pauses = clock(), 0.0
             try:
-                while self._collected and (not messages or len(self._collected) >= _BATCH):
-                    messages = await self._publish_collected()
+                while self._collected and (not pauses or len(self._collected) >= _BATCH):
+                    pauses = await self._publish_collected()
             except Exception as error:  # noqa: BLE001 - edge of a task: recording needs no queue
                 self._fall_behind(str(error) or repr(error))
             if self._collected:
                 self._waiting.set()
-            await asyncio.sleep(started_s + messages * pause_s - clock())
+            await asyncio.sleep(started_s + pauses * pause_s - clock())
 
-    async def _publish_collected(self) -> int:
-        """Send a message for each tenant and partition; returns the number of messages."""
+    async def _publish_collected(self) -> float:
+        """Send a message for each tenant and partition; returns the number of pauses for them."""
         batch, self._collected = self._collected[:_BATCH], self._collected[_BATCH:]
         # Several windows may have one position, so a part of them does not move the watermark.
         upto = self._acknowledged if self._collected else max(at for _, at in batch)
@@ -173,7 +175,9 @@ class WindowPublisher:
         trace_published(together.values(), replayed=False)
         self._acknowledged = upto
         self.announced += len(batch)
-        return len(together)
+        # Recorders that share the partitions together send as many messages as a single one.
+        self._subjects.update(together)
+        return min(len(batch), len(together) * max(1.0, PARTITIONS / len(self._subjects)))
 
     async def _publish(self, together: _BySubject) -> _BySubject:
         """Send each message once; returns those that the queue has not acknowledged."""

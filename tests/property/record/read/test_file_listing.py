@@ -1,12 +1,19 @@
 """`FileListing` finds the same files as a comparison with each file name."""
 
+import os
 from pathlib import Path
 
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kilocam.core.units import HOUR_US
 from kilocam.record.file_names import FileName
-from kilocam.record.read.file_listing import FileListing, LogFile, StorageDirectory
+from kilocam.record.read.file_listing import (
+    MAX_UNWATCHED_FILES,
+    FileListing,
+    LogFile,
+    StorageDirectory,
+)
 
 MOMENTS = st.integers(-50, 50)
 
@@ -61,3 +68,30 @@ def test_unchanged_files_are_not_parsed_again(tmp_path: Path) -> None:
     assert any(one is known for one in found)
     first.unlink()
     assert [one.path for one in directory.files()] == [second]
+
+
+def test_large_directory_is_followed_without_listing_it(tmp_path: Path, monkeypatch) -> None:
+    def put(hour: int) -> Path:
+        name = FileName(created_us=hour * HOUR_US, recorder="r0", keep_s=1)
+        file = tmp_path / str(name.after_sealing(hour * HOUR_US, hour * HOUR_US + 1))
+        file.touch()
+        return file
+
+    def paths(*from_us: int) -> set[Path]:
+        directory.invalidate()
+        return {each.path for each in directory.files(*from_us)}
+
+    hours = MAX_UNWATCHED_FILES + 1
+    stored, now_us = [put(hour) for hour in range(hours)], hours * HOUR_US
+    active = tmp_path / str(FileName(created_us=1, recorder="r1", keep_s=1))
+    directory = StorageDirectory(tmp_path)
+    assert paths(now_us) == paths(now_us) == set(stored)
+    with monkeypatch.context() as patch:
+        patch.delattr(os, "listdir")
+        active.touch()
+        assert paths(now_us) == {stored[-1], active}
+        stored.append(active.rename(put(hours)))
+        assert paths(now_us - HOUR_US) == set(stored[-2:])
+    assert paths() == set(stored)
+    stored.pop(0).unlink()
+    assert paths(now_us) == set(stored), "a reader of old footage keeps all files"

@@ -42,8 +42,8 @@ def test_main_stream_takes_over_while_the_sub_stream_is_down() -> None:
 
 def test_sub_stream_takes_over_if_both_have_their_key_frames_in_step() -> None:
     found = select(range(0, 10, 2), range(0, 10, 2))
-    assert starts(found, "h264") == [0]
-    assert starts(found, "h264/sub") == [2, 4, 6, 8]
+    assert starts(found, "h264") == [0, 2]
+    assert starts(found, "h264/sub") == [4, 6, 8]
 
 
 def test_sub_stream_is_not_analysed_without_footage_of_the_main_stream() -> None:

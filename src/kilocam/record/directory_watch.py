@@ -1,6 +1,6 @@
 """Reports the names that appear in a directory or leave it, by inotify(7).
 
-With it retention follows 75,000 files without listing them again and again.
+With it retention and readers follow 75,000 files without listing them again and again.
 """
 
 import ctypes
