@@ -74,6 +74,12 @@ class CameraQueueState:
     queue_state: LiveQueueState = LiveQueueState.NOT
     overdue_since_us: int = 0
     """Time from which the live queue counts the wait."""
+    offered_us: int = 0
+    """When `newest` arrived."""
+    prefers_fresh: bool = False
+    """Its regular check waits for a window that has just arrived ..."""
+    awaits_fresh: bool = False
+    """... and does so now."""
     due_since_us: int = 0
     """When the quiet camera became due."""
     token: int = 0

@@ -4,6 +4,9 @@ The camera with the longest wait times weight is first. A quiet camera becomes d
 rate. Then busy cameras still go first for some seconds, but a quiet camera is analysed within 10 s.
 A camera in which activity begins counts as if it had waited as long. All times of a quiet camera
 shift with the reliability of its packets (`quiet_interval.py`).
+
+The packets of a large picture often miss a distant person, so that the regular check finds them.
+Such a camera is checked when a window arrives: an older one would give its event up to 2 s later.
 """
 
 import heapq
@@ -12,6 +15,7 @@ from itertools import count
 from typing import TypeAlias
 
 from kilocam.analysis.scheduling.camera_state import CameraQueueState, LiveQueueState
+from kilocam.analysis.scheduling.load_control import LOW_QUIET_DELAY_US
 from kilocam.core import CameraKey
 
 QUIET_PATIENCE_US = 8_500_000
@@ -21,6 +25,10 @@ QUIET_PENALTY_US = 4_000_000
 MAX_QUIET_WAIT_US = 9_000_000
 """... until it has waited this long. Then it goes first, so that each camera is analysed once in
 10 s if there is time. While such waits are usual, onsets and busy cameras as late go before it."""
+FRESH_US = 400_000
+"""A window is fresh for so long after its arrival."""
+_NEXT_WINDOW_US, _MAX_FRESH_WAIT_US = 3_000_000, 20_000_000
+"""A stale window is taken if no other follows in the first time, or after a wait of the second."""
 _ROUND_WEIGHT = 0.05
 
 _Entry: TypeAlias = tuple[int, int, CameraQueueState]
@@ -63,13 +71,16 @@ class LiveQueue:
                 or since_us < camera.overdue_since_us
             ):
                 self._enqueue(camera, LiveQueueState.URGENT, since_us)
-        elif camera.queue_state is LiveQueueState.NOT:
-            due_us = camera.quiet_since_us + self._look_every_us
+        elif camera.queue_state is LiveQueueState.NOT or (
+            camera.queue_state is LiveQueueState.HELD and camera.awaits_fresh
+        ):
+            due_us = camera.quiet_since_us + self._look_every_us - FRESH_US * camera.prefers_fresh
             self._push(self._held, camera, LiveQueueState.HELD, due_us)
 
     def remove(self, camera: CameraQueueState) -> None:
         """Remove a camera."""
         camera.queue_state, camera.token = LiveQueueState.NOT, 0
+        camera.awaits_fresh = False
 
     def note_wait(self, camera: CameraQueueState, now_us: int) -> None:
         """Record the wait of a camera that is about to be analysed."""
@@ -80,6 +91,25 @@ class LiveQueue:
     def next_camera(self, now_us: int) -> CameraQueueState | None:
         """The camera to analyse next, or None if none is due."""
         self._add_due_cameras(now_us)
+        while (camera := self._first_camera(now_us)) and self._hold_if_stale(camera, now_us):
+            pass
+        return camera
+
+    def _hold_if_stale(self, camera: CameraQueueState, now_us: int) -> bool:
+        if not camera.prefers_fresh or camera.queue_state is not LiveQueueState.DUE:
+            return False
+        latest_us = min(
+            camera.offered_us + _NEXT_WINDOW_US, camera.quiet_since_us + _MAX_FRESH_WAIT_US
+        )
+        if not camera.offered_us + FRESH_US < now_us < latest_us:
+            return False
+        if now_us - camera.due_since_us < LOW_QUIET_DELAY_US:
+            camera.due_since_us = latest_us  # this wait is no sign of load
+        camera.awaits_fresh = True
+        self._push(self._held, camera, LiveQueueState.HELD, latest_us)
+        return True
+
+    def _first_camera(self, now_us: int) -> CameraQueueState | None:
         longest_quiet = _first_valid(self._overdue_quiet)
         best: tuple[float, CameraQueueState] | None = None
         if longest_quiet and now_us - longest_quiet[0] >= MAX_QUIET_WAIT_US:
@@ -110,7 +140,8 @@ class LiveQueue:
     def _add_due_cameras(self, now_us: int) -> None:
         while (held := _first_valid(self._held)) and held[0] <= now_us:
             camera = heapq.heappop(self._held)[2]
-            camera.due_since_us = now_us
+            if not camera.awaits_fresh or now_us < camera.due_since_us:
+                camera.due_since_us = now_us
             self._push(self._patient, camera, LiveQueueState.DUE, camera.quiet_since_us)
         while (first := _first_valid(self._patient)) and now_us - first[0] >= QUIET_PATIENCE_US:
             camera = heapq.heappop(self._patient)[2]

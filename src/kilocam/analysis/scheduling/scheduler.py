@@ -273,6 +273,7 @@ class Scheduler:
         changed: bool,
         found: bool,
         moved: bool = False,
+        is_large: bool = False,
     ) -> None:
         """Record an analysis whose result is stored.
 
@@ -283,6 +284,7 @@ class Scheduler:
                 analysis.
             found: a moving object was found, so the rest of the window is worth one, too.
             moved: an audited window showed motion.
+            is_large: the camera has large pictures (`live_queue.py`).
         """
         camera = self._finish_analysis(job, cost_us)
         if camera is None:
@@ -293,6 +295,7 @@ class Scheduler:
             if found and not camera.active and camera.checked_us and self._options.is_adaptive:
                 camera.reliability.record_object(was_announced=job.pending.busy)
             camera.active, camera.shows_objects = changed or found, found
+            camera.prefers_fresh = is_large and self._options.is_adaptive
             self._skip_noise(camera, job.pending)
             was_trained = camera.threshold.is_trained
             camera.threshold.analysis_finished(quiet=not camera.active)
@@ -398,6 +401,7 @@ class Scheduler:
             last.end_us = min(last.end_us, pending.start_us)
         camera.previous_busy = last is not None and last.busy and not last.left_to_camera
         camera.newest = camera.last_offered = pending
+        camera.offered_us = now_us
         if newest is None:
             return
         if newest.left_to_camera:

@@ -37,6 +37,8 @@ _MAX_COLLECTED = 60_000
 """Windows that wait for the queue: a minute of 2000 cameras, in 20 MB."""
 _PAUSE_S = 0.01
 """Pause after each message: with 1000 cameras, 64 messages for 64 partitions every 0.6 s."""
+_SHORT_PAUSE_S, _FEW_WINDOWS_PER_S = 0.005, 300
+"""The pause with up to 600 cameras."""
 _LONG_PAUSE_S = 0.015
 """The pause while windows come faster than ..."""
 _MANY_WINDOWS_PER_S = 800
@@ -117,6 +119,11 @@ class WindowPublisher:
     def _has_missing(self) -> bool:
         return not self._is_collecting or self._missing_upto is not None
 
+    @property
+    def _recorder_count(self) -> float:
+        """An estimate from this recorder's share of the partitions."""
+        return max(1.0, PARTITIONS / (len(self._subjects) or PARTITIONS))
+
     def announce(self, ref: GopRef, position: LogPosition) -> None:
         """Publish a window soon; if too many wait, it is read from stored footage later."""
         selected = self.selector.select(ref)
@@ -153,7 +160,7 @@ class WindowPublisher:
         while True:
             await self._waiting.wait()
             self._waiting.clear()
-            pause_s = _pause_s(len(self._collected), clock() - started_s)
+            pause_s = _pause_s(len(self._collected) * self._recorder_count, clock() - started_s)
             started_s, pauses = clock(), 0.0
             try:
                 while self._collected and (not pauses or len(self._collected) >= _BATCH):
@@ -177,7 +184,7 @@ class WindowPublisher:
         self.announced += len(batch)
         # Recorders that share the partitions together send as many messages as a single one.
         self._subjects.update(together)
-        return min(len(batch), len(together) * max(1.0, PARTITIONS / len(self._subjects)))
+        return min(len(batch), len(together) * self._recorder_count)
 
     async def _publish(self, together: _BySubject) -> _BySubject:
         """Send each message once; returns those that the queue has not acknowledged."""
@@ -295,8 +302,10 @@ class WindowPublisher:
         StatusFile(self._file).write(json.dumps({"sequence": mark.sequence}))
 
 
-def _pause_s(windows: int, collected_s: float) -> float:
+def _pause_s(windows: float, collected_s: float) -> float:
     """The pause after each message for the windows that were collected in some time."""
+    if windows < collected_s * _FEW_WINDOWS_PER_S:
+        return _SHORT_PAUSE_S
     return _LONG_PAUSE_S if windows > collected_s * _MANY_WINDOWS_PER_S else _PAUSE_S
 
 

@@ -68,3 +68,27 @@ def test_key_frame_is_needed_with_unusual_packets_motion_or_the_fixed_rule():
     assert not may_skip(camera(), complexity=5.0)  # as of a frozen picture
     assert not play(camera(), 12, found=True)[-1].may_skip_key_frame
     assert not may_skip(camera(is_adaptive=False))
+
+
+@pytest.mark.parametrize("has_next_window", [True, False])
+def test_large_quiet_camera_waits_for_a_fresh_window(has_next_window):
+    harness = camera()
+    for _ in range(10):
+        harness.offer("gate", harness.now, complexity=100.0, onset=20.0)
+        while job := harness.take():
+            harness.scheduler.complete(job, cost_us=1, changed=False, found=False, is_large=True)
+        harness.now += 2
+    for _ in range(2):
+        harness.offer("gate", harness.now, complexity=100.0, onset=20.0)
+        harness.now += 2
+    harness.offer("gate", harness.now, complexity=100.0, onset=20.0)
+    harness.now += 1
+    while job := harness.take():
+        assert job.queue.name == "BACKLOG"
+        harness.complete(job, changed=False, found=False)
+
+    harness.now += 1 if has_next_window else 2
+    if has_next_window:
+        harness.offer("gate", harness.now, complexity=100.0, onset=20.0)
+    assert harness.take().queue.name == "LIVE"
+    assert not harness.scheduler.key_frames_only
