@@ -44,7 +44,12 @@ def analyse_sub_stream(
     if footage and _is_due(task, known, session := footage[-1][0].session):
         at_us = task.window.start_us
         found = compare_streams(
-            read, pictures, task.key, at_us - MAX_OFFSET_US, known.alignment.area
+            read,
+            pictures,
+            task.key,
+            at_us - MAX_OFFSET_US,
+            known.alignment.area,
+            moves=_moves(task) or known.session == session,
         )
         known = known.after(found, session, at_us)
         cost_us = (time.process_time_ns() - started_ns) // 1000
@@ -61,6 +66,9 @@ def analyse_sub_stream(
 def _is_due(task: AnalysisTask, known: StreamMeasurement, session: int) -> bool:
     if task.is_complete:  # old windows must not replace what the newest ones have shown
         return not known.session
+    return known.is_due(session, task.window.start_us, moves=_moves(task))
+
+
+def _moves(task: AnalysisTask) -> bool:
     last = task.state.last_findings
-    moves = last is not None and last.changed is not None
-    return known.is_due(session, task.window.start_us, moves=moves)
+    return last is not None and last.changed is not None

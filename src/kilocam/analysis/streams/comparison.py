@@ -59,14 +59,20 @@ def compare_streams(
     key: CameraKey,
     at_us: int,
     expected: Box = WHOLE_AREA,
+    *,
+    moves: bool = True,
 ) -> StreamComparison:
-    """Compare at the last key frame of the main stream up to `at_us`, or else soon after it."""
+    """Compare at the last key frame of the main stream up to `at_us`, or else soon after it.
+
+    Unless something `moves`, a key frame of the sub stream is enough, and the offset stays unknown.
+    """
     main_footage = read(key, at_us, at_us + _KEY_FRAME_US)
     main = next(iter(_decode(pictures, main_footage, 0, at_us + _KEY_FRAME_US, 1)), None)
     moment = main.at_us if main else at_us
     from_us, to_us = moment - MAX_OFFSET_US, moment + MAX_OFFSET_US + TOLERANCE_US
     sub_footage = read(sub_stream_key(key), from_us, to_us)
-    subs = _decode(pictures, sub_footage, from_us, to_us, _MAX_SUB_PICTURES)
+    first_us, limit = (from_us, _MAX_SUB_PICTURES) if moves else (0, 1)
+    subs = _decode(pictures, sub_footage, first_us, to_us, limit)
     main_format = _format(main_footage, main) if main else None
     sub_format = _format(sub_footage, subs[0]) if subs else None
     if main is None or not subs:
