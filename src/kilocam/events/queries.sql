@@ -179,12 +179,14 @@ on conflict do nothing;
 select member from partition_tenant where tenant = $1 and partition = $2 order by member;
 
 -- name: settled
--- Recently finished windows of a partition. The few rows of counts give its cameras. Folded windows
--- have left the queue.
-select camera, start as start_us, queue_epoch, queue_sequence from window_state
-where tenant = $1 and version = $3 and start >= $4 and camera in (
-  select camera from window_count where tenant = $1 and partition = $2
-    and hour >= date_trunc('hour', $4::timestamptz, 'UTC'));
+-- Recently finished windows of a partition after a position. The few rows of counts give its
+-- cameras. Folded windows have left the queue.
+select camera, start as start_us from window_state
+where tenant = $1 and version = $3 and start >= $4
+  and (queue_epoch, queue_sequence) > ($5::bigint, $6::bigint)
+  and camera = any(array(
+    select distinct camera from window_count where tenant = $1 and partition = $2
+      and hour >= date_trunc('hour', $4::timestamptz, 'UTC')));
 
 -- name: last_objects
 -- The contributions of objects in the last seconds ($4) in which each camera of a partition showed

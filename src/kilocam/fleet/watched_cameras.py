@@ -21,9 +21,8 @@ async def load_enrichment_switches(
     """The labels that `ocr = false` and `speech = false` switch off, for cameras that have any."""
     async with tenant_transaction(database, tenant) as transaction:
         rows = await transaction.fetch(_SQL["enrichment_switches"], tenant)
-    return {
-        row["id"]: frozenset(
-            label for name, label in _LABEL_OF_OPTION.items() if row["options"].get(name) is False
-        )
-        for row in rows
-    }
+    switches: dict[str, frozenset[str]] = {}
+    for row in rows:
+        labels = frozenset(label for name, label in _LABEL_OF_OPTION.items() if row[name])
+        switches |= dict.fromkeys(row["ids"], labels)
+    return switches

@@ -4,6 +4,9 @@ select id from camera
 where tenant = $1 and enabled and url not like 'site:%' and not options @> '{"health": false}';
 
 -- name: enrichment_switches
--- Cameras whose OCR or speech recognition is switched off.
-select id, options from camera
-where tenant = $1 and (options @> '{"ocr": false}' or options @> '{"speech": false}');
+-- Cameras whose OCR or speech recognition is switched off, in at most three groups.
+select options @> '{"ocr": false}' as ocr, options @> '{"speech": false}' as speech,
+  array_agg(id) as ids
+from camera
+where tenant = $1 and (options @> '{"ocr": false}' or options @> '{"speech": false}')
+group by 1, 2;

@@ -256,13 +256,11 @@ class WindowWriter:
         self, transaction: Transaction, tenant: str, partition: int, position: StreamPosition | None
     ) -> set[tuple[CameraKey, int]]:
         since_us = self._clock.wall_us() - _RECENT_US
-        rows = await transaction.fetch(_SQL["settled"], tenant, partition, self._version, since_us)
-        return {
-            (CameraKey(tenant, row["camera"]), row["start_us"])
-            for row in rows
-            if position is None
-            or StreamPosition(row["queue_epoch"], row["queue_sequence"]) > position
-        }
+        after = (-1, -1) if position is None else (position.epoch, position.sequence)
+        rows = await transaction.fetch(
+            _SQL["settled"], tenant, partition, self._version, since_us, *after
+        )
+        return {(CameraKey(tenant, row["camera"]), row["start_us"]) for row in rows}
 
     async def _register_tenant(self, partition: int, tenant: str) -> None:
         """Save that a partition has windows of this tenant, before the first one is stored."""

@@ -56,7 +56,8 @@ class EnrichmentSwitches:
 
     async def _refresh(self, key: CameraKey) -> None:
         now_us = self._clock.monotonic_us()
-        if key in self._known and now_us - self._loaded_us[key.tenant] < _FRESH_US:
+        is_known = key in self._known or bool(self.disabled_of(key))
+        if is_known and now_us - self._loaded_us[key.tenant] < _FRESH_US:
             return
         try:
             disabled = await load_enrichment_switches(self._database, key.tenant)
