@@ -1,14 +1,15 @@
 """Shows on a small machine that one `kilocam up` keeps the workers of a large one busy.
 
     python -m bench.large_machine
+    python -m bench.large_machine --shortest 0.06 --longest 0.13   # key frame and object detection
 
 Kilocam is told that it has 32 cores and 64 GiB, and may start 30 workers. These are stand-ins: each
 window takes 15 to 70 ms, as the key frame of a large camera does, but most of that is waiting. All
 other processes are real, and start when the load needs them. The cameras are tiny (96x54, one
 picture a second, a key frame every 2 s). Enough of them show motion that there is always work.
 
-`busy_percent` counts only the 15 to 70 ms. The time in which a worker fetches its footage, or waits
-for one of this machine's cores, counts as idle. Recorders of large cameras take more CPU time than
+`busy_percent` counts only the 15 to 70 ms. If a worker needs longer, because it waits for one of
+this machine's cores, the rest counts as idle. Recorders of large cameras take more CPU time than
 these; OCR, speech and embeddings do not run.
 """
 
@@ -17,6 +18,7 @@ import tempfile
 import time
 from collections import Counter
 from dataclasses import dataclass, field
+from itertools import accumulate
 from pathlib import Path
 
 import psutil
@@ -28,7 +30,6 @@ from bench.harness.tiny_cameras import tiny_cameras
 
 from kilocam.bench.cpu_usage import UsageMeter, busy_percent
 
-WAIT_S = 0.015, 0.070
 _MACHINE = '[machine]\ncores = 32\nmemory = "64GiB"\n'
 
 
@@ -56,19 +57,30 @@ class Result:
 
 
 def prove(
-    cameras: int, workers: int, seconds: float, *, people: float, moving: float, settling_s: float
+    cameras: int,
+    workers: int,
+    seconds: float,
+    *,
+    people: float,
+    moving: float,
+    settling_s: float,
+    wait_s: tuple[float, float],
 ) -> Result:
     """Run the test once."""
     result = Result(cameras=cameras, seconds=seconds)
     counts = {"people": round(cameras * people), "moving": round(cameras * moving)}
-    with tempfile.TemporaryDirectory() as name, stand_in_workers(folder := Path(name), *WAIT_S):
+    kinds = list(accumulate(counts.values()))
+    with (
+        tempfile.TemporaryDirectory() as name,
+        stand_in_workers(folder := Path(name), *wait_s, kinds),
+    ):
         groups = tiny_cameras(folder, **counts, quiet=cameras - sum(counts.values()))
         settings = f"{_MACHINE}{SETTINGS}workers = {workers}\n"
-        with running_kilocam(groups=groups, extra=settings) as it:
+        with running_kilocam(groups=groups, extra=settings, each_camera="ocr = false\n") as it:
             started_s = time.monotonic()
             it.wait_ready(seconds=300)
             it.wait_recording(180)
-            wait_until(lambda: _working(folder) >= workers, 120, f"{workers} workers")
+            wait_until(lambda: _working(folder) >= workers, 240, f"{workers} workers")
             result.all_started_s = round(time.monotonic() - started_s, 1)
             time.sleep(settling_s)
             _measure(result, it, folder)
@@ -114,7 +126,7 @@ def _count_work(result: Result, work: list[StandInWork], from_s: float, to_s: fl
     result.workers = len(busy)
     result.busy_percent = round(busy.total() / len(busy), 1)
     result.least_busy_percent = round(min(busy.values()), 1)
-    done = sum(from_s <= each.end_s < to_s for each in work)
+    done = sum(from_s <= each.due_s < to_s for each in work)
     result.windows_per_s = round(done / (to_s - from_s), 1)
 
 
@@ -127,11 +139,14 @@ def main() -> int:
         people=(0.03, "share of cameras that show a person"),
         moving=(0.4, "share of cameras that show motion without an object"),
         settling=(15.0, "seconds between the start of the last worker and the measurement"),
+        shortest=(0.015, "seconds for a window of the cheapest camera"),
+        longest=(0.070, "and of the dearest one"),
         busy=(90.0, "lowest percentage of their time that the workers must be busy"),
     )
     result = prove(
         options.cameras, options.workers, options.seconds,
         people=options.people, moving=options.moving, settling_s=options.settling,
+        wait_s=(options.shortest, options.longest),
     )  # fmt: skip
     checks = [
         at_least("workers", result.workers, options.workers),

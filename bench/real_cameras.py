@@ -51,6 +51,8 @@ from kilocam.media import MediaFile, VideoEncoding
 from kilocam.simulate import CameraGroup
 
 _EARLY_US = 300_000
+_SUB_LATER_S = 0.05
+"""Earlier releases do not use a sub stream whose key frames come first."""
 _AFTER_S = 8
 """Time for the events of the last appearances."""
 
@@ -117,9 +119,9 @@ def cameras_of(line: Line, count: int, busy: float) -> list[Camera]:
 def started(python: str, cameras: Sequence[Camera], settings: str) -> Iterator[RunningKilocam]:
     """Kilocam, when it records all cameras. The streams of a camera are played in step."""
     groups = [
-        CameraGroup(source=film, phase_s=number * 7.37 % LOOP_S)
+        CameraGroup(source=film, phase_s=(number * 7.37 - stream * _SUB_LATER_S) % LOOP_S)
         for number, camera in enumerate(cameras)
-        for film in camera.films
+        for stream, film in enumerate(camera.films)
     ]
     streams = len(cameras[0].films)
     folder = Path(tempfile.mkdtemp(prefix="kilocam-bench-"))

@@ -81,10 +81,10 @@ class RunningKilocam(ProcessTree):
         """The configuration file."""
         return self.folder / "kilocam.toml"
 
-    def start(self, *, extra: str = "", roles: str = "") -> None:
+    def start(self, *, extra: str = "", roles: str = "", each_camera: str = "") -> None:
         """`kilocam up` on all cameras; `extra` is added to the configuration file."""
         entries = [
-            f'[[camera]]\nid = "{name}"\nurl = "{_with_login(self._played.url(n))}"\n'
+            f'[[camera]]\nid = "{name}"\nurl = "{_with_login(self._played.url(n))}"\n{each_camera}'
             for n, name in enumerate(self.names)
         ]
         self.config.write_text(extra + "".join(entries))
@@ -323,6 +323,7 @@ def running_kilocam(
     names: Sequence[str] = (),
     prepare: Callable[[Path], None] | None = None,
     extra: str = "",
+    each_camera: str = "",
     roles: str = "",
     gather_s: float = 0.0,
     python: str = sys.executable,
@@ -334,6 +335,7 @@ def running_kilocam(
         names: Their ids, instead of `cam0`, `cam1` and so on.
         prepare: Is handed the data directory, which exists, before anything is started.
         extra: Is added to the configuration file.
+        each_camera: Is added to the entry of each camera.
         roles: Which roles run; all when none is named.
         gather_s: See `run_simulator`.
         python: Runs Kilocam; that of another checkout runs its code.
@@ -348,7 +350,7 @@ def running_kilocam(
             it.data.mkdir()
             if prepare is not None:
                 prepare(it.data)
-            it.start(extra=extra, roles=roles)
+            it.start(extra=extra, each_camera=each_camera, roles=roles)
             try:
                 yield it
             finally:

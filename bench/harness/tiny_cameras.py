@@ -24,7 +24,10 @@ def tiny_cameras(folder: Path, *, people: int, moving: int, quiet: int) -> list[
         "quiet": (quiet, _still()),
     }
     return [
-        CameraGroup(count=count, source=encode_media(name, film, encoding=encoding, cache=folder))
+        CameraGroup(
+            count=count,
+            source=encode_media(name, film, encoding=encoding, cache=folder, cache_key=name),
+        )
         for name, (count, film) in kinds.items()
         if count
     ]
