@@ -64,6 +64,8 @@ MAX_SAVED_US = 5_000_000
 """... and how much unused time is saved up at most. The budget starts full."""
 TILING_SHARE = 0.2
 """The same share for detection in enlarged parts of pictures."""
+ALIGNMENT_SHARE = 0.05
+"""The same for comparing the streams of quiet cameras, which are all due after a start."""
 BACKLOG_READ_DELAY_S = 0.000_2
 """Pause between two backlog windows of all partitions: an hour of 1000 cameras in 6 minutes."""
 EXTRA_TASKS, EXTRA_TASKS_PER_WORKER = 4, 2
@@ -164,6 +166,7 @@ class AnalysisService:
             PERIODIC_DETECTION_SHARE * worker_count, MAX_SAVED_US, clock
         )
         self._tiling_budget = TokenBucket(TILING_SHARE * worker_count, MAX_SAVED_US, clock)
+        self._alignment_budget = TokenBucket(ALIGNMENT_SHARE * worker_count, MAX_SAVED_US, clock)
         self._partitions: dict[int, LeasedPartition] = {}
         self._retry = Retry(options.write_timeout_s, longest_s=options.longest_retry_s)
         self._writer = ResultWriter(
@@ -522,6 +525,8 @@ class AnalysisService:
             return await self._analyse_once(job)
         if outcome.sub_stream is not None:
             self._sub_streams[job.key] = outcome.sub_stream
+        if alignment := outcome.stages.get("alignment"):
+            self._alignment_budget.spend(alignment.cost_us)
         detector = outcome.stages.get("detector")
         tiles = outcome.stages.get("tiles") or outcome.stages.get("detail")
         if detector is not None and not outcome.changed and not task.audit:
@@ -561,5 +566,6 @@ class AnalysisService:
             sub_stream=self._sub_streams.get(job.key, _UNMEASURED)
             if pending.of_sub_stream
             else None,
+            compare_unchanged=pending.of_sub_stream and self._alignment_budget.is_available,
             state=self._states.load(job.key, pending.start_us, newest=not is_backlog),
         )

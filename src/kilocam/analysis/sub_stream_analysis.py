@@ -40,27 +40,38 @@ def analyse_sub_stream(
     footage = task.footage or read(*footage_to_read(task))
     if not footage and task.is_complete:  # such as on a machine that is away; it has no copy
         return analyse(replace(task, sub_stream=None, footage=read(task.key, from_us, to_us)))
-    started_ns, costs = time.process_time_ns(), {}
-    if footage and _is_due(task, known, session := footage[-1][0].session):
-        at_us = task.window.start_us
-        found = compare_streams(
-            read,
-            pictures,
-            task.key,
-            at_us - MAX_OFFSET_US,
-            known.alignment.area,
-            moves=_moves(task) or known.session == session,
-        )
-        known = known.after(found, session, at_us)
-        cost_us = (time.process_time_ns() - started_ns) // 1000
-        costs["alignment"] = StageCount(seen=1, passed=int(known.has_area), cost_us=cost_us)
-    outcome = analyse(replace(task, sub_stream=known, footage=footage))
+    task, outcome, costs = replace(task, footage=footage), None, {}
+    is_due = bool(footage) and _is_due(task, known, footage[-1][0].session)
+    if is_due and not task.compare_unchanged:
+        outcome = analyse(replace(task, detect_unchanged=task.detect_unchanged and known.has_area))
+        is_due = outcome.changed or bool(outcome.findings.objects)
+        # With another area the background begins anew, and shows no change.
+        task = replace(task, detect_unchanged=True)
+    before = known.alignment
+    if is_due:
+        known, costs["alignment"] = _compare(task, known, read, pictures)
+    if outcome is None or known.alignment != before:
+        outcome = analyse(replace(task, sub_stream=known))
     return replace(
         outcome,
         sub_stream=known,
         stages=outcome.stages | costs,
         audible=outcome.audible or known.main_has_audio,
     )
+
+
+def _compare(
+    task: AnalysisTask, known: StreamMeasurement, read: FootageLookup, pictures: PictureSource
+) -> tuple[StreamMeasurement, StageCount]:
+    started_ns = time.process_time_ns()
+    at_us, session = task.window.start_us, task.footage[-1][0].session
+    found = compare_streams(
+        read, pictures, task.key, at_us - MAX_OFFSET_US, known.alignment.area,
+        moves=_moves(task) or known.session == session,
+    )  # fmt: skip
+    known = known.after(found, session, at_us)
+    cost_us = (time.process_time_ns() - started_ns) // 1000
+    return known, StageCount(seen=1, passed=int(known.has_area), cost_us=cost_us)
 
 
 def _is_due(task: AnalysisTask, known: StreamMeasurement, session: int) -> bool:

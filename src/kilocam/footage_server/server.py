@@ -53,6 +53,10 @@ class ServedLog(Protocol):
         """Index entries in unsealed files."""
         ...
 
+    def camera_keys(self) -> list[CameraKey]:
+        """The cameras that the recorder knows."""
+        ...
+
     def unsealed(self, key: CameraKey) -> int:
         """Maximum number of these entries."""
         ...

@@ -108,6 +108,18 @@ def test_boxes_have_the_time_of_the_main_stream(later_us: int, analyse: Analyse)
     check_boxes_fit_the_main_stream(outcome, analyse)
 
 
+def test_without_spare_time_streams_are_compared_at_the_first_change(analyse: Analyse) -> None:
+    read = lookup(stream("main"), stream("cropped"))
+    task = replace(task_at(T0 + 500_000), compare_unchanged=False)
+    first = analyse_sub_stream(task, read, PictureReader(), analyse)
+    assert ("alignment" in first.stages, first.findings.objects) == (False, ())
+
+    task = replace(task_at(T0 + 1_500_000), compare_unchanged=False, state=first.state)
+    outcome = analyse_sub_stream(task, read, PictureReader(), analyse)
+    assert outcome.sub_stream.has_area
+    check_boxes_fit_the_main_stream(outcome, analyse)
+
+
 def test_old_window_without_its_sub_stream_is_analysed_in_the_main_stream(analyse: Analyse) -> None:
     task = replace(task_at(T0 + 1_500_000), is_complete=True)
     outcome = analyse_sub_stream(task, lookup(stream("main")), PictureReader(), analyse)

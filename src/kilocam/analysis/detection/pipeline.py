@@ -129,6 +129,8 @@ class AnalysisTask:
     """The footage, once it is read."""
     sub_stream: StreamMeasurement | None = None
     """The window is one of the sub stream, which lies so on the main stream."""
+    compare_unchanged: bool = True
+    """Compare the two streams when that is due, even if the window shows nothing."""
     state: DetectionState
 
     @property
