@@ -163,7 +163,7 @@ def measure_nvr(mix: CameraMix, seconds: float, settling_s: float) -> NvrResult:
         with simulated_cameras(mix.groups(), folder) as played:
             with ExitStack() as stack:
                 nvrs = {
-                    name: stack.enter_context(_nvr(folder / name, played, each))
+                    name: stack.enter_context(running_nvr(folder / name, played, each))
                     for name, each in numbers.items()
                 }
                 wait_until(
@@ -248,7 +248,8 @@ class _Nvr:
 
 
 @contextmanager
-def _nvr(folder: Path, played: SimulatedCameras, numbers: range) -> Iterator[_Nvr]:
+def running_nvr(folder: Path, played: SimulatedCameras, numbers: range) -> Iterator[_Nvr]:
+    """The reference, on some of the cameras."""
     folder.mkdir()
     argv = [
         sys.executable,
