@@ -145,15 +145,16 @@ def _open(remote: RemoteFile, start: int, options: DownloadOptions) -> http.clie
     """Connects in a thread, because no timeout covers DNS, and each address would get its own."""
     answer: Future[http.client.HTTPResponse] = Future()
 
-    def connect() -> None:
+    def connect(opener: urllib.request.OpenerDirector) -> None:
         try:
             request = _request(remote.url, start, options.authorization)
-            answer.set_result(_opener(options).open(request, timeout=options.patience_s))
+            answer.set_result(opener.open(request, timeout=options.patience_s))
         except _NETWORK_ERRORS as error:
             answer.set_exception(error)
 
-    threading.Thread(target=connect, name="download", daemon=True).start()
     try:
+        opener = _opener(options)  # reading the certificates is no part of the server's time
+        threading.Thread(target=connect, args=[opener], name="download", daemon=True).start()
         return answer.result(options.patience_s)
     except _NETWORK_ERRORS as error:
         if isinstance(error, urllib.error.HTTPError):
