@@ -80,7 +80,7 @@ def prove(
             started_s = time.monotonic()
             it.wait_ready(seconds=300)
             it.wait_recording(180)
-            wait_until(lambda: _working(folder) >= workers, 240, f"{workers} workers")
+            wait_until(lambda: _working(folder) >= workers, 120, f"{workers} workers")
             result.all_started_s = round(time.monotonic() - started_s, 1)
             time.sleep(settling_s)
             _measure(result, it, folder)
