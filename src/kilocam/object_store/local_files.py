@@ -55,7 +55,7 @@ class _StoragePath:
     def __init__(self, path: Path) -> None:
         self.path = path
         self.directory = StorageDirectory(path)
-        self.files: tuple[LogFile, ...] = ()
+        self.files: Sequence[LogFile] = ()
         self.marks: set[str] | None = None
         self.catalogue_id = ""
         self.waiting: dict[LogFile, int] = {}
@@ -126,7 +126,7 @@ class LocalFiles:
                     free[storage.path.stat().st_dev] = shutil.disk_usage(storage.path).free
         return sum(free.values())
 
-    def _scan(self, storage: _StoragePath, files: tuple[LogFile, ...], catalogue_id: str) -> None:
+    def _scan(self, storage: _StoragePath, files: Sequence[LogFile], catalogue_id: str) -> None:
         if storage.marks is None:
             storage.marks, storage.catalogue_id = list_marks(storage.path), ""
             with suppress(FileNotFoundError):
@@ -151,7 +151,7 @@ class LocalFiles:
                 storage.marks.add(file.path.name)
                 del self._copied[file]
 
-    def _update(self, storage: _StoragePath, marks: set[str], files: tuple[LogFile, ...]) -> None:
+    def _update(self, storage: _StoragePath, marks: set[str], files: Sequence[LogFile]) -> None:
         sealed = {file.path.name: file for file in files if file.name.sealed}
         for name in marks - sealed.keys():
             remove_mark(storage.path, name)

@@ -9,8 +9,6 @@ import logging
 import math
 import threading
 from collections.abc import Iterator, Sequence
-from itertools import chain
-from operator import is_not
 from pathlib import Path
 
 from kilocam.core import CameraKey
@@ -18,7 +16,7 @@ from kilocam.core.cache import Cache
 from kilocam.record.errors import FormatError
 from kilocam.record.format import RecordKind
 from kilocam.record.index import ROW_HAS_NO_GAP, IndexEntry
-from kilocam.record.read.file_listing import FileIdentity, FileListing, LogFile, StorageDirectory
+from kilocam.record.read.file_listing import FileIdentity, JoinedListing, LogFile, StorageDirectory
 from kilocam.record.read.sources import CameraEntries
 from kilocam.record.sealed_file import (
     ActiveFileScan,
@@ -46,9 +44,7 @@ class FileCache:
         self._directories = [StorageDirectory(path) for path in map(Path, paths)]
         self._live = live
         self._lock = threading.RLock()
-        self._parts: tuple[tuple[LogFile, ...], ...] = ()
-        """The file list of each directory from which `_listing` was made."""
-        self._listing = FileListing()
+        self._listing = JoinedListing()
         self._sealed = Cache[Path, SealedFile](_CACHED)
         self._checked: set[Path] = set()
         """Files whose index matched its hash; this is checked once."""
@@ -61,16 +57,16 @@ class FileCache:
         """All files, oldest first."""
         return self.current_listing().files
 
-    def current_listing(self, from_us: float = -math.inf) -> FileListing:
+    def current_listing(self, from_us: float = -math.inf) -> JoinedListing:
         """The files as they are now; those that end before `from_us` may be left out."""
-        parts = tuple(directory.files(from_us) for directory in self._directories)
+        parts = tuple(directory.listing(from_us) for directory in self._directories)
         with self._lock:
-            if any(map(is_not, parts, self._parts)) or len(parts) != len(self._parts):
-                self._parts, self._listing = parts, FileListing(chain.from_iterable(parts))
+            if parts != self._listing.parts:
+                self._listing = JoinedListing(parts)
                 active = {log_file.path for log_file in self._listing.active}
                 for deleted in self._scans.keys() - active:
                     del self._scans[deleted]
-                if len(self._checked) > 2 * len(self._listing.files) + 1000:
+                if len(self._checked) > 2 * sum(len(part.files) for part in parts) + 1000:
                     # most are deleted by now, and checking again costs little
                     self._checked.clear()
             return self._listing
@@ -200,9 +196,10 @@ class FileCache:
         created_us = identity[1]
         # A file that was just sealed is among the recent ones.
         for from_us in (created_us, -math.inf):
-            for log_file in reversed(self.current_listing(from_us).files):
-                if log_file.name.created_us == created_us and log_file.identity == identity:
-                    return log_file
+            for part in self.current_listing(from_us).parts:
+                for log_file in reversed(part.created_at(created_us)):
+                    if log_file.identity == identity:
+                        return log_file
         return None
 
     def _with_current_name(self, log_file: LogFile) -> LogFile:

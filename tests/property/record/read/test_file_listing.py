@@ -51,6 +51,16 @@ def test_listing_returns_files_that_overlap_the_range(
     assert [one.name for one in listing.sealed(from_us, to_us)] == reaching
 
 
+@given(files(), files(), files(), MOMENTS, MOMENTS)
+def test_changed_listing_equals_a_new_one(kept, removed, added, from_us, to_us) -> None:
+    before = FileListing(kept + removed)
+    changed, new = before.changed(removed, added), FileListing(kept + added)
+    assert (changed.files, changed.active) == (new.files, new.active)
+    assert changed.sealed(from_us, to_us) == new.sealed(from_us, to_us)
+    assert changed.created_at(3) == [each for each in new.files if each.name.created_us == 3]
+    assert before.files == FileListing(kept + removed).files
+
+
 def test_unchanged_files_are_not_parsed_again(tmp_path: Path) -> None:
     def put(number: int) -> Path:
         file = tmp_path / str(FileName(created_us=number, recorder="r0", keep_s=1))
