@@ -23,8 +23,8 @@ from kilocam.record import Archive, LogStatus, UnsealedFileList
 from kilocam.record.read.batch_reader import CameraRange
 
 _MAX_CONNECTIONS = 256
-MAX_INLINE_ENTRIES = 300
-"""Entries searched in the event loop, which takes 0.1 ms; starting a thread takes longer."""
+MAX_INLINE_ENTRIES = 1500
+"""Entries searched in the event loop, which takes 0.5 ms; a thread costs about as much."""
 _PATH_LIMIT = 107
 _REQUEST_S = 5.0
 _NEXT_REQUEST_S = 60.0

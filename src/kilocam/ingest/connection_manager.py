@@ -170,6 +170,14 @@ class ConnectionManager:
         """Packets that UDP has lost, of all cameras."""
         return self._lost_in_ended_sessions + sum(stream.lost_packets for stream in self._streams)
 
+    def reasons(self) -> dict[CameraKey, str | None]:
+        """For each camera why it does not play, or None; much cheaper than `status`."""
+        plays = CameraState.RECORDING
+        return {
+            key: None if camera.state is plays else camera.reason
+            for key, camera in self._cameras.items()
+        }
+
     def status(self) -> list[CameraStatus]:
         """The current state of each camera."""
         return [self._status(camera) for camera in self._cameras.values()]

@@ -18,6 +18,8 @@ class LogOptions:
     seal_age_us: int = 600 * SECOND_US
     ring_bytes: int = 64 << 20
     """Size of the write buffer of each disk; it grows beyond 500 cameras."""
+    pause_bytes: int = 0
+    """Up to this size, the write buffer holds 4 s of footage even if that is more."""
     gather_us: int = 50_000
     """Interval between writes."""
     sync_us: int = SECOND_US

@@ -26,6 +26,8 @@ RECORDER_BYTES = 256 * _MIB
 API_BYTES = 512 * _MIB
 _ANALYSIS_MEMORY, _RECORDER_MEMORY, _API_MEMORY = 1 / 2, 1 / 16, 1 / 8
 """Parts of the memory. The database's cache and the copies of embeddings have 3/16."""
+_WRITE_BUFFER_MEMORY = 1 / 8
+"""Used only while disks pause."""
 _MIN_WORKERS = 2
 """With little memory, and with a graphics card: each worker takes gigabytes of its memory."""
 
@@ -88,6 +90,10 @@ class MachineLimits:
         """The part of `workers` that the analyst with this number has."""
         each, rest = divmod(self.workers, self.analysts)
         return each + (analyst < rest)
+
+    def write_buffer_bytes(self, disks: int) -> int:
+        """The memory that a recorder may take for each of so many disks."""
+        return int(self.memory_bytes * _WRITE_BUFFER_MEMORY / self.recorders / disks)
 
 
 def machine_limits(cores: float, memory_bytes: int, settings: Settings) -> MachineLimits:

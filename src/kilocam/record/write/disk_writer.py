@@ -64,7 +64,7 @@ class DiskWriter:
             marks: recognises disks that are not mounted.
         """
         self.path = path
-        self.buffer = WriteBuffer(options.ring_bytes)
+        self.buffer = WriteBuffer(options.ring_bytes, options.pause_bytes)
         self.failed = False
         self.error = ""
         self.reported_error = ""

@@ -6,6 +6,7 @@ them to its host, and each one costs a fault.
 """
 
 import contextlib
+import math
 import threading
 from pathlib import Path
 
@@ -15,11 +16,12 @@ from kilocam.record.disk import Disk
 STEP_BYTES = 2 << 20
 """The largest unit of the page cache on x86-64; the kernel does not free a part of one."""
 MIN_CACHED_US = 6_000_000
-"""Analysis reads footage of this age. Files that fill faster stay for one more file."""
+"""Analysis reads footage of this age. Files that fill faster stay for further files."""
+_MAX_FILES = 8
 
 
 class PageCacheLimit:
-    """Keeps as much of a disk's footage in the page cache as one file has, or two that fill fast.
+    """Keeps as much of a disk's footage in the page cache as one file has, or several fast ones.
 
     Only sealed files are touched. They are synced, so the kernel has nothing to write first.
     """
@@ -38,7 +40,7 @@ class PageCacheLimit:
     def add_sealed(self, file: Path) -> None:
         """Note the newest sealed file, and remove what is left of old ones."""
         now_us = self._clock.monotonic_us()
-        count = 2 if now_us - self._sealed_us < MIN_CACHED_US else 1
+        count = min(math.ceil(MIN_CACHED_US / max(1, now_us - self._sealed_us)), _MAX_FILES)
         files = [*self._cached, file]
         with self._lock:
             self._cached, self._sealed_us, self._written_bytes = files[-count:], now_us, 0

@@ -14,6 +14,8 @@ from kilocam.record.format import HeaderTemplate, PackedSession, drafted_piece
 from kilocam.record.index import JITTER_TOLERANCE_US
 
 _CAMERAS_PER_LIMIT, _MAX_GROWTH = 500, 4
+PAUSE_US = 4_000_000
+"""A pause of the disk that cameras of any bit rate outlast, if there is memory for it."""
 _OVERHEAD = 256
 _GAPS_PER_CAMERA = 16
 
@@ -84,9 +86,13 @@ def _size(record: BufferedRecord) -> int:
 
 
 class WriteBuffer:
-    """A bounded queue of records. When it is full, the oldest pieces become gaps with `cause`."""
+    """A bounded queue of records. When it is full, the oldest pieces become gaps with `cause`.
 
-    def __init__(self, limit: int) -> None:
+    It is full at `limit`. Up to `pause_limit`, it still keeps the records of the last `PAUSE_US`.
+    """
+
+    def __init__(self, limit: int, pause_limit: int = 0) -> None:
+        self._pause_limit = pause_limit
         self.limit = self._base_limit = limit
         self._camera_count = 0
         self.cause = GapCause.DISK_SLOW
@@ -212,6 +218,10 @@ class WriteBuffer:
 
     def _drop_oldest(self) -> None:
         while self._bytes > self.limit and self._records:
+            # Sequence numbers are wall times in microseconds, or greater (I9).
+            is_recent = self.pushed - self._records[0].sequence <= PAUSE_US
+            if is_recent and self._bytes <= self._pause_limit:
+                return
             record = self._records.popleft()
             self._bytes -= _size(record)
             value = record.value

@@ -56,6 +56,7 @@ async def main(child: RoleProcess) -> None:
             LogOptions(
                 keep_us=storage.keep,
                 max_size=storage.max_size,
+                pause_bytes=installation.limits.write_buffer_bytes(len(installation.footage)),
                 has_store=bool(storage.cold),
                 cipher=cipher,
             ),

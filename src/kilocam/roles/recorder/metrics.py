@@ -23,7 +23,7 @@ def show_recorder_metrics(child: RoleProcess, ingest: RecordedCameras, writer: L
     metrics.watch_gauge(
         "sub_streams_failed",
         "Cameras whose sub stream is down or cannot be analysed.",
-        lambda: sum(bool(each.problem) for each in ingest.sub_streams().values()),
+        lambda: ingest.failed_sub_streams,
     )
     metrics.watch_gauge(
         "lag_seconds", "Delay in reading the cameras' sockets.", lambda: max(0, ingest.lag_us) / 1e6

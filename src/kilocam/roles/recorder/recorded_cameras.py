@@ -36,7 +36,8 @@ class RecordedCameras:
         self._ingest = ingest
         self._networks = networks
         self._analysis_problem = analysis_problem
-        self._sub_stream_count = 0
+        self._sub_streams: dict[CameraKey, CameraKey] = {}
+        """The camera of each sub stream."""
 
     def apply(self, cameras: Sequence[AssignedCamera]) -> None:
         """Replace the cameras; unchanged streams are not interrupted."""
@@ -44,19 +45,31 @@ class RecordedCameras:
         if self._networks is not None:
             share_places(self._networks, cameras)
         self._ingest.apply(specs)
-        self._sub_stream_count = sum(is_sub_stream(spec.key) for spec in specs)
+        keys = (spec.key for spec in specs)
+        self._sub_streams = {key: camera_of(key) for key in keys if is_sub_stream(key)}
 
     @property
     def cameras(self) -> int:
         """Number of cameras to record."""
-        return max(0, self._ingest.cameras - self._sub_stream_count)
+        return max(0, self._ingest.cameras - len(self._sub_streams))
 
     @property
     def recording(self) -> int:
         """Number of cameras whose recorded stream plays."""
-        if not self._sub_stream_count:
+        if not self._sub_streams:
             return self._ingest.recording
-        return sum(status.state is CameraState.RECORDING for status in self.status())
+        reasons = self._ingest.reasons().items()
+        return sum(reason is None and key not in self._sub_streams for key, reason in reasons)
+
+    @property
+    def failed_sub_streams(self) -> int:
+        """Number of sub streams with a `SubStreamStatus.problem`."""
+        reasons = self._ingest.reasons().items() if self._sub_streams else ()
+        return sum(
+            bool(self._analysis_problem(camera) if reason is None else reason)
+            for key, reason in reasons
+            if (camera := self._sub_streams.get(key))
+        )
 
     @property
     def lag_us(self) -> int:
@@ -71,14 +84,14 @@ class RecordedCameras:
     def status(self) -> list[CameraStatus]:
         """The state of each camera."""
         statuses = self._ingest.status()
-        if not self._sub_stream_count:
+        if not self._sub_streams:
             return statuses
         return [each for each in statuses if not is_sub_stream(_key(each))]
 
     def sub_streams(self) -> dict[CameraKey, SubStreamStatus]:
         """The state of the sub streams, by camera."""
         found: dict[CameraKey, SubStreamStatus] = {}
-        for status in self._ingest.status() if self._sub_stream_count else ():
+        for status in self._ingest.status() if self._sub_streams else ():
             if is_sub_stream(key := _key(status)):
                 camera, plays = camera_of(key), status.state is CameraState.RECORDING
                 problem = self._analysis_problem(camera) if plays else status.reason

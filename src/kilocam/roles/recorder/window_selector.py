@@ -41,14 +41,21 @@ class WindowSelector:
 
     def __init__(self) -> None:
         self._cameras: dict[tuple[str, str], _Streams] = {}
+        self._alone_us: dict[tuple[str, str], int] = {}
+        """Start of the newest window of each camera that has shown no sub stream yet."""
 
     def select(self, ref: GopRef) -> Sequence[GopRef]:
         """The windows to publish now, all under the id of their camera."""
         if ref.camera.endswith(SUB_STREAM_SUFFIX):
             key = camera_of(CameraKey(ref.tenant, ref.camera))
-            return _select_sub(self._cameras.setdefault(key, _Streams()), ref)
-        streams = self._cameras.get((ref.tenant, ref.camera))
-        return (ref,) if streams is None else _select_main(streams, ref)
+            if (streams := self._cameras.get(key)) is None:
+                main_us = self._alone_us.pop(key, 0)
+                streams = self._cameras[key] = _Streams(main_us, published_main_us=main_us)
+            return _select_sub(streams, ref)
+        if (streams := self._cameras.get((ref.tenant, ref.camera))) is None:
+            self._alone_us[ref.tenant, ref.camera] = ref.start_us
+            return (ref,)
+        return _select_main(streams, ref)
 
     def problem(self, key: CameraKey) -> str:
         """Why a camera's sub stream cannot be analysed although it arrives; empty if it can."""

@@ -27,7 +27,11 @@ class SetClock(SystemClock):
 
 @pytest.mark.parametrize(
     ("fill_us", "steps"),
-    [(MIN_CACHED_US, "a1 a2 a0 b1 b2 b0 c1 c2"), (MIN_CACHED_US - 1, "a1 a2 a0 b1 b2")],
+    [
+        (MIN_CACHED_US, "a1 a2 a0 b1 b2 b0 c1 c2"),
+        (MIN_CACHED_US - 1, "a1 a2 a0 b1 b2"),
+        (MIN_CACHED_US // 3, "a1 a2"),
+    ],
 )
 def test_old_file_leaves_in_steps(tmp_path: Path, fill_us: int, steps: str) -> None:
     disk, clock = NotingDisk(), SetClock()

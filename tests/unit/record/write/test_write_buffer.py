@@ -1,3 +1,4 @@
+import pytest
 from tests.fakes.pieces import GATE, START_US, YARD, piece, session
 
 from kilocam.core import CameraKey, Gap, GapCause, Piece
@@ -168,3 +169,11 @@ def test_limit_grows_with_many_cameras_up_to_four_times() -> None:
         limits.append(buffer.limit)
     expected = {1: 1000, 500: 1000, 1000: 2000, 2000: 4000, 3000: 4000}
     assert {count: limits[count - 1] for count in expected} == expected
+
+
+@pytest.mark.parametrize(("pause_limit", "kept_s"), [(10**6, [5, 6, 7, 8, 9]), (4000, [7, 8, 9])])
+def test_large_cameras_outlast_a_pause_as_far_as_memory_allows(pause_limit, kept_s) -> None:
+    buffer, gate = WriteBuffer(1500, pause_limit), camera_of(GATE)
+    for second in range(10):
+        buffer.push(record(gate, second * 1_000_000))
+    assert [each.sequence / 1e6 for each in taken(buffer) if each.payload] == kept_s

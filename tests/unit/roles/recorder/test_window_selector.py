@@ -36,14 +36,14 @@ def test_camera_with_one_stream_has_all_its_windows() -> None:
 
 def test_main_stream_takes_over_while_the_sub_stream_is_down() -> None:
     found = select(range(0, 30, 2), [1, 3, 5, 7, 21, 23, 25, 27, 29])
-    assert starts(found, "h264/sub") == [3, 5, 7, 21, 23, 25, 27, 29]
-    assert starts(found, "h264") == [0, 2, 8, 10, 12, 14, 16, 18, 20]
+    assert starts(found, "h264/sub") == [1, 3, 5, 7, 21, 23, 25, 27, 29]
+    assert starts(found, "h264") == [0, 8, 10, 12, 14, 16, 18, 20]
 
 
 def test_sub_stream_takes_over_if_both_have_their_key_frames_in_step() -> None:
     found = select(range(0, 10, 2), range(0, 10, 2))
-    assert starts(found, "h264") == [0, 2]
-    assert starts(found, "h264/sub") == [4, 6, 8]
+    assert starts(found, "h264") == [0]
+    assert starts(found, "h264/sub") == [2, 4, 6, 8]
 
 
 def test_sub_stream_is_not_analysed_without_footage_of_the_main_stream() -> None:
