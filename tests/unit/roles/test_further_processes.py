@@ -12,9 +12,15 @@ from kilocam.analysis.scheduling.types import ActivityBaseline
 from kilocam.cli.startup import Startup
 from kilocam.core import CameraKey
 from kilocam.core.background import in_background
+from kilocam.core.ids import subpartitions_of
+from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.installation.installation import Installation
 from kilocam.installation.local_assignments import LocalAssignments
-from kilocam.roles.analyst.machine_share import follow_shares, load_machine_thresholds
+from kilocam.roles.analyst.machine_share import (
+    follow_shares,
+    load_machine_thresholds,
+    own_thresholds,
+)
 from kilocam.supervisor.child_spec import ChildState, ChildStatus
 from kilocam.supervisor.status import write_status
 
@@ -115,3 +121,11 @@ def test_analyst_starts_with_the_newest_baselines_of_all(tmp_path):
     save_thresholds(home.data.learned_thresholds("analyst-1"), {gate: old, yard: old})
     os.utime(home.data.learned_thresholds("analyst-1"), (1, 1))
     assert load_machine_thresholds(home) == {gate: new, yard: old}
+
+
+def test_analyst_saves_baselines_of_sub_streams_and_subpartitions() -> None:
+    gate, yard = CameraKey("t", "gate"), CameraKey("t", "yard")
+    learnt = dict.fromkeys((gate, sub_stream_key(gate), yard), ActivityBaseline())
+    [subpartition] = filter(gate.is_in, subpartitions_of(gate.partition))
+    for leased in gate.partition, subpartition:
+        assert list(own_thresholds(learnt, [leased])) == [gate, sub_stream_key(gate)]

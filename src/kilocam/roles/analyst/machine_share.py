@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
@@ -11,7 +11,9 @@ from kilocam.analysis import AnalysisService
 from kilocam.analysis.scheduling.learned_thresholds import load_thresholds, save_thresholds
 from kilocam.analysis.scheduling.types import ActivityBaseline
 from kilocam.core import CameraKey
+from kilocam.core.ids import subpartitions_of
 from kilocam.core.machine.limits import CoreShares, MachineLimits
+from kilocam.core.types.sub_streams import camera_of
 from kilocam.installation.installation import Installation
 from kilocam.supervisor.role_process import RoleProcess
 from kilocam.supervisor.status import read_readiness
@@ -68,6 +70,18 @@ def load_machine_thresholds(installation: Installation) -> dict[CameraKey, Activ
     return {key: each for _, file in sorted(saved) for key, each in load_thresholds(file).items()}
 
 
+def own_thresholds(
+    learnt: Mapping[CameraKey, ActivityBaseline], partitions: Collection[int]
+) -> dict[CameraKey, ActivityBaseline]:
+    """The baselines of the cameras in some partitions or subpartitions, with their sub streams."""
+
+    def is_own(camera: CameraKey) -> bool:
+        possible = camera.partition, *subpartitions_of(camera.partition)
+        return any(each in partitions and camera.is_in(each) for each in possible)
+
+    return {key: each for key, each in learnt.items() if is_own(camera_of(key))}
+
+
 async def save_thresholds_regularly(
     installation: Installation, name: str, analyst: AnalysisService
 ) -> None:
@@ -77,8 +91,6 @@ async def save_thresholds_regularly(
         await asyncio.sleep(_SAVE_THRESHOLDS_S)
         learnt = analyst.learnt()
         if installation.limits.analysts > 1:
-            learnt = {
-                key: each for key, each in learnt.items() if key.partition in analyst.partitions
-            }
+            learnt = own_thresholds(learnt, analyst.partitions)
         if learnt:
             await asyncio.to_thread(save_thresholds, file, learnt)
