@@ -233,7 +233,7 @@ class ResultWriter:
             changed=outcome.changed,
             found=outcome.has_moving_object,
             moved=outcome.stages.get("audit", _UNCOUNTED).passed > 0,
-            is_large=job.pending.of_sub_stream or outcome.state.residuals is not None,
+            prefers_fresh=job.pending.of_sub_stream or outcome.state.residuals is not None,
         )
         self._settle_position(job.partition, job.pending.position)
 

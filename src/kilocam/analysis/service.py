@@ -42,6 +42,7 @@ from kilocam.analysis.scheduling.types import (
 )
 from kilocam.analysis.streams.measurement import StreamMeasurement
 from kilocam.analysis.window_spans import trace_received, traced_analysis
+from kilocam.analysis.workers.task_batcher import batches_per_worker
 from kilocam.bus import (
     LeaseGranted,
     LeaseReturnRequested,
@@ -68,11 +69,11 @@ ALIGNMENT_SHARE = 0.05
 """The same for comparing the streams of quiet cameras, which are all due after a start."""
 BACKLOG_READ_DELAY_S = 0.000_2
 """Pause between two backlog windows of all partitions: an hour of 1000 cameras in 6 minutes."""
-EXTRA_TASKS, EXTRA_TASKS_PER_WORKER = 4, 2
+EXTRA_TASKS, EXTRA_TASKS_PER_BATCH = 4, 2
 """Additional analyses, which wait for a worker or for their key frame."""
 WORK_AHEAD_US = 60_000
-"""Cheap analyses begin together, up to so much time of each worker. Workers then get them in
-batches, and an urgent window waits no longer than this."""
+"""Cheap analyses begin together, up to so much time in each batch of a worker. An urgent window
+waits for the batches that have begun."""
 MAX_AHEAD = 16
 """The same limit as a number of analyses."""
 MAX_STORING = 64
@@ -182,7 +183,8 @@ class AnalysisService:
         self._running: Counter[int] = Counter()
         self._backlog_lock = asyncio.Lock()
         """Lets one partition at a time read its backlog."""
-        self._analysing_count = self._storing_count = 0
+        self._analysing: Counter[WindowQueue] = Counter()
+        self._storing_count = 0
         self._backlog, self._backlog_counted_us = (0, 0), 0
         self._away_retry = AwayRetry()
         self._wake = asyncio.Event()
@@ -419,14 +421,15 @@ class AnalysisService:
     async def _start_analyses(self, tasks: asyncio.TaskGroup) -> None:
         """Start an analysis for each window that is due, as far as the workers can take them."""
         workers = self._options.scheduler.workers
-        least = limit = workers + max(EXTRA_TASKS, EXTRA_TASKS_PER_WORKER * workers)
+        batches = workers * batches_per_worker(workers)
+        least = limit = batches + max(EXTRA_TASKS, EXTRA_TASKS_PER_BATCH * batches)
         while True:
             self._wake.clear()
             now_us = self._clock.wall_us()
-            while self._can_start(limit) and (job := self._scheduler.take(now_us)):
+            while self._can_start(limit) and (job := self._next_job(now_us)):
                 ahead = min(WORK_AHEAD_US // max(job.estimated_cost_us, 1), MAX_AHEAD)
-                limit = max(least, workers * ahead)
-                self._analysing_count += 1
+                limit = max(least, batches * ahead)
+                self._analysing[job.queue] += 1
                 self._running[job.partition] += 1
                 tasks.create_task(self._run_analysis(job, self._partitions[job.partition]))
             if self._can_start(limit):
@@ -434,8 +437,13 @@ class AnalysisService:
             else:
                 await self._wake.wait()
 
+    def _next_job(self, now_us: int) -> ScheduledWindow | None:
+        most = max(1, self._options.scheduler.workers - 1)
+        is_catching_up = self._analysing[WindowQueue.BACKLOG] >= most
+        return self._scheduler.take(now_us, is_catching_up=is_catching_up)
+
     def _can_start(self, limit: int) -> bool:
-        return self._analysing_count < limit and self._storing_count < MAX_STORING
+        return self._analysing.total() < limit and self._storing_count < MAX_STORING
 
     async def _wait_until_due(self, now_us: int) -> None:
         due_us = self._scheduler.next_due_us(now_us)
@@ -448,7 +456,7 @@ class AnalysisService:
 
     async def _run_analysis(self, job: ScheduledWindow, lease: LeasedPartition) -> None:
         outcome = await self._analyse_window(job, lease)
-        self._analysing_count -= 1
+        self._analysing[job.queue] -= 1
         if outcome is not None:
             if job.queue is WindowQueue.LIVE:
                 self._notify_observers(job, outcome, lease)

@@ -49,8 +49,11 @@ def analyse_sub_stream(
         task = replace(task, detect_unchanged=True)
     before = known.alignment
     if is_due:
-        known, costs["alignment"] = _compare(task, known, read, pictures)
+        known, aspect, costs["alignment"] = _compare(task, known, read, pictures)
+        before = replace(before, main_aspect=before.main_aspect or aspect)
     if outcome is None or known.alignment != before:
+        if outcome is not None:
+            costs["alignment"] += StageCount(cost_us=outcome.cost_us)
         outcome = analyse(replace(task, sub_stream=known))
     return replace(
         outcome,
@@ -62,7 +65,8 @@ def analyse_sub_stream(
 
 def _compare(
     task: AnalysisTask, known: StreamMeasurement, read: FootageLookup, pictures: PictureSource
-) -> tuple[StreamMeasurement, StageCount]:
+) -> tuple[StreamMeasurement, float, StageCount]:
+    """What is known afterwards, the sub stream's own aspect ratio, and the cost."""
     started_ns = time.process_time_ns()
     at_us, session = task.window.start_us, task.footage[-1][0].session
     found = compare_streams(
@@ -71,7 +75,8 @@ def _compare(
     )  # fmt: skip
     known = known.after(found, session, at_us)
     cost_us = (time.process_time_ns() - started_ns) // 1000
-    return known, StageCount(seen=1, passed=int(known.has_area), cost_us=cost_us)
+    aspect = found.sub.aspect if found.sub else 0.0
+    return known, aspect, StageCount(seen=1, passed=int(known.has_area), cost_us=cost_us)
 
 
 def _is_due(task: AnalysisTask, known: StreamMeasurement, session: int) -> bool:

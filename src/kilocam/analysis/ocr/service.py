@@ -119,6 +119,8 @@ class OcrQueue:
     def __init__(self, options: OcrOptions, counts: Counter[str]) -> None:
         self._options = options
         self._cameras: dict[CameraKey, _Camera] = {}
+        self._asking: dict[CameraKey, _Camera] = {}
+        """The cameras that may have requests."""
         self._counts = counts
 
     def add_summary(self, summary: AnalysisSummary, now_us: int) -> bool:
@@ -139,17 +141,19 @@ class OcrQueue:
         self._counts["replaced"] += len(camera.requests) - len(waiting)
         request = OcrRequest(summary=summary, region=region, requested_us=now_us, vehicles=vehicles)
         camera.requests = deque([*waiting, request])
+        self._asking[summary.key] = camera
         return True
 
     def take(self, now_us: int) -> OcrRequest | None:
         """Remove and return the oldest request of the most overdue camera."""
         best: tuple[float, _Camera] | None = None
         oldest_us = now_us - self._options.max_wait_us
-        for camera in self._cameras.values():
+        for key, camera in list(self._asking.items()):
             while camera.requests and camera.requests[0].requested_us < oldest_us:
                 camera.requests.popleft()
                 self._counts["expired"] += 1
             if not camera.requests:
+                del self._asking[key]
                 continue
             weight = (
                 1.0
@@ -195,6 +199,7 @@ class OcrQueue:
         """Forget the texts of a camera that is switched off, and take no request for a while."""
         if (camera := self._cameras.get(key)) is not None:
             self._counts["off"] += len(camera.requests)
+            self._asking.pop(key, None)
             self._cameras[key] = _Camera(
                 TextTracker(key), now_us, paused_until_us=now_us + SWITCHED_OFF_US
             )
@@ -203,6 +208,7 @@ class OcrQueue:
         """Remove the cameras of a partition."""
         for key in [key for key in self._cameras if key.is_in(partition)]:
             del self._cameras[key]
+            self._asking.pop(key, None)
 
     def _region(self, summary: AnalysisSummary, camera: _Camera, now_us: int) -> Box | None:
         if summary.changed is not None:
@@ -255,7 +261,7 @@ class OcrService(ThrottledService[OcrRequest]):
         """Queue the region of an analysed window that is due for OCR."""
         self._key_frames_only = summary.key_frames_only
         if self._queue.add_summary(summary, self.clock.monotonic_us()):
-            self._wake.set()  # not for each window: `take` looks at all cameras
+            self._wake.set()  # not for each window: `take` looks at all requests
 
     def dropped(self, partition: int) -> None:
         """Remove the cameras of a partition that this process no longer owns."""

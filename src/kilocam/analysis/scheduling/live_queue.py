@@ -98,6 +98,8 @@ class LiveQueue:
     def _hold_if_stale(self, camera: CameraQueueState, now_us: int) -> bool:
         if not camera.prefers_fresh or camera.queue_state is not LiveQueueState.DUE:
             return False
+        if camera.awaits_fresh and camera.of_sub_stream:
+            return False  # its check is cheap, and a longer interval would miss people
         latest_us = min(
             camera.offered_us + _NEXT_WINDOW_US, camera.quiet_since_us + _MAX_FRESH_WAIT_US
         )

@@ -237,10 +237,12 @@ class Scheduler:
             self._assign_duty(key, camera.newest)
             self._enqueue(camera)
 
-    def take(self, now_us: int) -> ScheduledWindow | None:
+    def take(self, now_us: int, *, is_catching_up: bool = False) -> ScheduledWindow | None:
         """Return the next window to analyse, or None while none is due.
 
         Its camera is blocked until `complete` or `give_up`. Amortised O(log cameras).
+        `is_catching_up`: the backlog has all workers but one. A camera that prefers fresh windows
+        then borrows no more time, because new windows would become stale behind its old ones.
         """
         self._note_time(now_us)
         live = self._live_queue.next_camera(now_us)
@@ -248,7 +250,7 @@ class Scheduler:
         self._load_control.record_quiet_delay(self._live_queue.quiet_delay_us(now_us), now_us)
         if self._unchecked.turns and backlog is None and (live is None or not self.key_frames_only):
             backlog = self._next_unchecked_camera(now_us)
-        if live is None and backlog is None:
+        if live is None and (backlog is None or (is_catching_up and backlog.prefers_fresh)):
             return None
         if backlog is None or (live is not None and not self._shares.backlog_is_due):
             assert live is not None
@@ -273,7 +275,7 @@ class Scheduler:
         changed: bool,
         found: bool,
         moved: bool = False,
-        is_large: bool = False,
+        prefers_fresh: bool = False,
     ) -> None:
         """Record an analysis whose result is stored.
 
@@ -284,7 +286,7 @@ class Scheduler:
                 analysis.
             found: a moving object was found, so the rest of the window is worth one, too.
             moved: an audited window showed motion.
-            is_large: the camera has large pictures (`live_queue.py`).
+            prefers_fresh: the camera has large pictures or a sub stream (`live_queue.py`).
         """
         camera = self._finish_analysis(job, cost_us)
         if camera is None:
@@ -295,7 +297,7 @@ class Scheduler:
             if found and not camera.active and camera.checked_us and self._options.is_adaptive:
                 camera.reliability.record_object(was_announced=job.pending.busy)
             camera.active, camera.shows_objects = changed or found, found
-            camera.prefers_fresh = is_large and self._options.is_adaptive
+            camera.prefers_fresh = prefers_fresh and self._options.is_adaptive
             self._skip_noise(camera, job.pending)
             was_trained = camera.threshold.is_trained
             camera.threshold.analysis_finished(quiet=not camera.active)
@@ -456,8 +458,10 @@ class Scheduler:
     def _skip_noise(self, camera: CameraQueueState, seen: PendingWindow) -> None:
         """Skip the window before `seen` as noise if only its packets stood out."""
         if camera.active:
-            for pending in camera.backlog:  # offered while the analysis was running
-                pending.may_be_noise &= pending.start_us < seen.start_us
+            for pending in reversed(camera.backlog):  # offered while the analysis was running
+                if pending.start_us < seen.start_us:
+                    break
+                pending.may_be_noise = False
             return
         last = camera.backlog[-1] if camera.backlog else None
         if (

@@ -153,9 +153,8 @@ async def read_answer(stream: StreamReader) -> object:
     return answer
 
 
-async def write_tasks(stream: StreamWriter, tasks: Sequence[WorkerTask]) -> None:
+def write_tasks(stream: StreamWriter, tasks: Sequence[WorkerTask]) -> None:
     """Send tasks to a worker; raises `ConnectionResetError` if the worker has exited."""
     if stream.is_closing():  # uvloop would raise RuntimeError instead
         raise ConnectionResetError("the worker has closed its pipe")
     stream.write(encode(list(tasks)))
-    await stream.drain()

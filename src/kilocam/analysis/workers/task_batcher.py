@@ -1,6 +1,7 @@
 """Sends the tasks that wait for a worker in batches, because a message costs more than its content.
 
 No task waits for a batch to fill: a free worker gets its share of the tasks that are there.
+With many workers this process is often busy when one answers, so each gets a second batch ahead.
 """
 
 import asyncio
@@ -12,6 +13,13 @@ from kilocam.analysis.errors import AnalysisError, WorkerError
 from kilocam.analysis.workers.ipc import Answer, unpack_answer
 from kilocam.analysis.workers.worker_pool import Outcome, Task, WorkerPool
 
+_FEW_WORKERS = 4
+
+
+def batches_per_worker(workers: int) -> int:
+    """How many batches each worker has at a time. With two, an urgent task waits longer."""
+    return 1 if workers <= _FEW_WORKERS else 2
+
 
 class TaskBatcher(Generic[Task, Outcome]):
     """`TaskWorkers` over a pool; `run` it until it is cancelled.
@@ -21,6 +29,7 @@ class TaskBatcher(Generic[Task, Outcome]):
 
     def __init__(self, pool: WorkerPool[Task, Outcome]) -> None:
         self._pool = pool
+        self._batches = batches_per_worker(pool.options.workers)
         self._waiting: deque[tuple[Task, asyncio.Future[Answer | None]]] = deque()
         self._unanswered = 0
         self._has_tasks = asyncio.Event()
@@ -45,7 +54,7 @@ class TaskBatcher(Generic[Task, Outcome]):
         """Keep all workers busy until cancelled."""
         async with asyncio.TaskGroup() as senders:
             senders.create_task(self._pool.follow_load())
-            for _ in range(self._pool.options.workers):
+            for _ in range(self._pool.options.workers * self._batches):
                 senders.create_task(self._send_batches())
 
     async def _send_batches(self) -> None:
@@ -53,7 +62,8 @@ class TaskBatcher(Generic[Task, Outcome]):
             while not self._waiting:
                 self._has_tasks.clear()
                 await self._has_tasks.wait()
-            share = self._unanswered // self._pool.size  # with more, some workers would get none
+            # With a larger share, some workers would get none.
+            share = self._unanswered // (self._pool.size * self._batches)
             taken = [self._waiting.popleft() for _ in range(min(share or 1, len(self._waiting)))]
             if batch := [(task, future) for task, future in taken if not future.cancelled()]:
                 await self._send(batch)
@@ -61,7 +71,8 @@ class TaskBatcher(Generic[Task, Outcome]):
     async def _send(self, batch: Sequence[tuple[Task, asyncio.Future[Answer | None]]]) -> None:
         answers: Sequence[Answer | AnalysisError | None]
         try:
-            answers = await self._pool.attempt([task for task, _ in batch])
+            tasks = [task for task, _ in batch]
+            answers = await self._pool.attempt(tasks, may_follow=self._batches > 1)
         except WorkerError:
             answers = [None] * len(batch)
         except AnalysisError as error:

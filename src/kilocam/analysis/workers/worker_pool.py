@@ -104,9 +104,10 @@ class WorkerPool(Generic[Task, Outcome]):
         """Workers that may have a task at the same time."""
         self._done_s = 0.0
         self._busy_since_s: dict[_WorkerProcess, float] = {}
-        # A semaphore serves waiting tasks in order. With a queue, a task that returns a worker
-        # could take it again before them.
-        self._free_slots = asyncio.Semaphore(self.size)
+        self._taken_slots = 0
+        # The lock serves waiting tasks in order. Otherwise a task that returns a worker could take
+        # it again before them.
+        self._first_in_line, self._has_room = asyncio.Lock(), asyncio.Event()
         self._idle: list[_WorkerProcess] = []
         self._all: set[_WorkerProcess] = set()
         self._stopping: set[_WorkerProcess] = set()
@@ -159,12 +160,13 @@ class WorkerPool(Generic[Task, Outcome]):
             return False
         self._idle.append(worker)
         self.size += 1
-        self._free_slots.release()
+        self._has_room.set()
         return True
 
     async def _shrink(self) -> None:
-        await self._free_slots.acquire()
+        await self._take_slot(may_follow=False)
         self.size -= 1
+        self._free_slot()
         if self._idle and len(self._all) > self.size:
             await self._stop(self._idle.pop(0), self.options.stop_s)
 
@@ -194,34 +196,74 @@ class WorkerPool(Generic[Task, Outcome]):
         outcome: Outcome = unpack_answer(answer)
         return outcome
 
-    async def attempt(self, tasks: Sequence[Task]) -> Sequence[Answer]:
+    async def attempt(self, tasks: Sequence[Task], *, may_follow: bool = False) -> Sequence[Answer]:
         """Run tasks once, in the next free worker and within the deadline of one task.
+
+        With `may_follow` and no free worker, they wait in the pipe of a busy one. That worker then
+        continues without waiting for this process. If it fails, both of its batches do.
 
         Raises:
             WorkerError: the worker crashed, exceeded its deadline or could not be started.
             ModelError: a worker cannot load its models.
         """
-        async with self._free_slots:
-            worker = await self._take_worker()
-            try:
-                done = await self._exchange(worker, tasks)
-            except BaseException as error:
-                # After any exception the worker may still be busy with the task, so it is stopped.
+        worker = await self._take_slot(may_follow=may_follow) or await self._fill_slot()
+        worker.batch_count += 1
+        try:
+            done = await worker.exchange(tasks, self.options.task_s)
+            worker.leaving |= done.rss_bytes > self.options.max_rss_bytes
+        except BaseException as error:
+            # After any exception the worker may still be busy with the task, so it is stopped.
+            if worker in self._all:
                 await self._discard(worker, error)
-                raise
-            if worker.leaving or done.rss_bytes > self.options.max_rss_bytes:
-                await self._retire(worker)
-            else:
-                self._idle.append(worker)
-                self._replace_if_old(worker)
+            raise
+        finally:
+            await self._end_batch(worker)
         return done.answers
 
-    async def _exchange(self, worker: "_WorkerProcess", tasks: Sequence[Task]) -> BatchDone:
-        self._busy_since_s[worker] = time.monotonic()
+    async def _take_slot(self, *, may_follow: bool) -> "_WorkerProcess | None":
+        """Wait for a free slot, or with `may_follow` for a busy worker, which is returned."""
+        async with self._first_in_line:
+            while self._taken_slots >= self.size:
+                if may_follow and (busy := [*filter(self._can_follow, self._busy_since_s)]):
+                    return min(busy, key=lambda worker: worker.began_s)
+                self._has_room.clear()
+                await self._has_room.wait()
+            self._taken_slots += 1
+            return None
+
+    def _can_follow(self, worker: "_WorkerProcess") -> bool:
+        stays = worker in self._all and not worker.leaving and worker.command == self._command
+        return stays and worker.batch_count == 1
+
+    async def _fill_slot(self) -> "_WorkerProcess":
         try:
-            return await worker.exchange(tasks, self.options.task_s)
+            worker = await self._take_worker()
+        except BaseException:
+            self._free_slot()
+            raise
+        self._busy_since_s[worker] = time.monotonic()
+        return worker
+
+    def _free_slot(self) -> None:
+        self._taken_slots -= 1
+        self._has_room.set()
+
+    async def _end_batch(self, worker: "_WorkerProcess") -> None:
+        worker.batch_count -= 1
+        stays = worker in self._all and not worker.leaving
+        if stays:
+            self._replace_if_old(worker)
+        if worker.batch_count:
+            self._has_room.set()
+            return
+        self._done_s += time.monotonic() - self._busy_since_s.pop(worker)
+        try:
+            if stays:
+                self._idle.append(worker)
+            elif worker in self._all:
+                await self._retire(worker)
         finally:
-            self._done_s += time.monotonic() - self._busy_since_s.pop(worker)
+            self._free_slot()
 
     def _replace_if_old(self, worker: "_WorkerProcess") -> None:
         """Start a successor after `max_tasks` tasks, unless another one is starting."""
@@ -308,8 +350,13 @@ class _WorkerProcess:
         self.command = command
         self._input, self._answers = process.stdin, process.stdout
         self.tasks = 0
+        self.batch_count = 0
+        """Batches that are sent and not answered."""
+        self.began_s = 0.0
+        """When it began with its present batch."""
         self.leaving = False
-        """Its successor has started."""
+        """Its successor has started, or it uses too much memory."""
+        self._reading = asyncio.Lock()
 
     async def ready(self, deadline_s: float) -> None:
         """Wait until the worker has loaded its models."""
@@ -333,12 +380,15 @@ class _WorkerProcess:
                 )
 
     async def exchange(self, tasks: Sequence[WorkerTask], deadline_s: float) -> BatchDone:
-        """Send tasks and wait for their answers."""
+        """Send tasks and wait for their answers; the deadline begins after earlier answers."""
         self.tasks += len(tasks)
         task = tasks[0]
         try:
-            async with asyncio.timeout(deadline_s):
-                await write_tasks(self._input, tasks)
+            write_tasks(self._input, tasks)
+            async with self._reading, asyncio.timeout(deadline_s):
+                if self._input.is_closing():  # the next answer may be that of the failed batch
+                    raise WorkerError(self._describe(task, "failed before the task"))
+                self.began_s = time.monotonic()
                 answer = await read_answer(self._answers)
         except TimeoutError:
             raise _DeadlineExceeded(

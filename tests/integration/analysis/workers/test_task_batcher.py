@@ -9,6 +9,7 @@ from tests.integration.analysis.workers.test_worker_pool import _pool, _task
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.errors import FootageError, WorkerError
 from kilocam.analysis.workers.task_batcher import TaskBatcher
+from kilocam.analysis.workers.worker_pool import PoolOptions
 
 pytestmark = pytest.mark.asyncio
 
@@ -36,3 +37,18 @@ async def test_failure_in_a_batch_costs_one_task(tmp_path: Path) -> None:
         finally:
             running.cancel()
             await asyncio.wait([running])
+
+
+@pytest.mark.parametrize("first", ["slow", "crash", "hang"])
+async def test_second_batch_waits_in_a_busy_worker(tmp_path: Path, first: str) -> None:
+    async with _pool(tmp_path, PoolOptions(workers=1, task_s=3)) as pool:
+        cameras = first, "gate", "yard", "door"
+        attempts = [pool.attempt([_task(each)], may_follow=True) for each in cameras]
+        found = [
+            None if isinstance(each, WorkerError) else each[0].outcome.findings.window.camera
+            for each in await asyncio.gather(*attempts, return_exceptions=True)
+        ]
+        has_failed = first != "slow"
+        assert found == ([None, None, "yard", "door"] if has_failed else list(cameras))
+        assert pool.counts.crashed + pool.counts.overdue == has_failed
+        assert pool.counts.started == 1 + has_failed

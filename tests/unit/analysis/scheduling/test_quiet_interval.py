@@ -76,7 +76,9 @@ def test_large_quiet_camera_waits_for_a_fresh_window(has_next_window):
     for _ in range(10):
         harness.offer("gate", harness.now, complexity=100.0, onset=20.0)
         while job := harness.take():
-            harness.scheduler.complete(job, cost_us=1, changed=False, found=False, is_large=True)
+            harness.scheduler.complete(
+                job, cost_us=1, changed=False, found=False, prefers_fresh=True
+            )
         harness.now += 2
     for _ in range(2):
         harness.offer("gate", harness.now, complexity=100.0, onset=20.0)
@@ -92,3 +94,20 @@ def test_large_quiet_camera_waits_for_a_fresh_window(has_next_window):
         harness.offer("gate", harness.now, complexity=100.0, onset=20.0)
     assert harness.take().queue.name == "LIVE"
     assert not harness.scheduler.key_frames_only
+
+
+@pytest.mark.parametrize("prefers_fresh", [True, False])
+def test_catch_up_leaves_a_worker_to_fresh_windows(prefers_fresh):
+    harness = camera()
+    for _ in range(3):
+        harness.now += 2
+        harness.offer("gate", harness.now, complexity=900.0)
+    job = harness.must_take()
+    assert job.queue.name == "LIVE"
+    harness.scheduler.complete(
+        job, cost_us=1, changed=True, found=False, prefers_fresh=prefers_fresh
+    )
+    now_us = job.pending.start_us
+    if prefers_fresh:
+        assert harness.scheduler.take(now_us, is_catching_up=True) is None
+    assert harness.scheduler.take(now_us, is_catching_up=not prefers_fresh).queue.name == "BACKLOG"
