@@ -69,7 +69,7 @@ class Line:
 
 
 LINES = {
-    "h264": Line((H264,), has_sub_stream=False, cameras=(200, 390), limit=0.40),
+    "h264": Line((H264,), has_sub_stream=False, cameras=(200, 400), limit=0.40),
     "h265": Line((H265,), has_sub_stream=False, cameras=(100, 220), limit=0.80),
     "sub": Line((H264, H265), has_sub_stream=True, cameras=(400, 400), limit=0.20),
 }
@@ -94,6 +94,8 @@ class Run:
     appearances: int = 0
     missed_percent: float = 0.0
     delay_p95_s: float = 0.0
+    dropped_pieces: int = 0
+    """Footage that the disk did not take in time, since the start."""
 
 
 def cameras_of(line: Line, count: int, busy: float) -> list[Camera]:
@@ -168,9 +170,16 @@ def measure(python: str, cameras: Sequence[Camera], settling_s: float, settings:
             },
         )
         time.sleep(_AFTER_S)
+        run.dropped_pieces = _dropped_pieces(it)
         it.end_cameras()
         _match_appearances(run, it, cameras, listener.events(), from_us)
     return run
+
+
+def _dropped_pieces(it: RunningKilocam) -> int:
+    lines = it.get("/metrics").decode().splitlines()
+    counts = (each.split()[-1] for each in lines if each.startswith("kilocam_recorder_dropped_"))
+    return round(sum(map(float, counts)))
 
 
 def _cpu_s(it: RunningKilocam) -> Counter[str]:
@@ -229,6 +238,7 @@ def checks_of(name: str, before: Sequence[Run], now: Sequence[Run]) -> list[Chec
             middle(now, "delay_p95_s"),
             middle(before, "delay_p95_s"),
         ),
+        at_most(f"{name}: pieces of footage lost", sum(run.dropped_pieces for run in now), 0),
     ]
 
 
