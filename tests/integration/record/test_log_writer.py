@@ -387,5 +387,5 @@ def test_only_the_newest_sealed_files_stay_in_the_page_cache(
         assert writer.flush()
     writer.close()
     sealed = sorted(file.name for file in (tmp_path / "log").glob("*.kcw"))
-    assert len(sealed) > 2
-    assert disk.forgotten in (sealed[:-2], sealed[:-1])  # by how fast the last file has filled
+    assert len(sealed) > 8
+    assert disk.forgotten == sealed[:-8]  # files that fill this fast stay up to the limit
