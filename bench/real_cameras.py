@@ -70,7 +70,7 @@ class Line:
 
 LINES = {
     "h264": Line((H264,), has_sub_stream=False, cameras=(200, 400), limit=0.40),
-    "h265": Line((H265,), has_sub_stream=False, cameras=(100, 220), limit=0.80),
+    "h265": Line((H265,), has_sub_stream=False, cameras=(100, 200), limit=0.80),
     "sub": Line((H264, H265), has_sub_stream=True, cameras=(400, 400), limit=0.20),
 }
 
