@@ -24,7 +24,7 @@ from kilocam.record.read.batch_reader import CameraRange
 
 _MAX_CONNECTIONS = 256
 MAX_INLINE_ENTRIES = 1500
-"""Entries searched in the event loop, which takes 0.5 ms; a thread costs about as much."""
+"""Entries searched in the event loop. For so few, a thread would cost about as much."""
 _PATH_LIMIT = 107
 _REQUEST_S = 5.0
 _NEXT_REQUEST_S = 60.0

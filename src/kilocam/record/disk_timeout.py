@@ -2,7 +2,7 @@
 
 import threading
 from collections.abc import Callable
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 from typing import Any, TypeVar
 
 T = TypeVar("T")
@@ -44,8 +44,10 @@ class TimeoutExecutor:
         """Whether the last call still runs."""
         return self._last is not None and not self._last.done()
 
-    def run(self, work: Callable[[], T]) -> T:
+    def run(self, work: Callable[[], T], is_computing: Callable[[], bool] = lambda: False) -> T:
         """Return the result of `work` or raise its exception.
+
+        While `is_computing` is true, the call does not wait for the disk and gets more time.
 
         Raises:
             DiskTimeout: this call takes too long, or an earlier one still runs.
@@ -54,9 +56,7 @@ class TimeoutExecutor:
             raise DiskTimeout
         future = start_in_thread(work, self._name)
         self._last = future
-        try:
-            return future.result(self._limit_s)
-        except TimeoutError:
-            if future.done():
-                raise  # raised by the call itself, as network file systems do
-            raise DiskTimeout from None
+        while not wait([future], self._limit_s).done:
+            if not (is_computing() or future.done()):
+                raise DiskTimeout
+        return future.result()

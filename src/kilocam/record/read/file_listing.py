@@ -148,6 +148,8 @@ class StorageDirectory:
         self._executor = TimeoutExecutor(LISTING_TIMEOUT_S, "log-listing")
         self._answered_s = -math.inf
         self._hangs = False
+        self._is_sorting = False
+        """The disk has answered, but a million names take seconds to parse and sort."""
         self._watch: DirectoryWatch | None = None
         self._forgotten_us = -math.inf
         """Sealed files that end before this time may be missing in `_known`."""
@@ -162,14 +164,17 @@ class StorageDirectory:
 
         Those that end before `from_us` may be left out.
         """
-        if not self._lock.acquire(timeout=0 if self._hangs else LISTING_TIMEOUT_S):
-            self._hangs = True
-            return _EMPTY
+        while not self._lock.acquire(timeout=0 if self._hangs else LISTING_TIMEOUT_S):
+            self._hangs = not self._is_sorting
+            if self._hangs:
+                return _EMPTY
         try:
             # A call in its own thread costs 0.1 ms. It is not needed if the disk answered just now.
             answered_recently = time.monotonic() - self._answered_s < _FRESH_S
-            refresh = partial(self._refresh, from_us)
-            refresh() if answered_recently else self._executor.run(refresh)
+            if answered_recently:
+                self._refresh(from_us)
+            else:
+                self._executor.run(partial(self._refresh, from_us), lambda: self._is_sorting)
         except DiskTimeout:
             self._hangs = True
             return _EMPTY
@@ -195,12 +200,19 @@ class StorageDirectory:
         changed = self._watch.changed_names() if self._watch else None
         # Without an event, another machine has changed a network disk.
         if changed is None or (not changed and stamp != self._seen_stamp):
-            self._known = list_directory(self._path, self._known, self._parse)
-            self._listing, self._forgotten_us = FileListing(self._known.values()), -math.inf
+            self._replace(list_directory(self._path, {}, str))
         elif changed:
             self._apply(changed, from_us)
         self._seen_stamp = self._path.stat().st_mtime_ns if changed else stamp
         self._stamp = None if time.time_ns() - stamp < _RACY_NS else stamp
+
+    def _replace(self, names: Iterable[str]) -> None:
+        self._is_sorting, known = True, self._known
+        try:
+            self._known = {n: file for n in names if (file := known.get(n) or self._parse(n))}
+            self._listing, self._forgotten_us = FileListing(self._known.values()), -math.inf
+        finally:
+            self._is_sorting = False
 
     def _apply(self, changed: Iterable[str], from_us: float) -> None:
         names = set(changed)

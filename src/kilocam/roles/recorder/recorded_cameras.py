@@ -66,7 +66,7 @@ class RecordedCameras:
         """Number of sub streams with a `SubStreamStatus.problem`."""
         reasons = self._ingest.reasons().items() if self._sub_streams else ()
         return sum(
-            bool(self._analysis_problem(camera) if reason is None else reason)
+            bool(self._problem(camera, reason))
             for key, reason in reasons
             if (camera := self._sub_streams.get(key))
         )
@@ -94,9 +94,13 @@ class RecordedCameras:
         for status in self._ingest.status() if self._sub_streams else ():
             if is_sub_stream(key := _key(status)):
                 camera, plays = camera_of(key), status.state is CameraState.RECORDING
-                problem = self._analysis_problem(camera) if plays else status.reason
+                problem = self._problem(camera, None if plays else status.reason)
                 found[camera] = SubStreamStatus(status, problem)
         return found
+
+    def _problem(self, camera: CameraKey, reason: str | None) -> str:
+        """The problem of a sub stream; `reason` is None while it is recorded."""
+        return self._analysis_problem(camera) if reason is None else reason
 
 
 def _key(status: CameraStatus) -> CameraKey:

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from tests.fakes.pieces import START_US
 
-from kilocam.record.file_names import FileName, list_directory
+from kilocam.record.file_names import FileName, list_directory, parse_name
 from kilocam.record.read.file_cache import FileCache
 from kilocam.record.read.file_listing import LogFile
 
@@ -69,3 +69,16 @@ def test_hanging_path_does_not_delay_readers_of_others(
     assert found == [1] * 8
     while len(cache.files()) < 2:
         time.sleep(0.01)
+
+
+def test_very_many_files_do_not_look_like_a_hanging_disk(tmp_path, monkeypatch):
+    def parse_slowly(name):
+        time.sleep(1.25)
+        return parse_name(name)
+
+    monkeypatch.setattr("kilocam.record.read.file_listing.parse_name", parse_slowly)
+    put(tmp_path, 1)
+    put(tmp_path, 2)
+    cache = FileCache([tmp_path], None)
+    with ThreadPoolExecutor(2) as readers:
+        assert list(readers.map(lambda _: len(cache.files()), range(2))) == [2, 2]
