@@ -46,22 +46,29 @@ SMALL_DETECTION_S, LARGE_DETECTION_S = 0.011, 0.035
 """What a key frame with people costs beside its decoding. One core analyses 77 such windows a
 second at 640x360 (`kilocam bench analyse`), and 19 at 1920x1080 (`bench.analysis_cost`)."""
 
-# Measured with running cameras of H.264, 3 % of them busy, on a full machine. The small cameras
-# are those of `python -m bench.capacity`. The large ones are one run of `bench.real_cameras`.
-MEASURED_CAMERAS = {(640, 360): 2000, (1920, 1080): 400}
+# Measured with running cameras, 3 % of them busy, on a full machine. The small cameras are those of
+# `python -m bench.capacity`, the large ones those of `bench.real_cameras`.
+MEASURED_CAMERAS = {
+    ("h264", (640, 360)): 2000,
+    ("h264", (1920, 1080)): 400,
+    ("h265", (2560, 1440)): 200,
+}
+"""By codec and size. The large ones also ran with sub streams."""
 MEASURED_BUSY = 0.03
 MEASURED_CORES = 2
-WORKER_OVERHEAD = 1.3
-"""The workers took 0.284 % of a core for each large camera, of which the frames above explain
-0.217 %. The rest is reading, and further analyses of quiet cameras."""
+WORKER_OVERHEAD, SUB_STREAM_OVERHEAD = 1.3, 2.8
+"""The workers' measured time over that of the frames above. The rest is reading, and further
+analyses of quiet cameras. A sub stream has more bits than a small camera, and is aligned."""
 SCHEDULING = Cost(0.00015, 0.00023)
 """In the analyst process."""
 SERVICES = Cost(0.19 / 2000, 0.0005)
 """Queue, database, control and all other processes."""
-RECORDER_BYTES_PER_S = 750e6
+RECORDER_BYTES_PER_S = 580e6
 """For each core of CPU time."""
 RECORDING = Cost(0.00014, LARGE_MBITS * 1e6 / 8 / RECORDER_BYTES_PER_S)
 """Below 4 Mbit/s a byte costs more, because each camera has a cost of its own."""
+SUB_STREAM_RECORDING = 0.0004
+"""What a sub stream adds in the recorder."""
 
 # Measured by `python -m bench.sizing`.
 LIVE_CAMERA = Cost(0.017, 0.025)

@@ -133,12 +133,7 @@ def _warnings(demand: Demand, plan: Plan) -> list[str]:
 
 def _derived(demand: Demand) -> list[str]:
     """Costs that no run with such cameras has confirmed."""
-    if demand.sub_stream:
-        return [
-            "All costs of cameras with sub streams: not measured with running cameras. They are "
-            "those of recording both streams and of analysing a small camera."
-        ]
-    if demand.codec == "h264" and demand.picture_size in costs.MEASURED_CAMERAS:
+    if (demand.codec, demand.picture_size) in costs.MEASURED_CAMERAS:
         return []
     measured = costs.DECODING[demand.codec]
     return [
@@ -149,7 +144,9 @@ def _derived(demand: Demand) -> list[str]:
 
 def _extrapolated(demand: Demand, plan: Plan) -> list[str]:
     notes = []
-    sizes = costs.MEASURED_CAMERAS
+    sizes = {
+        size: n for (codec, size), n in costs.MEASURED_CAMERAS.items() if codec == demand.codec
+    }
     size = min(sizes) if demand.picture_size <= min(sizes) else max(sizes)
     if demand.cameras > sizes[size]:
         notes.append(f"All costs of cameras: measured with up to {sizes[size]} of {_size(size)}.")

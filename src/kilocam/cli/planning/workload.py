@@ -144,7 +144,7 @@ def _recorder_cores(demand: Demand) -> float:
     by_bytes = demand.bits_per_s / 8 / costs.RECORDER_BYTES_PER_S
     cores = max(by_bytes, costs.RECORDING.at(demand.mbits))
     cores *= 1 if demand.local_days is None else costs.COPY_OVERHEAD
-    return cores + (costs.RECORDING.at(costs.SUB_STREAM_MBITS) if demand.sub_stream else 0)
+    return cores + (costs.SUB_STREAM_RECORDING if demand.sub_stream else 0)
 
 
 def _worker_cores(demand: Demand) -> float:
@@ -161,7 +161,8 @@ def _worker_cores(demand: Demand) -> float:
         quiet = key_s / costs.QUIET_INTERVAL_S
         busy = (key_s + costs.SMALL_DETECTION_S) / costs.BUSY_INTERVAL_S
     share = demand.busy_percent / 100
-    return costs.WORKER_OVERHEAD * (share * busy + (1 - share) * quiet + comparing)
+    overhead = costs.SUB_STREAM_OVERHEAD if demand.sub_stream else costs.WORKER_OVERHEAD
+    return overhead * (share * busy + (1 - share) * quiet + comparing)
 
 
 def _decoding_s(codec: str, size: tuple[int, int]) -> tuple[float, float]:

@@ -42,8 +42,22 @@ def test_plan_agrees_with_the_measured_400_large_cameras():
     found = planned("--cameras 400 --bitrate 4M --size 1080p --busy 3 --viewers 0")
     used = found["cores_used"]
     assert used["analyst"] == pytest.approx(4 * (0.284 + 0.023), rel=0.05)
-    assert used["recorder"] == pytest.approx(4 * 0.073, rel=0.1)
+    assert used["recorder"] == pytest.approx(4 * 0.092, rel=0.1)
     assert sum(used.values()) == pytest.approx(4 * 0.43, rel=0.05)
+    assert found["derived"] == []
+
+
+@pytest.mark.parametrize(
+    ("kind", "recorder", "whole"),
+    [
+        ("--bitrate 3.4M --size 2560x1440 --codec h265", 0.079, 0.867),
+        ("--bitrate 3.7M --size 1080p --sub-stream", 0.127, 0.340),
+    ],
+)
+def test_plan_agrees_with_measured_h265_and_sub_streams(kind, recorder, whole):
+    found = planned(f"--cameras 100 {kind} --busy 3 --viewers 0")
+    assert found["cores_used"]["recorder"] == pytest.approx(recorder, rel=0.1)
+    assert sum(found["cores_used"].values()) == pytest.approx(whole, rel=0.05)
     assert found["derived"] == []
 
 
@@ -81,7 +95,7 @@ def test_codec_size_and_sub_stream_decide_the_cost_of_analysis():
     assert used == sorted(set(used))
 
 
-@pytest.mark.parametrize("kind", ["--codec h265", "--sub-stream", "--size 4MP"])
+@pytest.mark.parametrize("kind", ["--codec h265", "--size 4K --sub-stream", "--size 4MP"])
 def test_cameras_that_were_not_measured_are_marked_as_derived(kind):
     [note] = planned(f"--cameras 4 {kind}")["derived"]
     assert "not measured" in note
@@ -95,8 +109,8 @@ def test_plan_says_which_frames_are_analysed():
 
 
 def test_recording_follows_the_bytes():
-    found = planned("--cameras 375 --bitrate 16M --viewers 0")
-    assert found["written_bytes_per_s"] == 750e6
+    found = planned("--cameras 290 --bitrate 16M --viewers 0")
+    assert found["written_bytes_per_s"] == 580e6
     assert found["cores_used"]["recorder"] == pytest.approx(1)
 
 
