@@ -19,7 +19,7 @@ from bench.harness.report import parse_options
 
 from kilocam.analysis import DETECTOR_MODEL, cache_directory, load_model, models_directory
 from kilocam.analysis.detection.detector import SsdliteDetector
-from kilocam.analysis.scheduling.scheduler import SchedulerOptions
+from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.bench.quality.audit_accuracy import (
     SceneResult,
     audit_coverage,

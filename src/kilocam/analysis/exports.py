@@ -39,7 +39,7 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.analysis.ocr.service import OcrOptions, OcrService
 from kilocam.analysis.pictures import PieceSource, StoredPieces
-from kilocam.analysis.scheduling.scheduler import SchedulerOptions
+from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.types import ActivityBaseline, WindowCounts
 from kilocam.analysis.service import AnalysisOptions, AnalysisService, AnalysisStatus
 from kilocam.analysis.types import PIPELINE_VERSION, event_id

@@ -32,7 +32,8 @@ from kilocam.analysis.interfaces import (
 from kilocam.analysis.result_writer import LeasedPartition, ResultWriter, ResultWriterOptions
 from kilocam.analysis.retry import FAILED, TEMPORARY_ERRORS, AwayRetry, Retry
 from kilocam.analysis.scheduling.checkpoint import CheckpointTracker
-from kilocam.analysis.scheduling.scheduler import Scheduler, SchedulerOptions
+from kilocam.analysis.scheduling.options import SchedulerOptions
+from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import (
     ActivityBaseline,
     ScheduledWindow,

@@ -18,7 +18,7 @@ from kilocam.analysis.errors import FootageError, ModelError, WorkerError, Worke
 from kilocam.analysis.hardware_decoders import HardwareDecoders
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.result_writer import ResultWriterOptions
-from kilocam.analysis.scheduling.scheduler import SchedulerOptions
+from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.service import EXTRA_TASKS, AnalysisOptions, AnalysisService
 from kilocam.bus import (
     BusUnavailable,

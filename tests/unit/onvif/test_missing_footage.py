@@ -6,7 +6,8 @@ import pytest
 from tests.fakes.late_footage import at, store_late, store_live
 from tests.fakes.pieces import GATE
 
-from kilocam.analysis.scheduling.scheduler import Scheduler, SchedulerOptions
+from kilocam.analysis.scheduling.options import SchedulerOptions
+from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.bus import StreamPosition
 from kilocam.core import GapCause, Span
 from kilocam.core.data_dir import DataDir

@@ -1,6 +1,6 @@
 """Decides which window is analysed next. Pure and deterministic: callers pass the time in.
 
-The newest window of a camera waits in the live queue (`live_queue.py`), older ones in the backlog.
+The newest window of a camera waits in `live_queue.py`, older ones in `backlog.py`.
 While both have work, the backlog gets a fixed share of the time. An empty queue lends its share.
 Unchecked windows (`unchecked_windows.py`) get what the backlog leaves of its share, but under
 overload only idle time.
@@ -16,18 +16,17 @@ For each camera, analysed + skipped + pending = offered at any time. A camera ha
 analysis running.
 """
 
-import heapq
-from bisect import bisect_left, insort
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import replace
 from types import MappingProxyType
 
 from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL
+from kilocam.analysis.scheduling.backlog import MAX_WINDOW_GAP_US, Backlog
 from kilocam.analysis.scheduling.camera_state import CameraQueueState
 from kilocam.analysis.scheduling.live_queue import LiveQueue
 from kilocam.analysis.scheduling.load_control import LoadControl
-from kilocam.analysis.scheduling.miss_rate import is_sampled
+from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.queue_shares import QueueShares
 from kilocam.analysis.scheduling.types import (
     ActivityBaseline,
@@ -36,58 +35,21 @@ from kilocam.analysis.scheduling.types import (
     WindowCounts,
     WindowQueue,
 )
-from kilocam.analysis.scheduling.unchecked_windows import UNCHECKED_AFTER_US, UncheckedWindows
+from kilocam.analysis.scheduling.unchecked_windows import UNCHECKED_AFTER_US
 from kilocam.analysis.scheduling.window_counters import WindowCounters
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
 from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
 from kilocam.core.types.device_reports import DetectionDuty
 from kilocam.core.types.late_footage import available_since_us
-from kilocam.core.types.sub_streams import ANALYSED_CODECS, window_stream
-from kilocam.core.units import HOUR_US
+from kilocam.core.types.sub_streams import window_stream
 
 WINDOW_US = 2_000_000
-BACKLOG_GROUP_US = 10_000_000
-"""Length of the backlog groups. Each is analysed from its start, so that tracks continue."""
-MAX_WINDOW_GAP_US = 500_000
-"""Largest gap between two windows that follow each other."""
 CLOCK_STEP_US = 10_000_000
 """A larger step means that the clock was set back: a window starts later than now, or the time is
 earlier than before."""
 LIVE_AGE_US = 10_000_000
 """A window that was older than this when its successor was offered was never due live."""
-MIN_BACKLOG = 4
-"""Windows of each camera that may always wait, whatever the backlog's share."""
-MAX_BACKLOG = 200_000
-FIRST_COST_US = 50_000
-COST_WEIGHT = 0.05
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class SchedulerOptions:
-    """Settings of the scheduler."""
-
-    workers: int
-    """Number of worker processes."""
-    quiet_interval_us: int = 6_000_000
-    """Interval between analyses of a quiet camera; it may wait 4 s longer."""
-    is_adaptive: bool = True
-    """The interval follows the camera's audit, and a residual may replace a key frame."""
-    backlog_share: float = 0.2
-    """Share of the workers' time for the backlog ..."""
-    overload_backlog_share: float = 0.02
-    """... and under overload."""
-    audit_every: int = 500
-    """One in so many quiet windows is analysed to measure what is missed."""
-    max_age_us: int = HOUR_US
-    max_whole_window_lag_us: int = 1_000_000
-    """The rest of the previous window is analysed only if the newest one is no older than this."""
-    codecs: frozenset[str] = ANALYSED_CODECS
-    """Codecs that can be decoded."""
-    weight: Callable[[CameraKey], float] = lambda _key: 1.0
-    """Current weight of a camera."""
-    duty: Callable[[CameraKey, int], DetectionDuty] = lambda _key, _start_us: DetectionDuty.USUAL
-    """Who looks for objects in the window of a camera that starts at a time."""
 
 
 class Scheduler:
@@ -102,14 +64,10 @@ class Scheduler:
         self._baselines = dict(learnt)
         self._cameras: dict[CameraKey, CameraQueueState] = {}
         self._live_queue = LiveQueue(options.quiet_interval_us, options.weight)
-        self._backlog_queue: list[tuple[int, CameraKey]] = []
-        self._unchecked = UncheckedWindows(options.quiet_interval_us)
-        self._paused_partitions: set[int] = set()
-        """Partitions whose backlog is still being read."""
         self._shares = QueueShares()
-        self._cost_us = float(FIRST_COST_US)
         self._load_control = LoadControl()
         self._counters = WindowCounters()
+        self._backlog = Backlog(options, self._cameras, self._counters, self._load_control)
         self._latest_us = 0
 
     @property
@@ -126,13 +84,6 @@ class Scheduler:
     def in_memory(self) -> int:
         """Pending windows, and skipped ones that are not drained yet."""
         return self.pending + len(self._counters.skipped)
-
-    @property
-    def backlog_per_camera(self) -> int:
-        """Largest backlog of a camera: its part of what the backlog's share can process."""
-        share = self._options.backlog_share * self._options.workers
-        reach = min(int(share * self._options.max_age_us / self._cost_us), MAX_BACKLOG)
-        return max(MIN_BACKLOG, reach // max(1, len(self._cameras)))
 
     @property
     def gate_level(self) -> float:
@@ -221,8 +172,8 @@ class Scheduler:
         elif late and pending.left_to_camera:
             self._counters.record_skipped(camera, pending, SkipReason.CAMERA)
         elif late:
-            self._add_late(camera, pending)
-            self._unchecked.give_turn(camera)
+            self._backlog.add_late(camera, pending)
+            self._backlog.unchecked.give_turn(camera)
             self._enqueue(camera)
         else:
             self._add_live(camera, pending, now_us)
@@ -246,10 +197,10 @@ class Scheduler:
         """
         self._note_time(now_us)
         live = self._live_queue.next_camera(now_us)
-        backlog = self._next_backlog_camera(now_us) if self._backlog_queue else None
+        backlog = self._backlog.next_camera(now_us)
         self._load_control.record_quiet_delay(self._live_queue.quiet_delay_us(now_us), now_us)
-        if self._unchecked.turns and backlog is None and (live is None or not self.key_frames_only):
-            backlog = self._next_unchecked_camera(now_us)
+        if backlog is None and (live is None or not self.key_frames_only):
+            backlog = self._backlog.next_unchecked_camera(now_us)
         if live is None and (backlog is None or (is_catching_up and backlog.prefers_fresh)):
             return None
         if backlog is None or (live is not None and not self._shares.backlog_is_due):
@@ -261,8 +212,8 @@ class Scheduler:
         """Time at which `take` may return a window without a further offer; None: never."""
         if (
             self._live_queue.next_camera(now_us) is not None
-            or (self._backlog_queue and self._next_backlog_camera(now_us) is not None)
-            or (self._unchecked.turns and self._next_unchecked_camera(now_us) is not None)
+            or self._backlog.next_camera(now_us) is not None
+            or self._backlog.next_unchecked_camera(now_us) is not None
         ):
             return now_us
         return self._live_queue.next_due_us()
@@ -298,18 +249,20 @@ class Scheduler:
                 camera.reliability.record_object(was_announced=job.pending.busy)
             camera.active, camera.shows_objects = changed or found, found
             camera.prefers_fresh = prefers_fresh and self._options.is_adaptive
-            self._skip_noise(camera, job.pending)
+            self._backlog.skip_noise(camera, job.pending)
             was_trained = camera.threshold.is_trained
             camera.threshold.analysis_finished(quiet=not camera.active)
             camera.onset_threshold.analysis_finished(quiet=not found)
             if camera.threshold.is_trained and not was_trained:
-                self._recheck_backlog(camera)
+                self._backlog.recheck(camera)
             camera.object_window = job.pending if found else None
             camera.checked_us = job.pending.start_us
         if camera.unchecked:
             # With more windows to check than time allows, the oldest may never have their turn.
-            self._drop_old(camera, camera.unchecked, self._latest_us)
-            self._settle_unchecked(camera, job, None if changed or found else SkipReason.QUIET)
+            self._backlog.drop_old(camera, camera.unchecked, self._latest_us)
+            self._backlog.settle_unchecked(
+                camera, job, None if changed or found else SkipReason.QUIET
+            )
         self._enqueue(camera)
 
     def give_up(self, job: ScheduledWindow, *, cost_us: int, reason: SkipReason) -> None:
@@ -318,28 +271,28 @@ class Scheduler:
         if camera is None:
             return
         self._counters.record_skipped(camera, job.pending, reason)
-        self._settle_unchecked(camera, job, reason)
+        self._backlog.settle_unchecked(camera, job, reason)
         self._enqueue(camera)
 
     def pause_backlog(self, partition: int) -> None:
         """Wait with the backlog of a partition until all of it is read."""
-        self._paused_partitions.add(partition)
+        self._backlog.paused_partitions.add(partition)
 
     def resume_backlog(self, partition: int) -> None:
         """Start the backlog of a partition."""
-        self._paused_partitions.discard(partition)
+        self._backlog.paused_partitions.discard(partition)
         for camera in self._cameras.values():
             if camera.partition == partition:
-                self._unchecked.give_turn(camera)
+                self._backlog.unchecked.give_turn(camera)
                 self._enqueue(camera)
 
     def drop_partition(self, partition: int) -> None:
         """Remove a partition whose lease has ended, with its cameras and pending windows."""
-        self._paused_partitions.discard(partition)
+        self._backlog.paused_partitions.discard(partition)
         for key in [k for k, camera in self._cameras.items() if camera.partition == partition]:
             camera = self._cameras.pop(key)
             self._live_queue.remove(camera)
-            self._unchecked.end_turn(camera)
+            self._backlog.unchecked.end_turn(camera)
             self._counters.remove_camera(camera)
             self._baselines[camera.baseline_key] = camera.baseline()
 
@@ -383,11 +336,9 @@ class Scheduler:
     def _note_time(self, now_us: int) -> None:
         """After the clock was set back, make all cameras wait from the new time on."""
         if now_us < self._latest_us - CLOCK_STEP_US:
-            self._backlog_queue = []
+            self._backlog.clear_queue(now_us)
             for camera in self._cameras.values():
                 camera.last_look_us = min(camera.last_look_us, now_us)
-                camera.last_catch_up_us = min(camera.last_catch_up_us, now_us)
-                camera.in_backlog_queue = False
                 self._live_queue.remove(camera)
                 self._enqueue(camera)
             self._latest_us = now_us
@@ -423,83 +374,9 @@ class Scheduler:
         if newest.stands_out or pending.stands_out or camera.active:
             newest.awaits_baseline = not (camera.threshold.is_trained or camera.active)
             newest.may_be_noise = not (newest.stands_out or camera.active)
-            self._add_to_backlog(camera, newest)
+            self._backlog.add(camera, newest)
         else:
-            self._skip_quiet(camera, newest)
-
-    def _add_late(self, camera: CameraQueueState, pending: PendingWindow) -> None:
-        """Insert a late window into the backlog; the next window shows whether it was quiet."""
-        assert camera.last_offered is not None
-        pending.end_us = min(pending.end_us, camera.last_offered.start_us)
-        at = bisect_left(camera.backlog, pending.start_us, key=lambda each: each.start_us)
-        if at < len(camera.backlog):
-            pending.end_us = min(pending.end_us, camera.backlog[at].start_us)
-        previous = camera.backlog[at - 1] if at else None
-        if previous is not None and previous.late:
-            previous.late = False
-            previous.end_us = min(previous.end_us, pending.start_us)
-            follows = pending.start_us - previous.end_us <= MAX_WINDOW_GAP_US
-            if follows and not (previous.stands_out or pending.stands_out):
-                del camera.backlog[at - 1]
-                self._skip_quiet(camera, previous)
-        pending.late = pending.unchecked = True
-        self._add_to_backlog(camera, pending)
-
-    def _recheck_backlog(self, camera: CameraQueueState) -> None:
-        """Skip backlog windows that turn out to be quiet, now that the threshold is trained."""
-        waiting, camera.backlog = camera.backlog, []
-        for pending in waiting:
-            stands_out = any(camera.threshold.exceeds(each) for each in pending.complexity)
-            if pending.awaits_baseline and not stands_out:
-                self._skip_quiet(camera, pending)
-            else:
-                camera.backlog.append(pending)
-
-    def _skip_noise(self, camera: CameraQueueState, seen: PendingWindow) -> None:
-        """Skip the window before `seen` as noise if only its packets stood out."""
-        if camera.active:
-            for pending in reversed(camera.backlog):  # offered while the analysis was running
-                if pending.start_us < seen.start_us:
-                    break
-                pending.may_be_noise = False
-            return
-        last = camera.backlog[-1] if camera.backlog else None
-        if (
-            last is not None
-            and last.may_be_noise
-            and 0 <= seen.start_us - last.end_us <= MAX_WINDOW_GAP_US
-        ):
-            last.unchecked = False
-            self._skip_quiet(camera, camera.backlog.pop())
-
-    def _settle_unchecked(
-        self, camera: CameraQueueState, job: ScheduledWindow, reason: SkipReason | None
-    ) -> None:
-        """Skip the unchecked windows near a finished analysis; without a reason they stay.
-
-        After a failure they share its reason: otherwise each of them would fail in its turn.
-        """
-        if reason is not None:
-            for pending in self._unchecked.remove_near(camera, job.pending.start_us):
-                pending.unchecked = False
-                if reason is SkipReason.QUIET:
-                    self._skip_quiet(camera, pending)
-                else:
-                    self._counters.record_skipped(camera, pending, reason)
-        self._unchecked.give_turn(camera)
-
-    def _skip_quiet(self, camera: CameraQueueState, pending: PendingWindow) -> None:
-        """Skip a window with quiet packets, unless it is unchecked or in the audit sample."""
-        if pending.unchecked:
-            for excess in self._unchecked.add(camera, pending, len(self._cameras)):
-                self._counters.record_skipped(camera, excess, SkipReason.OVERLOAD)
-            return
-        self._load_control.record_skipped()
-        if is_sampled(camera.key, pending.start_us, self._options.audit_every):
-            pending.audit, pending.may_be_noise = True, False
-            self._add_to_backlog(camera, pending)
-        else:
-            self._counters.record_skipped(camera, pending, SkipReason.QUIET)
+            self._backlog.skip_quiet(camera, newest)
 
     def _check_onset(self, camera: CameraQueueState, ref: GopRef) -> None:
         """Make the newest window urgent if activity begins with its first frames."""
@@ -515,46 +392,12 @@ class Scheduler:
             last.has_onset = not camera.shows_objects
             self._enqueue(camera)
 
-    def _add_to_backlog(self, camera: CameraQueueState, pending: PendingWindow) -> None:
-        insort(camera.backlog, pending, key=lambda each: each.start_us)
-        while len(camera.backlog) > self.backlog_per_camera:
-            self._counters.record_skipped(camera, camera.backlog.pop(0), SkipReason.OVERLOAD)
-
     def _enqueue(self, camera: CameraQueueState) -> None:
         """Update the camera's entries in both queues; each has at most one valid entry."""
         if camera.in_flight is not None:
             return
-        read = camera.partition not in self._paused_partitions
-        if camera.backlog and read and not camera.in_backlog_queue:
-            camera.in_backlog_queue = True
-            heapq.heappush(self._backlog_queue, (camera.last_catch_up_us, camera.key))
+        self._backlog.enqueue(camera)
         self._live_queue.add(camera)
-
-    def _next_backlog_camera(self, now_us: int) -> CameraQueueState | None:
-        while self._backlog_queue:
-            camera = self._cameras.get(self._backlog_queue[0][1])
-            read = camera is not None and camera.partition not in self._paused_partitions
-            if camera is not None and read and camera.in_backlog_queue and camera.in_flight is None:
-                self._drop_old(camera, camera.backlog, now_us)
-                if camera.backlog:
-                    return camera
-            heapq.heappop(self._backlog_queue)
-            if camera is not None:
-                camera.in_backlog_queue = False
-        return None
-
-    def _next_unchecked_camera(self, now_us: int) -> CameraQueueState | None:
-        while (camera := self._unchecked.next_camera(self._paused_partitions)) is not None:
-            self._drop_old(camera, camera.unchecked, now_us)
-            if camera.unchecked:
-                break
-        return camera
-
-    def _drop_old(
-        self, camera: CameraQueueState, waiting: list[PendingWindow], now_us: int
-    ) -> None:
-        while waiting and now_us - waiting[0].stored_us > self._options.max_age_us:
-            self._counters.record_skipped(camera, waiting.pop(0), SkipReason.TOO_OLD)
 
     @property
     def _share(self) -> float:
@@ -598,15 +441,9 @@ class Scheduler:
     def _take_backlog(
         self, camera: CameraQueueState, now_us: int, *, other_is_empty: bool
     ) -> ScheduledWindow:
-        if self._backlog_queue:  # `_next_backlog_camera` has emptied it, or this camera is first
-            heapq.heappop(self._backlog_queue)
-            camera.in_backlog_queue = False
-            camera.last_catch_up_us = now_us
-            pending = camera.backlog.pop(_next_in_backlog(camera.backlog))
-        else:
-            self._unchecked.end_turn(camera)
-            pending = camera.unchecked.pop(0)
-        job = self._start_analysis(camera, WindowQueue.BACKLOG, pending, None)
+        job = self._start_analysis(
+            camera, WindowQueue.BACKLOG, self._backlog.pop(camera, now_us), None
+        )
         if other_is_empty:
             self._shares.even_out(WindowQueue.BACKLOG)
         return job
@@ -619,7 +456,7 @@ class Scheduler:
         previous: PendingWindow | None,
     ) -> ScheduledWindow:
         self._live_queue.remove(camera)
-        estimated_us = int(self._cost_us)
+        estimated_us = int(self._backlog.cost_us)
         self._shares.spend(queue, estimated_us, self._share)
         camera.in_flight = ScheduledWindow(
             key=camera.key,
@@ -641,19 +478,13 @@ class Scheduler:
 
     def _finish_analysis(self, job: ScheduledWindow, cost_us: int) -> CameraQueueState | None:
         """Release the camera of an analysis; None if its lease has ended."""
-        self._cost_us += COST_WEIGHT * (cost_us - self._cost_us)
+        self._backlog.record_cost(cost_us)
         self._shares.spend(job.queue, cost_us - job.estimated_cost_us, self._share)
         camera = self._cameras.get(job.key)
         if camera is None or camera.in_flight is not job:
             return None
         camera.in_flight = None
         return camera
-
-
-def _next_in_backlog(backlog: Sequence[PendingWindow]) -> int:
-    """Index of the first window in the newest group of the backlog."""
-    from_us = backlog[-1].start_us // BACKLOG_GROUP_US * BACKLOG_GROUP_US
-    return bisect_left(backlog, from_us, key=lambda each: each.start_us)
 
 
 def _is_late(camera: CameraQueueState, start_us: int, now_us: int) -> bool:

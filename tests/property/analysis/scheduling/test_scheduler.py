@@ -9,7 +9,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.analysis.scheduling.scheduler import Scheduler, SchedulerOptions
+from kilocam.analysis.scheduling.options import SchedulerOptions
+from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ScheduledWindow
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef

@@ -4,7 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from kilocam.analysis.scheduling.scheduler import Scheduler, SchedulerOptions
+from kilocam.analysis.scheduling.options import SchedulerOptions
+from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.api.operations.camera_device import describe_device
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef

@@ -7,8 +7,10 @@ from types import MappingProxyType
 import pytest
 
 from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL, MIN_LEVEL
+from kilocam.analysis.scheduling.backlog import MIN_BACKLOG
+from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.queue_shares import QueueShares
-from kilocam.analysis.scheduling.scheduler import MIN_BACKLOG, Scheduler, SchedulerOptions
+from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ActivityBaseline, ScheduledWindow, WindowQueue
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef

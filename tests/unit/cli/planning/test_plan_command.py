@@ -6,7 +6,7 @@ import pytest
 from click.testing import CliRunner
 
 from kilocam.analysis.detection.residual_check import MIN_PIXELS
-from kilocam.analysis.scheduling.scheduler import SchedulerOptions
+from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.cli.commands.plan import plan
 from kilocam.cli.planning import costs
 

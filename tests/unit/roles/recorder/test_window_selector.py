@@ -7,7 +7,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.unit.analysis.scheduling.test_scheduler import T0, S, _ref
 
-from kilocam.analysis.scheduling.scheduler import Scheduler, SchedulerOptions
+from kilocam.analysis.scheduling.options import SchedulerOptions
+from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ActivityBaseline
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef

@@ -1,0 +1,203 @@
+"""The backlog: windows that wait behind a newer one of their camera, or are skipped as quiet.
+
+The windows are held in the cameras' states. The camera whose last turn is longest ago is next.
+"""
+
+import heapq
+from bisect import bisect_left, insort
+from collections.abc import Mapping, Sequence
+
+from kilocam.analysis.scheduling.camera_state import CameraQueueState
+from kilocam.analysis.scheduling.load_control import LoadControl
+from kilocam.analysis.scheduling.miss_rate import is_sampled
+from kilocam.analysis.scheduling.options import SchedulerOptions
+from kilocam.analysis.scheduling.types import (
+    PendingWindow,
+    ScheduledWindow,
+)
+from kilocam.analysis.scheduling.unchecked_windows import UncheckedWindows
+from kilocam.analysis.scheduling.window_counters import WindowCounters
+from kilocam.core import CameraKey
+from kilocam.core.types.analysis_results import SkipReason
+
+BACKLOG_GROUP_US = 10_000_000
+"""Length of the backlog groups. Each is analysed from its start, so that tracks continue."""
+MAX_WINDOW_GAP_US = 500_000
+"""Largest gap between two windows that follow each other."""
+MIN_BACKLOG = 4
+"""Windows of each camera that may always wait, whatever the backlog's share."""
+MAX_BACKLOG = 200_000
+FIRST_COST_US = 50_000
+COST_WEIGHT = 0.05
+
+
+class Backlog:
+    """The older windows of all cameras of a scheduler; `cameras` is its own mapping."""
+
+    def __init__(
+        self,
+        options: SchedulerOptions,
+        cameras: Mapping[CameraKey, CameraQueueState],
+        counters: WindowCounters,
+        load_control: LoadControl,
+    ) -> None:
+        self._options = options
+        self._cameras = cameras
+        self._counters = counters
+        self._load_control = load_control
+        self._queue: list[tuple[int, CameraKey]] = []
+        self.unchecked = UncheckedWindows(options.quiet_interval_us)
+        self.paused_partitions: set[int] = set()
+        """Partitions whose backlog is still being read."""
+        self.cost_us = float(FIRST_COST_US)
+        """Mean worker time of an analysis, which decides how many windows may wait."""
+
+    def record_cost(self, cost_us: int) -> None:
+        """Record the worker time of any analysis."""
+        self.cost_us += COST_WEIGHT * (cost_us - self.cost_us)
+
+    def add(self, camera: CameraQueueState, pending: PendingWindow) -> None:
+        """Hold a window; the oldest ones beyond the camera's limit are skipped."""
+        insort(camera.backlog, pending, key=lambda each: each.start_us)
+        while len(camera.backlog) > self._limit_per_camera:
+            self._counters.record_skipped(camera, camera.backlog.pop(0), SkipReason.OVERLOAD)
+
+    def add_late(self, camera: CameraQueueState, pending: PendingWindow) -> None:
+        """Insert a late window into the backlog; the next window shows whether it was quiet."""
+        assert camera.last_offered is not None
+        pending.end_us = min(pending.end_us, camera.last_offered.start_us)
+        at = bisect_left(camera.backlog, pending.start_us, key=lambda each: each.start_us)
+        if at < len(camera.backlog):
+            pending.end_us = min(pending.end_us, camera.backlog[at].start_us)
+        previous = camera.backlog[at - 1] if at else None
+        if previous is not None and previous.late:
+            previous.late = False
+            previous.end_us = min(previous.end_us, pending.start_us)
+            follows = pending.start_us - previous.end_us <= MAX_WINDOW_GAP_US
+            if follows and not (previous.stands_out or pending.stands_out):
+                del camera.backlog[at - 1]
+                self.skip_quiet(camera, previous)
+        pending.late = pending.unchecked = True
+        self.add(camera, pending)
+
+    def recheck(self, camera: CameraQueueState) -> None:
+        """Skip backlog windows that turn out to be quiet, now that the threshold is trained."""
+        waiting, camera.backlog = camera.backlog, []
+        for pending in waiting:
+            stands_out = any(camera.threshold.exceeds(each) for each in pending.complexity)
+            if pending.awaits_baseline and not stands_out:
+                self.skip_quiet(camera, pending)
+            else:
+                camera.backlog.append(pending)
+
+    def skip_noise(self, camera: CameraQueueState, seen: PendingWindow) -> None:
+        """Skip the window before `seen` as noise if only its packets stood out."""
+        if camera.active:
+            for pending in reversed(camera.backlog):  # offered while the analysis was running
+                if pending.start_us < seen.start_us:
+                    break
+                pending.may_be_noise = False
+            return
+        last = camera.backlog[-1] if camera.backlog else None
+        if (
+            last is not None
+            and last.may_be_noise
+            and 0 <= seen.start_us - last.end_us <= MAX_WINDOW_GAP_US
+        ):
+            last.unchecked = False
+            self.skip_quiet(camera, camera.backlog.pop())
+
+    def settle_unchecked(
+        self, camera: CameraQueueState, job: ScheduledWindow, reason: SkipReason | None
+    ) -> None:
+        """Skip the unchecked windows near a finished analysis; without a reason they stay.
+
+        After a failure they share its reason: otherwise each of them would fail in its turn.
+        """
+        if reason is not None:
+            for pending in self.unchecked.remove_near(camera, job.pending.start_us):
+                pending.unchecked = False
+                if reason is SkipReason.QUIET:
+                    self.skip_quiet(camera, pending)
+                else:
+                    self._counters.record_skipped(camera, pending, reason)
+        self.unchecked.give_turn(camera)
+
+    def skip_quiet(self, camera: CameraQueueState, pending: PendingWindow) -> None:
+        """Skip a window with quiet packets, unless it is unchecked or in the audit sample."""
+        if pending.unchecked:
+            for excess in self.unchecked.add(camera, pending, len(self._cameras)):
+                self._counters.record_skipped(camera, excess, SkipReason.OVERLOAD)
+            return
+        self._load_control.record_skipped()
+        if is_sampled(camera.key, pending.start_us, self._options.audit_every):
+            pending.audit, pending.may_be_noise = True, False
+            self.add(camera, pending)
+        else:
+            self._counters.record_skipped(camera, pending, SkipReason.QUIET)
+
+    def enqueue(self, camera: CameraQueueState) -> None:
+        """Let a camera wait for its turn, if it has a backlog and does not wait already."""
+        read = camera.partition not in self.paused_partitions
+        if camera.backlog and read and not camera.in_backlog_queue:
+            camera.in_backlog_queue = True
+            heapq.heappush(self._queue, (camera.last_catch_up_us, camera.key))
+
+    def clear_queue(self, now_us: int) -> None:
+        """Remove all turns, after the clock was set back."""
+        self._queue = []
+        for camera in self._cameras.values():
+            camera.last_catch_up_us = min(camera.last_catch_up_us, now_us)
+            camera.in_backlog_queue = False
+
+    def next_camera(self, now_us: int) -> CameraQueueState | None:
+        """The camera whose turn it is, or None."""
+        while self._queue:
+            camera = self._cameras.get(self._queue[0][1])
+            read = camera is not None and camera.partition not in self.paused_partitions
+            if camera is not None and read and camera.in_backlog_queue and camera.in_flight is None:
+                self.drop_old(camera, camera.backlog, now_us)
+                if camera.backlog:
+                    return camera
+            heapq.heappop(self._queue)
+            if camera is not None:
+                camera.in_backlog_queue = False
+        return None
+
+    def next_unchecked_camera(self, now_us: int) -> CameraQueueState | None:
+        """The same for unchecked windows."""
+        while (camera := self.unchecked.next_camera(self.paused_partitions)) is not None:
+            self.drop_old(camera, camera.unchecked, now_us)
+            if camera.unchecked:
+                break
+        return camera
+
+    def drop_old(self, camera: CameraQueueState, waiting: list[PendingWindow], now_us: int) -> None:
+        """Skip the windows of a list that have waited for too long."""
+        while waiting and now_us - waiting[0].stored_us > self._options.max_age_us:
+            self._counters.record_skipped(camera, waiting.pop(0), SkipReason.TOO_OLD)
+
+    def pop(self, camera: CameraQueueState, now_us: int) -> PendingWindow:
+        """Remove the next window of the camera whose turn it is."""
+        if self._queue:  # `next_camera` has emptied it, or this camera is first
+            heapq.heappop(self._queue)
+            camera.in_backlog_queue = False
+            camera.last_catch_up_us = now_us
+            pending = camera.backlog.pop(_next_in_backlog(camera.backlog))
+        else:
+            self.unchecked.end_turn(camera)
+            pending = camera.unchecked.pop(0)
+        return pending
+
+    @property
+    def _limit_per_camera(self) -> int:
+        """Largest backlog of a camera: its part of what the backlog's share can process."""
+        share = self._options.backlog_share * self._options.workers
+        reach = min(int(share * self._options.max_age_us / self.cost_us), MAX_BACKLOG)
+        return max(MIN_BACKLOG, reach // max(1, len(self._cameras)))
+
+
+def _next_in_backlog(backlog: Sequence[PendingWindow]) -> int:
+    """Index of the first window in the newest group of the backlog."""
+    from_us = backlog[-1].start_us // BACKLOG_GROUP_US * BACKLOG_GROUP_US
+    return bisect_left(backlog, from_us, key=lambda each: each.start_us)

@@ -1,0 +1,36 @@
+"""Settings of the scheduler."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from kilocam.core import CameraKey
+from kilocam.core.types.device_reports import DetectionDuty
+from kilocam.core.types.sub_streams import ANALYSED_CODECS
+from kilocam.core.units import HOUR_US
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SchedulerOptions:
+    """Settings of the scheduler."""
+
+    workers: int
+    """Number of worker processes."""
+    quiet_interval_us: int = 6_000_000
+    """Interval between analyses of a quiet camera; it may wait 4 s longer."""
+    is_adaptive: bool = True
+    """The interval follows the camera's audit, and a residual may replace a key frame."""
+    backlog_share: float = 0.2
+    """Share of the workers' time for the backlog ..."""
+    overload_backlog_share: float = 0.02
+    """... and under overload."""
+    audit_every: int = 500
+    """One in so many quiet windows is analysed to measure what is missed."""
+    max_age_us: int = HOUR_US
+    max_whole_window_lag_us: int = 1_000_000
+    """The rest of the previous window is analysed only if the newest one is no older than this."""
+    codecs: frozenset[str] = ANALYSED_CODECS
+    """Codecs that can be decoded."""
+    weight: Callable[[CameraKey], float] = lambda _key: 1.0
+    """Current weight of a camera."""
+    duty: Callable[[CameraKey, int], DetectionDuty] = lambda _key, _start_us: DetectionDuty.USUAL
+    """Who looks for objects in the window of a camera that starts at a time."""
