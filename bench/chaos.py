@@ -40,7 +40,8 @@ def prove(cameras: int, frozen_s: float) -> Result:
     result = Result(cameras=cameras, seconds=frozen_s)
     with recording_kilocam(groups=camera_groups(cameras)) as it:
         recorder = it.pid("recorder-0")
-        it.footage(0, 5)
+        # Playback needs a whole segment, which a new camera has only after some seconds.
+        it.wait_footage(10)
         for engine in ENGINES:
             with it.frozen(engine):
                 _use_for(it, frozen_s, f"{engine} frozen", result)
