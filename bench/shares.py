@@ -95,6 +95,7 @@ class Steps:
         holders, started = self._holders, time.monotonic()
         while not is_settled() and time.monotonic() - started < SETTLING_S:
             await asyncio.sleep(0.05)
+        await asyncio.sleep(0)  # the holders count the grants that they have just got
         seconds, grant_count = time.monotonic() - started, holders.grant_count
         await asyncio.sleep(self._ttl_s)
         counts = [len(each) for each in holders.held]
