@@ -44,7 +44,7 @@ def test_killed_and_frozen_servers_leave_no_gap() -> None:
     with running_kilocam(cameras=6) as it:
         it.wait_ready()
         it.wait_recording()
-        it.wait_footage(5)
+        it.wait_footage(8)  # the first segment can take over 5 s
         recorder, gateway = it.pid("recorder-0"), it.pid("api-0")
         _viewers_are_served(it)
         for engine in ENGINES:
