@@ -267,6 +267,9 @@ def test_full_disk_leaves_a_gap_with_its_cause_and_recording_continues(
                 "footage after the disk was freed",
             )
             assert recording.pid == pid
+            # In 10 s the disk would be full again, and retention would delete the gap's file.
+            grow = ["mount", "-o", f"remount,size={5 * DISK_BYTES}", str(small_disk)]
+            subprocess.run(grow, check=True, timeout=10)
             wait_until(
                 lambda: "works again" in log.read_text(), 60, "the end of the trouble logged"
             )
