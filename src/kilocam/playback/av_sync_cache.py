@@ -40,8 +40,10 @@ class AvSyncCache:
         earlier: list[AvSync] = []
         for number in (period - 1, period - 2):
             begin_us = max(number * SYNC_PERIOD_US, session.started_us)
-            over_us = (number + 1) * SYNC_PERIOD_US
-            found = self._measured_at(session, begin_us, over_us) if begin_us < over_us else None
+            # A session's first measurement may reach into the next period. If it were cut off
+            # there, it would differ from itself, which would look like drift.
+            has_begun = begin_us < (number + 1) * SYNC_PERIOD_US
+            found = self._measured_at(session, begin_us, end_us) if has_begun else None
             earlier.append(found or (earlier or [newest])[-1])
         return _interpolate(newest, *earlier, share=at_us % SYNC_PERIOD_US / SYNC_PERIOD_US)
 

@@ -23,3 +23,13 @@ def test_audio_offset_never_jumps_with_a_drifting_clock(tmp_path: Path, ppm: int
 
     assert max(abs(b - a) for a, b in pairwise(found)) < 0.003
     assert abs(found[-1] - found[0]) > 0.1
+
+
+def test_audio_offset_stays_when_a_period_ends_before_the_first_sender_report(tmp_path):
+    stored = store_playable_log(tmp_path, FootageSpec(start_us=at(99.6), sound=True))
+    offsets = {
+        stored.library.sync.offset_at(stored.truth.sessions[0], at(second), at(119))
+        for second in (99.8, 100, 110)
+    }
+    assert len(offsets) == 1
+    assert None not in offsets
