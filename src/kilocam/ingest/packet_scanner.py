@@ -44,7 +44,7 @@ from kilocam.rtsp import (
     sprop_parameter_sets,
 )
 from kilocam.rtsp.depacketize_mpeg4 import mpeg4_parameter_sets
-from kilocam.rtsp.interleaved import UNLIMITED_STEPS
+from kilocam.rtsp.interleaved import UNLIMITED_STEPS, garbage_before_last_frame
 
 MAX_PIECE_S = 0.5
 """Maximum media time of a piece, unless it is changed."""
@@ -263,6 +263,16 @@ class PieceScanner(ScannerState):
             raise EndlessGarbage
 
     def finish(self) -> list[ScannedPiece]:
+        """Return the pieces of the complete packets that wait at the end of the stream."""
+        pieces = []
+        if garbage := garbage_before_last_frame(self._tail, self._channels):
+            self.skipped += garbage
+            self._flags |= _DAMAGED
+            self._tail = self._tail[garbage:]
+            pieces = self.feed(b"")
+        return pieces + self._finish_short_packets()
+
+    def _finish_short_packets(self) -> list[ScannedPiece]:
         """Return the last packets as a piece, if they were too short for the loop (RTCP BYE)."""
         data, self._tail = self._tail, b""
         pos = packets = 0

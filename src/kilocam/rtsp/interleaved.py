@@ -95,6 +95,21 @@ def resync(
     return _search(data, pos, channels, max_frame, max_steps)
 
 
+def garbage_before_last_frame(data: Bytes, channels: frozenset[int]) -> int:
+    """Number of bytes before a frame that ends exactly with the stream; 0 without such a frame.
+
+    `resync` waits for what follows a frame in garbage. For the last one, the end is the proof.
+    """
+    if not data or _is_frame(data, 0, channels, MAX_FRAME) == _YES:
+        return 0
+    pos = 0
+    while (pos := data.find(b"$", pos + 1)) >= 0:
+        is_frame = _is_frame(data, pos, channels, MAX_FRAME) == _YES
+        if is_frame and pos + _HEADER + _length(data, pos) == len(data):
+            return pos
+    return 0
+
+
 def _foreign_frame(
     data: Bytes, pos: int, channels: frozenset[int], max_frame: int
 ) -> Resync | None:

@@ -301,6 +301,18 @@ def test_last_packet_is_stored_only_if_it_is_complete() -> None:
     assert piece_scanner.finish() == []
 
 
+@given(st.binary(min_size=1, max_size=60), st.integers(0, 8))
+def test_last_packet_after_garbage_is_stored_if_it_is_complete(noise, missing) -> None:
+    camera, piece_scanner = RtpSender(), scanner()
+    gop = camera.gop(4)
+    last = camera.sent[-1]
+    before, garbage = gop.removesuffix(last), b"x" + noise.replace(b"$", b"x")
+    cuts = piece_scanner.feed(before + garbage + last[: len(last) - missing])
+    cuts += piece_scanner.finish()
+    assert b"".join(cut.payload for cut in cuts) == (before if missing else gop)
+    assert bool(cuts[-1].flags & PieceFlag.DAMAGED) == (not missing)
+
+
 def filtering_scanner() -> PieceScanner:
     """The scanner of a recorder for H.264 with payload type 96."""
     return PieceScanner(
