@@ -12,7 +12,7 @@ import errno
 import os
 import re
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import FIRST_COMPLETED, wait
 from dataclasses import dataclass, replace
 from functools import partial
@@ -91,24 +91,28 @@ def parse_name(name: str) -> FileName | None:
     )
 
 
-def list_directory(
-    path: Path, known: Mapping[str, T], parse: Callable[[str], T | None]
-) -> dict[str, T]:
-    """The log's files in a directory by name, unordered; empty if it does not exist.
+def read_directory(path: Path) -> list[str]:
+    """All names in a directory, unordered; empty if it does not exist.
 
-    All listings of the log come from here. There may be 75,000 files, so only names that are not in
-    `known`, an earlier result, are parsed.
+    All listings of the log come from here. Time limits for a disk apply to this part alone: parsing
+    a million names takes seconds.
     """
     try:
-        files = os.listdir(path)  # noqa: PTH208 - no Path object for each name
+        return os.listdir(path)  # noqa: PTH208 - no Path object for each name
     except FileNotFoundError:
-        return {}
-    return {file: found for file in files if (found := known.get(file) or parse(file))}
+        return []
+
+
+def parse_new_names(
+    names: Iterable[str], known: Mapping[str, T], parse: Callable[[str], T | None]
+) -> dict[str, T]:
+    """The log's files by name; those in `known`, an earlier result, are not parsed again."""
+    return {name: found for name in names if (found := known.get(name) or parse(name))}
 
 
 def list_names(path: Path) -> list[FileName]:
     """The log's files in a directory, oldest first; empty if it does not exist."""
-    return sorted(list_directory(path, {}, parse_name).values())
+    return sorted(filter(None, map(parse_name, read_directory(path))))
 
 
 def log_files(paths: Sequence[Path]) -> list[Path]:
@@ -131,8 +135,8 @@ class OldestFootage:
         ends: list[int] = []
         for path, executor in self._executors:
             with contextlib.suppress(OSError):
-                names = executor.run(partial(list_directory, path, {}, parse_name))
-                ends += [name.last_us for name in names.values() if name.sealed]
+                names = map(parse_name, executor.run(partial(read_directory, path)))
+                ends += [name.last_us for name in names if name and name.sealed]
         return min(ends, default=None)
 
 

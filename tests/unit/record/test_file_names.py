@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 import pytest
@@ -11,13 +12,15 @@ import pytest
 from kilocam.core import ConfigError
 from kilocam.record.file_names import (
     FileName,
+    OldestFootage,
     check_recorder,
-    list_directory,
     list_names,
     log_files,
     parse_name,
+    parse_new_names,
     prepare_path,
     prepare_paths,
+    read_directory,
 )
 
 OPEN = FileName(created_us=1_774_550_000_000_000, recorder="r0", keep_s=604_800)
@@ -60,12 +63,23 @@ def test_files_are_listed_oldest_first_over_all_paths(tmp_path: Path) -> None:
 
 def test_known_names_are_not_parsed_again(tmp_path: Path) -> None:
     (tmp_path / str(OPEN)).touch()
-    known = list_directory(tmp_path, {}, parse_name)
+    known = parse_new_names(read_directory(tmp_path), {}, parse_name)
     (tmp_path / str(SEALED)).touch()
     (tmp_path / "log-version").touch()
-    listed = list_directory(tmp_path, known, parse_name)
+    listed = parse_new_names(read_directory(tmp_path), known, parse_name)
     assert listed == {str(OPEN): OPEN, str(SEALED): SEALED}
     assert listed[str(OPEN)] is known[str(OPEN)]
+
+
+def test_oldest_footage_is_found_among_very_many_files(tmp_path, monkeypatch):
+    def parse_slowly(name):
+        time.sleep(2.2)
+        return parse_name(name)
+
+    monkeypatch.setattr("kilocam.record.file_names._TIMEOUT_S", 2.0)
+    monkeypatch.setattr("kilocam.record.file_names.parse_name", parse_slowly)
+    (tmp_path / str(SEALED)).touch()
+    assert OldestFootage([tmp_path]).find() == SEALED.last_us
 
 
 def test_new_path_gets_a_version_file(tmp_path: Path) -> None:

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from kilocam.record.directory_watch import DirectoryWatch
-from kilocam.record.file_names import FileName, list_directory, parse_name
+from kilocam.record.file_names import FileName, parse_name, parse_new_names, read_directory
 from kilocam.record.maintain.retention_policy import FileContents, RetentionPolicy
 
 _LIST_EVERY_S = 3600.0
@@ -157,7 +157,7 @@ class ExpiryQueue:
         if changed is not None and time.monotonic() - self._listed_s < _LIST_EVERY_S:
             return changed
         self._listed_s = time.monotonic()
-        on_disk = list_directory(self._path, self._names, parse_name).keys()
+        on_disk = parse_new_names(read_directory(self._path), self._names, parse_name).keys()
         return (on_disk ^ self._names.keys()) | self._open.keys() | (changed or set())
 
     def _update(self, file_name: str) -> None:

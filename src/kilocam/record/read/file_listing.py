@@ -22,7 +22,7 @@ from typing import Any
 from kilocam.core.units import HOUR_US
 from kilocam.record.directory_watch import DirectoryWatch
 from kilocam.record.disk_timeout import DiskTimeout, TimeoutExecutor
-from kilocam.record.file_names import FileName, list_directory, parse_name
+from kilocam.record.file_names import FileName, parse_name, parse_new_names, read_directory
 
 FileIdentity = tuple[str, int, str, int]
 """Directory, creation time, recorder, retention."""
@@ -200,16 +200,16 @@ class StorageDirectory:
         changed = self._watch.changed_names() if self._watch else None
         # Without an event, another machine has changed a network disk.
         if changed is None or (not changed and stamp != self._seen_stamp):
-            self._replace(list_directory(self._path, {}, str))
+            self._replace(read_directory(self._path))
         elif changed:
             self._apply(changed, from_us)
         self._seen_stamp = self._path.stat().st_mtime_ns if changed else stamp
         self._stamp = None if time.time_ns() - stamp < _RACY_NS else stamp
 
     def _replace(self, names: Iterable[str]) -> None:
-        self._is_sorting, known = True, self._known
+        self._is_sorting = True
         try:
-            self._known = {n: file for n in names if (file := known.get(n) or self._parse(n))}
+            self._known = parse_new_names(names, self._known, self._parse)
             self._listing, self._forgotten_us = FileListing(self._known.values()), -math.inf
         finally:
             self._is_sorting = False

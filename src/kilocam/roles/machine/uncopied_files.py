@@ -12,7 +12,7 @@ from kilocam.core import Clock
 from kilocam.machines import UncopiedFootage
 from kilocam.record.copy_marks import list_marks
 from kilocam.record.disk_timeout import TimeoutExecutor
-from kilocam.record.file_names import FileName, list_directory, parse_name
+from kilocam.record.file_names import FileName, parse_name, parse_new_names, read_directory
 
 _TIMEOUT_S = 10.0
 _WHILE_RECORDING_US = 10_000_000
@@ -52,7 +52,8 @@ class UncopiedFiles:
         )
 
     def _uncopied(self, path: Path) -> list[tuple[FileName, int]]:
-        names = self._names[path] = list_directory(path, self._names.get(path, {}), parse_name)
+        names = parse_new_names(read_directory(path), self._names.get(path, {}), parse_name)
+        self._names[path] = names
         marks = list_marks(path) if self._has_store else set()
         known = self._sealed_sizes.get(path, {})
         sizes = {

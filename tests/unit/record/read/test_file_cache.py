@@ -1,16 +1,14 @@
 import os
 import threading
 import time
-from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 from tests.fakes.pieces import START_US
 
-from kilocam.record.file_names import FileName, list_directory, parse_name
+from kilocam.record.file_names import FileName, parse_name, read_directory
 from kilocam.record.read.file_cache import FileCache
-from kilocam.record.read.file_listing import LogFile
 
 
 def put(path: Path, number: int) -> None:
@@ -54,14 +52,12 @@ def test_hanging_path_does_not_delay_readers_of_others(
         put(path, 1)
     cache = FileCache([stuck, good], None)
 
-    def names(
-        path: Path, known: Mapping[str, LogFile], parse: Callable[[str], LogFile | None]
-    ) -> dict[str, LogFile]:
+    def names(path: Path) -> list[str]:
         if path == stuck:
             released.wait(30)
-        return list_directory(path, known, parse)
+        return read_directory(path)
 
-    monkeypatch.setattr("kilocam.record.read.file_listing.list_directory", names)
+    monkeypatch.setattr("kilocam.record.read.file_listing.read_directory", names)
     assert [log_file.path.parent for log_file in cache.files()] == [good]
     with ThreadPoolExecutor(4) as readers:
         found = list(readers.map(lambda _: len(cache.files()), range(8)))
