@@ -11,10 +11,7 @@ from kilocam.analysis.scheduling.camera_state import CameraQueueState
 from kilocam.analysis.scheduling.load_control import LoadControl
 from kilocam.analysis.scheduling.miss_rate import is_sampled
 from kilocam.analysis.scheduling.options import SchedulerOptions
-from kilocam.analysis.scheduling.types import (
-    PendingWindow,
-    ScheduledWindow,
-)
+from kilocam.analysis.scheduling.types import PendingWindow, ScheduledWindow
 from kilocam.analysis.scheduling.unchecked_windows import UncheckedWindows
 from kilocam.analysis.scheduling.window_counters import WindowCounters
 from kilocam.core import CameraKey
@@ -46,8 +43,8 @@ class Backlog:
         self._counters = counters
         self._load_control = load_control
         self._queue: list[tuple[int, CameraKey]] = []
-        self.unchecked = UncheckedWindows(options.quiet_interval_us)
-        self.paused_partitions: set[int] = set()
+        self._unchecked = UncheckedWindows(options.quiet_interval_us)
+        self._paused_partitions: set[int] = set()
         """Partitions whose backlog is still being read."""
         self.cost_us = float(FIRST_COST_US)
         """Mean worker time of an analysis, which decides how many windows may wait."""
@@ -79,6 +76,7 @@ class Backlog:
                 self.skip_quiet(camera, previous)
         pending.late = pending.unchecked = True
         self.add(camera, pending)
+        self._unchecked.give_turn(camera)
 
     def recheck(self, camera: CameraQueueState) -> None:
         """Skip backlog windows that turn out to be quiet, now that the threshold is trained."""
@@ -115,18 +113,18 @@ class Backlog:
         After a failure they share its reason: otherwise each of them would fail in its turn.
         """
         if reason is not None:
-            for pending in self.unchecked.remove_near(camera, job.pending.start_us):
+            for pending in self._unchecked.remove_near(camera, job.pending.start_us):
                 pending.unchecked = False
                 if reason is SkipReason.QUIET:
                     self.skip_quiet(camera, pending)
                 else:
                     self._counters.record_skipped(camera, pending, reason)
-        self.unchecked.give_turn(camera)
+        self._unchecked.give_turn(camera)
 
     def skip_quiet(self, camera: CameraQueueState, pending: PendingWindow) -> None:
         """Skip a window with quiet packets, unless it is unchecked or in the audit sample."""
         if pending.unchecked:
-            for excess in self.unchecked.add(camera, pending, len(self._cameras)):
+            for excess in self._unchecked.add(camera, pending, len(self._cameras)):
                 self._counters.record_skipped(camera, excess, SkipReason.OVERLOAD)
             return
         self._load_control.record_skipped()
@@ -138,10 +136,28 @@ class Backlog:
 
     def enqueue(self, camera: CameraQueueState) -> None:
         """Let a camera wait for its turn, if it has a backlog and does not wait already."""
-        read = camera.partition not in self.paused_partitions
+        read = camera.partition not in self._paused_partitions
         if camera.backlog and read and not camera.in_backlog_queue:
             camera.in_backlog_queue = True
             heapq.heappush(self._queue, (camera.last_catch_up_us, camera.key))
+
+    def pause(self, partition: int) -> None:
+        """Give no turns to the cameras of a partition."""
+        self._paused_partitions.add(partition)
+
+    def resume(self, partition: int) -> list[CameraQueueState]:
+        """End the pause of a partition; returns its cameras."""
+        cameras = self._end_pause(partition)
+        for camera in cameras:
+            self._unchecked.give_turn(camera)
+        return cameras
+
+    def drop_partition(self, partition: int) -> list[CameraQueueState]:
+        """Forget a partition whose lease has ended; returns its cameras."""
+        cameras = self._end_pause(partition)
+        for camera in cameras:
+            self._unchecked.end_turn(camera)
+        return cameras
 
     def clear_queue(self, now_us: int) -> None:
         """Remove all turns, after the clock was set back."""
@@ -154,7 +170,7 @@ class Backlog:
         """The camera whose turn it is, or None."""
         while self._queue:
             camera = self._cameras.get(self._queue[0][1])
-            read = camera is not None and camera.partition not in self.paused_partitions
+            read = camera is not None and camera.partition not in self._paused_partitions
             if camera is not None and read and camera.in_backlog_queue and camera.in_flight is None:
                 self.drop_old(camera, camera.backlog, now_us)
                 if camera.backlog:
@@ -166,7 +182,7 @@ class Backlog:
 
     def next_unchecked_camera(self, now_us: int) -> CameraQueueState | None:
         """The same for unchecked windows."""
-        while (camera := self.unchecked.next_camera(self.paused_partitions)) is not None:
+        while (camera := self._unchecked.next_camera(self._paused_partitions)) is not None:
             self.drop_old(camera, camera.unchecked, now_us)
             if camera.unchecked:
                 break
@@ -185,9 +201,13 @@ class Backlog:
             camera.last_catch_up_us = now_us
             pending = camera.backlog.pop(_next_in_backlog(camera.backlog))
         else:
-            self.unchecked.end_turn(camera)
+            self._unchecked.end_turn(camera)
             pending = camera.unchecked.pop(0)
         return pending
+
+    def _end_pause(self, partition: int) -> list[CameraQueueState]:
+        self._paused_partitions.discard(partition)
+        return [camera for camera in self._cameras.values() if camera.partition == partition]
 
     @property
     def _limit_per_camera(self) -> int:

@@ -173,7 +173,6 @@ class Scheduler:
             self._counters.record_skipped(camera, pending, SkipReason.CAMERA)
         elif late:
             self._backlog.add_late(camera, pending)
-            self._backlog.unchecked.give_turn(camera)
             self._enqueue(camera)
         else:
             self._add_live(camera, pending, now_us)
@@ -276,23 +275,18 @@ class Scheduler:
 
     def pause_backlog(self, partition: int) -> None:
         """Wait with the backlog of a partition until all of it is read."""
-        self._backlog.paused_partitions.add(partition)
+        self._backlog.pause(partition)
 
     def resume_backlog(self, partition: int) -> None:
         """Start the backlog of a partition."""
-        self._backlog.paused_partitions.discard(partition)
-        for camera in self._cameras.values():
-            if camera.partition == partition:
-                self._backlog.unchecked.give_turn(camera)
-                self._enqueue(camera)
+        for camera in self._backlog.resume(partition):
+            self._enqueue(camera)
 
     def drop_partition(self, partition: int) -> None:
         """Remove a partition whose lease has ended, with its cameras and pending windows."""
-        self._backlog.paused_partitions.discard(partition)
-        for key in [k for k, camera in self._cameras.items() if camera.partition == partition]:
-            camera = self._cameras.pop(key)
+        for camera in self._backlog.drop_partition(partition):
+            del self._cameras[camera.key]
             self._live_queue.remove(camera)
-            self._backlog.unchecked.end_turn(camera)
             self._counters.remove_camera(camera)
             self._baselines[camera.baseline_key] = camera.baseline()
 

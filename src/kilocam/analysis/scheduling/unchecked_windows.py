@@ -32,8 +32,8 @@ class UncheckedWindows:
 
     def __init__(self, reach_us: int) -> None:
         self._reach_us = reach_us
-        self.turns: OrderedDict[CameraQueueState, None] = OrderedDict()
-        """Cameras in the order of their turns; usually empty, which callers can test at no cost."""
+        self._turns: OrderedDict[CameraQueueState, None] = OrderedDict()
+        """Cameras in the order of their turns."""
 
     def add(
         self, camera: CameraQueueState, pending: PendingWindow, camera_count: int
@@ -56,17 +56,17 @@ class UncheckedWindows:
     def give_turn(self, camera: CameraQueueState) -> None:
         """Let a camera wait for its turn, unless it does already."""
         if camera.unchecked:
-            self.turns[camera] = None
+            self._turns[camera] = None
 
     def end_turn(self, camera: CameraQueueState) -> None:
         """Remove a camera from the turns."""
-        self.turns.pop(camera, None)
+        self._turns.pop(camera, None)
 
     def next_camera(self, paused: Collection[int]) -> CameraQueueState | None:
         """The camera whose turn it is. Busy ones and those of `paused` partitions lose theirs."""
-        while self.turns:
-            camera = next(iter(self.turns))
+        while self._turns:
+            camera = next(iter(self._turns))
             if camera.unchecked and camera.in_flight is None and camera.partition not in paused:
                 return camera
-            del self.turns[camera]
+            del self._turns[camera]
         return None
