@@ -60,6 +60,10 @@ class AnalystMachine(ProcessTree):
         self._running = None
         return running.pid
 
+    def delete_thresholds(self) -> None:
+        """Delete the activity thresholds that the stopped analyst may have saved."""
+        DataDir(self.data).learned_thresholds(ANALYST).unlink(missing_ok=True)
+
     def pid(self, name: str) -> int:
         """Process ID of a child; 0 if it is not running, even if the status file lists it."""
         pid = super().pid(name)

@@ -23,8 +23,8 @@ from kilocam.core import now_us
 
 CAMERAS = 14
 """One of them shows a street. Partitions are leased at random, and each machine needs a camera."""
-OUTAGE_S = 21
-"""The backlog is analysed in spans of 10 s, and this touches three of them."""
+OUTAGE_S = 32
+"""Windows are read as a backlog only if the oldest has waited for 30 s."""
 pytestmark = pytest.mark.timeout(900)
 
 
@@ -72,7 +72,8 @@ def result(people: list[dict[str, Any]]) -> analysis_outage.Result:
         recorder = it.pid("recorder-0")
         with analyst_machines(it, 2) as machines:
             kill_and_freeze(*machines)
-            out_us, back_us = analysis_outage.switch_off(machines, OUTAGE_S)
+            # With thresholds, which are saved after a minute, few windows would need catch-up.
+            out_us, back_us = analysis_outage.switch_off(machines, OUTAGE_S, keep_thresholds=False)
             wait_live(it, back_us)
             to_us = now_us()
             report = check_consistency(it)
@@ -122,7 +123,7 @@ def test_ten_minutes_of_killing_and_freezing_lose_nothing() -> None:
 
 @pytest.mark.full
 def test_analysis_catches_up_after_a_longer_outage() -> None:
-    result = analysis_outage.prove(11, 30, 90, learning_s=5)
+    result = analysis_outage.prove(11, OUTAGE_S, 90, keep_thresholds=False)
     assert result.faults == []
     assert result.analysed + sum(result.skipped.values()) == result.windows
     assert result.outage_analysed > 0

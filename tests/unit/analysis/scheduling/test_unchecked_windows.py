@@ -54,6 +54,11 @@ def test_catch_up_follows_motion_that_the_packets_did_not_show() -> None:
     assert 102 not in analysed
 
 
+def test_unchecked_windows_follow_the_live_one_from_the_oldest() -> None:
+    harness = _stall()
+    assert [harness.analyse_next() for _ in range(4)] == [("a", at) for at in (120, 74, 80, 86)]
+
+
 def test_camera_that_waits_for_a_worker_is_checked_later() -> None:
     harness = SchedulerWithClock()
     harness.learn_quiet_scene("a", 60)
