@@ -94,8 +94,8 @@ def parse_name(name: str) -> FileName | None:
 def read_directory(path: Path) -> list[str]:
     """All names in a directory, unordered; empty if it does not exist.
 
-    All listings of the log come from here. Time limits for a disk apply to this part alone: parsing
-    a million names takes seconds.
+    All listings of the log come from here. It does not parse, so that a disk's time limit can leave
+    that out: a million names take seconds.
     """
     try:
         return os.listdir(path)  # noqa: PTH208 - no Path object for each name
