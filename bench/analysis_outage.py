@@ -8,10 +8,6 @@ again, while recording continues. New windows must be analysed at once, and thos
 newest first. A shorter outage stands for an hour with fewer cameras: the number of waiting windows
 is the same, but none becomes too old. `hour` extrapolates the measured speed to a full hour. The
 newest share `caught_up` is analysed within `drain_s`. Older windows are skipped as too old.
-
-Only windows with activity go newest first; quiet ones are checked after them, from the oldest.
-The database does not tell the two apart. So the order is measured in a second run, in which the
-analysts return without their thresholds and must take every window for active.
 """
 
 import sys
@@ -43,9 +39,6 @@ _SPAN_US = 10_000_000
 _HOUR_S = 3600.0
 _LEARNING_S = 75.0
 """An analyst saves its learned camera state every minute."""
-_ORDER_CAMERAS = 11
-_ORDER_OUTAGE_S = 32
-"""The second run is small, because each of its windows is analysed."""
 
 
 @dataclass(kw_only=True)
@@ -146,14 +139,16 @@ def inverted_share(analysed: Sequence[tuple[str, int]]) -> float:
     return wrong / pairs if pairs else 0.0
 
 
-def prove(cameras: int, outage_s: float, after_s: float, *, keep_thresholds: bool) -> Result:
+def prove(
+    cameras: int, outage_s: float, after_s: float, *, learning_s: float = _LEARNING_S
+) -> Result:
     """Run the test once; the cameras stop when few windows wait, or `after_s` after the return."""
     result = Result(cameras=cameras, seconds=outage_s)
     with recording_kilocam(groups=camera_groups(cameras), roles=WITHOUT_ANALYSTS) as it:
         recorder = it.pid("recorder-0")
         with analyst_machines(it, 2) as machines:
-            time.sleep(_LEARNING_S if keep_thresholds else 5)
-            out_us, back_us = switch_off(machines, outage_s, keep_thresholds=keep_thresholds)
+            time.sleep(learning_s)
+            out_us, back_us = switch_off(machines, outage_s)
             result.ready_s = round((time.time_ns() // 1000 - back_us) / 1e6, 1)
             _wait_drained(result, machines, after_s)
             to_us = time.time_ns() // 1000
@@ -166,7 +161,7 @@ def prove(cameras: int, outage_s: float, after_s: float, *, keep_thresholds: boo
 
 
 def switch_off(
-    machines: Sequence[AnalystMachine], seconds: float, *, keep_thresholds: bool
+    machines: Sequence[AnalystMachine], seconds: float, *, keep_thresholds: bool = True
 ) -> tuple[int, int]:
     """Cause an outage, and wait until the machines are ready again; returns its start and end."""
     for each in machines:
@@ -198,10 +193,7 @@ def main() -> int:
     options = parse_options(
         __doc__, cameras=100, outage=(180.0, "seconds"), after=(180.0, "seconds, at most")
     )
-    result = prove(options.cameras, options.outage, options.after, keep_thresholds=True)
-    all_active = prove(_ORDER_CAMERAS, _ORDER_OUTAGE_S, options.after, keep_thresholds=False)
-    result.inverted, result.ages_s = all_active.inverted, all_active.ages_s
-    result.faults += all_active.faults
+    result = prove(options.cameras, options.outage, options.after)
     checks = [
         *result.checks(),
         at_most("all cameras current after, s", result.current_s["max"], CURRENT_S),

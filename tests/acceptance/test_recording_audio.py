@@ -110,26 +110,17 @@ def test_recorded_audio_is_in_sync_with_video(recorded: Recorded, number: int) -
     sounds = heard(recorded, number)
     length_s = sum(len(sound.pcm) for sound in sounds) / 16_000
     assert length_s >= SECONDS - 1.5
-    distances = [us for sound in sounds for us in distances_us(recorded, number, sound)]
-    assert len(distances) >= 2
-    assert max(distances) < NEAR_US
+    begins = [us for sound in sounds for us in tone_begins(sound)]
+    assert len(begins) >= 2
+    assert all(with_its_picture(recorded, number, begin_us) for begin_us in begins)
 
 
-def distances_us(recorded: Recorded, number: int, sound: AudioSegment) -> Iterator[int]:
-    """How far each tone begins from the key frame that it begins with in the film.
-
-    The log corrects its clock when packets arrive sooner than the first ones did. Continuous
-    sound keeps the clock of its start, so the key frames are timed by that clock, too.
-    """
-    pieces = [piece for _, piece in recorded.archive.pieces(key(number), *EVER)]
-    first = next((each for each in reversed(pieces) if each.wall_us <= sound.at_us), pieces[0])
-    keys = [
-        first.wall_us + (each.media_ts - first.media_ts) * S // 90_000 + each.key_us - each.wall_us
-        for each in pieces
-    ]
-    for begin_us in tone_begins(sound):
-        taken_us = recorded.ledger.picture_us(number, TONE_BEGINS, near_us=begin_us)
-        yield min(abs(begin_us - key_us) for key_us in keys if abs(key_us - taken_us) < LATE_US)
+def with_its_picture(recorded: Recorded, number: int, begin_us: int) -> bool:
+    """Whether the tone begins with the key frame it begins with in the film, as both are kept."""
+    taken_us = recorded.ledger.picture_us(number, TONE_BEGINS, near_us=begin_us)
+    keys = [piece.key_us for _, piece in recorded.archive.pieces(key(number), *EVER)]
+    apart_us = min(abs(begin_us - key_us) for key_us in keys if abs(key_us - taken_us) < LATE_US)
+    return apart_us < NEAR_US
 
 
 def tone_begins(sound: AudioSegment) -> list[int]:
@@ -245,5 +236,6 @@ def test_export_keeps_audio_and_video_in_sync(
     parts = [part for pts, data in packets for part in decoder.decode(data, pts)]
     parts += decoder.finish()
     at_us = exported.start_us + parts[0].pts * S // rate
-    sound = AudioSegment(at_us, np.concatenate([part.pcm for part in parts]))
-    assert max(distances_us(recorded, number, sound)) < NEAR_US
+    begins = tone_begins(AudioSegment(at_us, np.concatenate([part.pcm for part in parts])))
+    assert begins
+    assert all(with_its_picture(recorded, number, begin_us) for begin_us in begins)

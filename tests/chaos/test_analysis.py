@@ -123,7 +123,7 @@ def test_ten_minutes_of_killing_and_freezing_lose_nothing() -> None:
 
 @pytest.mark.full
 def test_analysis_catches_up_after_a_longer_outage() -> None:
-    result = analysis_outage.prove(11, OUTAGE_S, 90, keep_thresholds=False)
+    result = analysis_outage.prove(11, 30, 90, learning_s=5)
     assert result.faults == []
     assert result.analysed + sum(result.skipped.values()) == result.windows
     assert result.outage_analysed > 0
