@@ -11,31 +11,27 @@ import asyncio
 import logging
 from collections import Counter, deque
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import ClassVar, Protocol
 
-import numpy as np
-
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Grey
+from kilocam.analysis.detection.motion_detection import Grey
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError
 from kilocam.analysis.interfaces import AnalysisSummary, CameraSwitch, TaskWorkers, always_on
 from kilocam.analysis.ocr.camera_clock import remove_clock
 from kilocam.analysis.ocr.plate_lines import VehiclePlaces, remove_plates
+from kilocam.analysis.ocr.text_ends import WatchedTexts, extend_texts, looks_different
 from kilocam.analysis.ocr.text_tracker import TextTracker
 from kilocam.analysis.ocr.types import WHOLE_PICTURE, OcrOutcome, OcrTask
-from kilocam.analysis.pictures import PieceSource, box_slices
+from kilocam.analysis.pictures import PieceSource
 from kilocam.analysis.retry import FAILED, Retry, read_footage
 from kilocam.analysis.throttled_service import ThrottledService
 from kilocam.core import CameraKey, Clock, Window
 from kilocam.core.types.analysis_results import Contribution, ResultRejected
-from kilocam.core.types.geometry import Box, iou
+from kilocam.core.types.geometry import Box, enclosing_box, iou
 
 _log = logging.getLogger(__name__)
 
 _S = 1_000_000
-MIN_CHANGE, MIN_CHANGED_CELLS = 12, 3
-"""A region looks different if this many cells of the small picture differ by this many grey levels.
-A cell is the mean of dozens of pixels, so noise of sigma 6 does not reach the limit."""
 MAX_BACKOFF_DOUBLINGS = 6
 """Limit of the back-off after failures: the interval grows to about four minutes."""
 MAX_REQUESTS_PER_CAMERA = 4
@@ -93,6 +89,8 @@ class OcrRequest:
     """On the monotonic clock, like all times in this file except those of windows."""
     vehicles: tuple[Box, ...] = ()
     """Their plates are left to `PlateService`."""
+    ending: tuple[Contribution, ...] = ()
+    """If any, only these texts are looked for: it may be their last picture."""
 
 
 @dataclass(slots=True)
@@ -111,6 +109,9 @@ class _Camera:
     """Consecutive failures."""
     paused_until_us: int = 0
     vehicles: VehiclePlaces = field(default_factory=VehiclePlaces)
+    watched: WatchedTexts = field(default_factory=WatchedTexts)
+    unread: AnalysisSummary | None = None
+    """The newest window without a request. A second result for a window replaces the first."""
 
 
 class OcrQueue:
@@ -134,15 +135,48 @@ class OcrQueue:
         vehicles = camera.vehicles.update(summary.objects, summary.window.start_us)
         region = self._region(summary, camera, now_us)
         if region is None or not self._is_due(camera, summary, region, now_us):
+            has_request = self._request_ending(camera, summary, now_us)
+            camera.unread = summary
+            return has_request
+        request = OcrRequest(summary=summary, region=region, requested_us=now_us, vehicles=vehicles)
+        self._add_request(camera, request)
+        self._request_ending(camera, summary, now_us)
+        return True
+
+    def _request_ending(self, camera: _Camera, summary: AnalysisSummary, now_us: int) -> bool:
+        """Add a request for the picture before this one, if the place of a text has changed."""
+        if summary.grey is None:
             return False
+        changed = camera.watched.take_changed(summary.grey, summary.window.start_us)
+        if (before := camera.unread) is None:
+            return False
+        due_us = before.window.start_us - self._options.interval_us
+        if ending := tuple(each for each in changed if each.best.at_us <= due_us):
+            region = region_around(enclosing_box([e.best.box for e in ending]), self._options)
+            request = OcrRequest(summary=before, region=region, requested_us=now_us, ending=ending)
+            self._add_request(camera, request)
+            camera.unread = None
+        return bool(ending)
+
+    def _add_request(self, camera: _Camera, request: OcrRequest) -> None:
         self._counts["wished"] += 1
-        waiting = [each for each in camera.requests if not _is_same_place(each.region, region)]
+        waiting = []
+        for each in camera.requests:
+            if each.ending or request.ending or not _is_same_place(each.region, request.region):
+                waiting.append(each)
+            elif each is camera.requests[-1] and self._shows_the_same(each, request):
+                # The earlier picture tells when the text came.
+                request = replace(each, requested_us=request.requested_us)
         waiting = waiting[-MAX_REQUESTS_PER_CAMERA + 1 :]
         self._counts["replaced"] += len(camera.requests) - len(waiting)
-        request = OcrRequest(summary=summary, region=region, requested_us=now_us, vehicles=vehicles)
         camera.requests = deque([*waiting, request])
-        self._asking[summary.key] = camera
-        return True
+        self._asking[request.summary.key] = camera
+
+    def _shows_the_same(self, earlier: OcrRequest, later: OcrRequest) -> bool:
+        age_us = later.summary.window.start_us - earlier.summary.window.start_us
+        return age_us < self._options.max_wait_us and not looks_different(
+            earlier.summary.grey, later.summary.grey, later.region
+        )
 
     def take(self, now_us: int) -> OcrRequest | None:
         """Remove and return the oldest request of the most overdue camera."""
@@ -174,6 +208,8 @@ class OcrQueue:
         camera = self._cameras.get(request.summary.key)
         if camera is None:
             return ()  # another process owns the camera now
+        if request.ending:
+            return extend_texts(request.ending, outcome)
         summary = request.summary
         lines = remove_clock(outcome.lines, outcome.at_us, request.region)
         contributions = camera.texts.add_lines(
@@ -183,10 +219,24 @@ class OcrQueue:
             region=request.region,
             changed=summary.changed,
         )
+        if summary.changed is not None and summary.grey is not None:
+            still_there = self._cancel_endings(camera, outcome)
+            camera.watched.add([*still_there, *contributions], summary.grey)
         camera.read_us, camera.grey, camera.failures = now_us, summary.grey, 0
         if request.region == WHOLE_PICTURE:
             camera.whole_us = now_us
         return contributions
+
+    def _cancel_endings(self, camera: _Camera, outcome: OcrOutcome) -> list[Contribution]:
+        """Drop the requests for texts that a later picture still has; returns these texts."""
+        found: list[Contribution] = []
+        for each in list(camera.requests):
+            is_earlier = each.ending and each.summary.window.start_us < outcome.at_us
+            if is_earlier and len(extend_texts(each.ending, outcome)) == len(each.ending):
+                camera.requests = deque(other for other in camera.requests if other is not each)
+                self._counts["replaced"] += 1
+                found += each.ending
+        return found
 
     def failed(self, request: OcrRequest, now_us: int) -> None:
         """Record a failure. The camera's interval doubles with each consecutive failure."""
@@ -224,7 +274,7 @@ class OcrQueue:
         if camera.read_us is None:
             return True
         # Without a change the region is the whole picture, and its own interval has passed.
-        if summary.changed is None or _looks_different(camera.grey, summary.grey, region):
+        if summary.changed is None or looks_different(camera.grey, summary.grey, region):
             interval_us = self._options.interval_us
         else:
             interval_us = self._options.unchanged_interval_us
@@ -327,16 +377,6 @@ class OcrService(ThrottledService[OcrRequest]):
                 return
             self.counts["kept"] += stored is not FAILED
         self.counts["read"] += 1
-
-
-def _looks_different(before: Grey | None, now: Grey | None, region: Box) -> bool:
-    """Whether a region differs between two pictures, apart from a change of overall brightness."""
-    if before is None or now is None:
-        return True
-    part = box_slices(region, WIDTH, HEIGHT)
-    difference = now.astype(np.int16) - before
-    difference -= np.int16(np.median(difference))
-    return int((np.abs(difference[part]) > MIN_CHANGE).sum()) >= MIN_CHANGED_CELLS
 
 
 def _is_same_place(one: Box, other: Box) -> bool:

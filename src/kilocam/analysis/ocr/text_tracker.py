@@ -147,19 +147,18 @@ def _covers(part: Box | None, box: Box) -> bool:
 
 def _find_match(line: TextLine, known: Sequence[_KnownText]) -> _KnownText | None:
     """Return the known text that matches a line best."""
-    ours = _letters(line.text)
     best: tuple[float, _KnownText] | None = None
     for each in known:
-        score = _match_score(ours, line.box, each)
+        score = match_score(line, each.text, each.box)
         if score > 0 and (best is None or score > best[0]):
             best = score, each
     return best[1] if best is not None else None
 
 
-def _match_score(ours: str, box: Box, known: _KnownText) -> float:
+def match_score(line: TextLine, text: str, box: Box) -> float:
     """Rate how well a line matches a known text; 0 if it does not."""
-    theirs = _letters(known.text)
-    if iou(box, known.box) >= MIN_OVERLAP:
+    ours, theirs = _letters(line.text), _letters(text)
+    if iou(line.box, box) >= MIN_OVERLAP:
         similarity = SequenceMatcher(None, ours, theirs, autojunk=False).ratio()
         if similarity >= MIN_SIMILARITY:
             return 1 + similarity

@@ -32,6 +32,13 @@ def intersection(a: Box, b: Box) -> float:
     return max(width, 0.0) * max(height, 0.0)
 
 
+def enclosing_box(boxes: Sequence[Box]) -> Box:
+    """The smallest box around one or more boxes."""
+    left, top = (min(box[axis] for box in boxes) for axis in (0, 1))
+    right, bottom = (max(box[axis] + box[axis + 2] for box in boxes) for axis in (0, 1))
+    return left, top, right - left, bottom - top
+
+
 def side_of_line(first: Point, second: Point, point: Point) -> float:
     """Positive on the right of the direction from `first` to `second`, negative on the left."""
     along = (second[0] - first[0], second[1] - first[1])

@@ -4,6 +4,7 @@ import asyncio
 from collections import Counter
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -118,6 +119,29 @@ def test_unchanged_region_is_due_after_a_minute() -> None:
 def test_region_that_looks_different_is_due_at_once() -> None:
     greys = {0: _grey(100), 10: _grey(100, sign=40), 12: _grey(100, sign=80), 50: _grey(100)}
     assert _seconds_read(QueueInSeconds(), greys) == [0, 10, 14, 50, 110, 170]
+
+
+@pytest.mark.parametrize(("last_text", "seconds"), [("EXIT", [0, 28]), ("WAIT HERE", [0])])
+def test_last_picture_of_a_sign_is_read_when_it_goes(last_text: str, seconds: list[int]) -> None:
+    queue, found = OcrQueue(OPTIONS, Counter()), []
+    for second in range(0, 50, 2):
+        queue.add_summary(_summary(second, grey=_grey(100, sign=40 * (second < 30))), second * S)
+        while request := queue.take(second * S):
+            at_us = request.summary.window.start_us
+            lines = (replace(EXIT, text=last_text) if at_us else EXIT,) if at_us < 30 * S else ()
+            outcome = OcrOutcome(at_us=at_us, lines=lines, cost_us=1)
+            found += queue.complete(request, outcome, second * S)
+    assert [each.best.at_us // S for each in found] == seconds
+    assert len({each.event_id for each in found}) == sum(each.opens for each in found) == 1
+
+
+@pytest.mark.parametrize(("later_sign", "second"), [(40, 0), (90, 2)])
+def test_waiting_request_keeps_the_first_picture_of_a_sign(later_sign: int, second: int) -> None:
+    timed = QueueInSeconds()
+    timed.looked(0, grey=_grey(100, sign=40))
+    timed.looked(2, grey=_grey(100, sign=later_sign))
+    assert timed.queue.take(1002 * S).summary.window.start_us == second * S
+    assert timed.counts == {"wished": 2, "replaced": 1}
 
 
 def test_difference_outside_the_region_is_ignored() -> None:
