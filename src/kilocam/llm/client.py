@@ -10,6 +10,7 @@ import json
 import logging
 import ssl
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Self
 
@@ -107,7 +108,7 @@ class LanguageModel:
         """
         question = PictureQuestion(text=text, jpeg=jpeg, most_tokens=ANSWER_TOKENS)
         request = build_picture_request(self.endpoint.model, question)
-        completion = await self._complete(request | {"logprobs": True, "top_logprobs": TOP_TOKENS})
+        completion = await self._complete_with_logprobs(request)
         return parse_yes_no(self._text(completion), completion.logprobs)
 
     async def complete(self, instructions: str, text: str, max_tokens: int) -> str:
@@ -127,6 +128,16 @@ class LanguageModel:
         if not answer.strip():
             raise self._no_answer_error(completion)
         return answer
+
+    async def _complete_with_logprobs(self, request: Mapping[str, object]) -> _Completion:
+        """They are given up only if the same request then succeeds: a bad picture fails twice."""
+        if not self._dialect.drops_logprobs:
+            with suppress(_Rejected):
+                options = {"logprobs": True, "top_logprobs": TOP_TOKENS}
+                return await self._complete({**request, **options})
+        completion = await self._complete(request)
+        self._dialect.drops_logprobs = True
+        return completion
 
     async def _complete(self, request: Mapping[str, object]) -> _Completion:
         """Send a request; if reasoning used up the whole answer, send it again with more room."""

@@ -24,7 +24,8 @@ class RequestDialect:
     def __init__(self) -> None:
         self._renames_length = False
         self._drops_temperature = False
-        self._drops_logprobs = False
+        self.drops_logprobs = False
+        """Not every endpoint names this reason, so it is learnt by a trial."""
         self.uses_reasoning = False
         """Reasoning counts towards the length of an answer, so answers need more room."""
 
@@ -33,8 +34,6 @@ class RequestDialect:
         adapted = dict(request)
         if self._drops_temperature:
             adapted.pop("temperature", None)
-        if self._drops_logprobs:
-            adapted = {key: value for key, value in adapted.items() if "logprobs" not in key}
         length = adapted.pop("max_tokens")
         assert isinstance(length, int)
         name = "max_completion_tokens" if self._renames_length else "max_tokens"
@@ -47,8 +46,6 @@ class RequestDialect:
             self._renames_length = True
         elif "temperature" in reason and "temperature" in request:
             self._drops_temperature = True
-        elif "logprobs" in request:  # not every endpoint says that this is the reason
-            self._drops_logprobs = True
 
 
 def strip_reasoning(text: str) -> str:

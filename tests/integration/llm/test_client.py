@@ -194,6 +194,15 @@ async def test_endpoint_without_probabilities_answers_in_words(
     assert [b"logprobs" in each.raw for each in server.asked] == [True, False, False]
 
 
+async def test_refused_picture_does_not_switch_probabilities_off(server: ModelServer) -> None:
+    server.will(refuses("bad image"), refuses("bad image"), says("Yes."))
+    async with LanguageModel(Endpoint(base_url=server.base_url, model="m")) as model:
+        with pytest.raises(LlmError):
+            await model.ask_yes_no(b"", "A hat?")
+        await model.ask_yes_no(b"", "A hat?")
+    assert [b"logprobs" in each.raw for each in server.asked] == [True, False, True]
+
+
 NEWER_LENGTH = (
     "Unsupported parameter: 'max_tokens' is not supported with this model. "
     "Use 'max_completion_tokens' instead."
