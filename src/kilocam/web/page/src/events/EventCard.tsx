@@ -85,7 +85,9 @@ export function EventCard(props: Playable) {
   };
   const [come, setCome] = useState(false); // before, a box would be drawn on nothing
   const [attempt, setAttempt] = useState(0); // at loading the picture
+  const [failedAttempt, setFailedAttempt] = useState<number>();
   const retry = () => {
+    setFailedAttempt(attempt);
     if (attempt < RETRY_MS.length) setTimeout(() => setAttempt(attempt + 1), RETRY_MS[attempt]);
   };
   const video = useRef<HTMLVideoElement>(null);
@@ -116,14 +118,17 @@ export function EventCard(props: Playable) {
             aria-label={t("Play {0}", title)}
             onClick={() => play(card.id)}
           >
-            <img
-              key={attempt}
-              src={`${card.picture}&width=480`}
-              alt={title}
-              loading="lazy"
-              onLoad={() => setCome(true)}
-              onError={retry}
-            />
+            {failedAttempt === attempt ? (
+              <span class="veil">{t("No picture")}</span>
+            ) : (
+              <img
+                src={`${card.picture}&width=480`}
+                alt={title}
+                loading="lazy"
+                onLoad={() => setCome(true)}
+                onError={retry}
+              />
+            )}
             {come && card.box && <span class="box" style={place(card.box)} />}
             <span class="play" aria-hidden="true">
               ▶
