@@ -55,7 +55,7 @@ NUMBERS = {
 }  # fmt: skip
 _HALF_HOUR = re.compile(r"\bhalf (?:an |a )?hour\b|\bhalf-hour\b")
 _DAWN = timedelta(hours=6)
-"""Before this hour, "tonight" is the night that began yesterday."""
+"""Before this hour, "tonight" began yesterday, and so did "this evening"."""
 _YEARS = range(1900, 9999)
 
 _DURATION_MARK, _DAY_MARK, _PART_MARK, _CLOCK_MARK = _MARKS = "\ue000\ue001\ue002\ue003"
@@ -335,6 +335,7 @@ def _parse_span(time_text: _TimeText, now_us: int, zone: tzinfo) -> tuple[int, i
         if which:
             begun = (now - _DAWN if part == "night" else now).date()
             day = now.date() - timedelta(days=1) if which == "last" else begun
+            earlier = int((now - _DAWN).date() < day)
     time_text.write_hours()
     clock = time_text.take(_CLOCK_MARK, _BETWEEN, _RANGE, _CLOCK)
     if not (day or part or clock):

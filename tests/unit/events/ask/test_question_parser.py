@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from kilocam.analysis.detection.colours import COLOURS as NAMED
+from kilocam.core import parse_time
 from kilocam.events.ask.plan import ImpossibleQuestion, Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.events.ask.question_parser import parse_question
 from kilocam.events.ask.vocabulary import COLOURS, PERSON_WORDS
@@ -350,3 +351,13 @@ def test_no_model_may_try_actions_names_the_future_or_lone_fragments(text: str) 
 def test_it_needs_a_citation() -> None:
     with pytest.raises(ImpossibleQuestion, match="no event"):
         parse_question("where did it go?", cameras=CAMERAS, now_us=NOW, previous=read("cars"))
+
+
+@pytest.mark.parametrize(
+    ("time", "start"),
+    [("this evening", "25T17:00"), ("this morning", "25T06:00"), ("at 1 this morning", "26T00:45")],
+)
+def test_day_lasts_until_dawn(time: str, start: str) -> None:
+    now_us = parse_time("2026-12-26T01:30:00Z")
+    plan = parse_question(f"did anybody come {time}?", cameras=[], now_us=now_us)
+    assert plan.from_us == parse_time(f"2026-12-{start}:00Z")
