@@ -62,6 +62,7 @@ from kilocam.events.picture_checks.types import (
     ReportProgress,
 )
 from kilocam.events.public_event import clip_url, snapshot_url
+from kilocam.events.rules.stays import ZoneVisits
 from kilocam.fleet import Camera, Fleet
 from kilocam.playback import Playback
 
@@ -305,6 +306,11 @@ class PermittedData:
         """The names of the zones of the caller's cameras."""
         with self._request():
             return await self._sources.fleet.rules.zone_names(self._tenant, self._caller.narrow(()))
+
+    async def zone_visits(self, events: Sequence[Event]) -> ZoneVisits:
+        """When some events, which the caller has read, were in which zones."""
+        with self._request():
+            return await self._sources.hits.zone_visits(self._tenant, events)
 
     async def route(self, id_: str) -> tuple[Sequence[Event], int]:
         """An event and its likely sightings in order of time, and how many are not compared yet."""

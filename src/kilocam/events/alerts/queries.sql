@@ -1,8 +1,3 @@
--- name: zone_visits
--- When some events were in which zones.
-select event::text as event, rule as zone, at as from_us, value as seconds from rule_hit
-where tenant = $1 and event = any($2::text[]::uuid[]) and kind = 'zone' and at >= $3;
-
 -- name: add_alerts
 -- Stores alerts; the caller holds the tenant's row of `alert_place`.
 insert into alert (tenant, search, event, start)

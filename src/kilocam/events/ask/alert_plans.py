@@ -40,7 +40,7 @@ def check_alert_plan(plan: QuestionPlan, *, has_vision_model: bool) -> None:
         raise UnsupportedQuestion(problem)
     if plan.description and not has_vision_model:
         text = translate(
-            'Only a vision model can check for "{description}". Add one with `{command}`.',
+            'Only a vision model can check for "{description}". Add one with "{command}".',
             description=plan.description,
             command=f"kilocam models add {VISION_MODEL}",
         )
@@ -65,7 +65,7 @@ def describe_alert_needs(plan: QuestionPlan) -> str:
     """A sentence on the optional model that the alert depends on, or an empty text."""
     if "sound" not in plan.labels and not _sound_words(plan):
         return ""
-    return translate("Sounds are only found after `{command}`.", command="kilocam setup --sounds")
+    return translate('Sounds are only found after "{command}".', command="kilocam setup --sounds")
 
 
 def _with_plate_as_phrase(plan: QuestionPlan) -> QuestionPlan:

@@ -86,6 +86,8 @@ class PlanResult:
     """Sound that was not analysed yet when the events were read."""
     from_us: int | None = None
     to_us: int
+    has_said_missing: bool = False
+    """An earlier part of the answer has said what is missing."""
 
     @property
     def is_complete(self) -> bool:
@@ -95,7 +97,9 @@ class PlanResult:
     @property
     def missing_text(self) -> str:
         """Description of missing footage and analysis; empty if nothing is missing."""
-        return "" if self.is_complete else describe_missing(self.coverage, self.cameras)
+        if self.is_complete or self.has_said_missing:
+            return ""
+        return describe_missing(self.coverage, self.cameras)
 
 
 def format_answer(found: PlanResult) -> tuple[str, list[Event]]:
@@ -367,7 +371,8 @@ def _answer_when(found: PlanResult) -> tuple[str, list[Event]]:
 
 
 def _answer_how_long(found: PlanResult) -> tuple[str, list[Event]]:
-    if {each.label for each in found.events} == {"text"}:
+    is_text = {each.label for each in found.events} == {"text"}
+    if is_text and all(each.start_us == each.end_us for each in found.events):
         text = translate(
             "I can't tell how long it was there, as signs that do not change are read rarely. It "
             "was read: {events}.",
@@ -394,7 +399,7 @@ def _answer_how_long(found: PlanResult) -> tuple[str, list[Event]]:
         )  # fmt: skip
     note = translate("That is from the first to the last picture that shows it.")
     others = [each for each in found.events if each.id != longest.id]
-    return _with_missing(found, text, note), [longest, *others]
+    return _with_missing(found, _at_least(text, is_exact=not is_text), note), [longest, *others]
 
 
 def _length_us(span: Span) -> int:

@@ -23,6 +23,7 @@ from kilocam.events.picture_checks.types import (
     ReportProgress,
 )
 from kilocam.events.rules.hits import HitCount
+from kilocam.events.rules.stays import ZoneVisits
 from kilocam.events.rules.track_rules import RuleHit
 from kilocam.events.types import (
     CameraWindowCounts,
@@ -148,6 +149,10 @@ class CallerData(Protocol):
 
     async def zone_names(self) -> Sequence[str]:
         """The names of the zones of all cameras."""
+        ...
+
+    async def zone_visits(self, events: Sequence[Event]) -> ZoneVisits:
+        """When some events, which the caller has read, were in which zones."""
         ...
 
     async def counts(self, wanted: EventFilter, bounds: Sequence[int]) -> Sequence[EventCounts]:

@@ -99,7 +99,9 @@ def _name_cameras(names: Sequence[str], cameras: int) -> str:
 def _has_no_footage(each: CameraCoverage) -> bool:
     """Whether there is no footage of the whole time."""
     gone_us = sum(_length_us(gap) for gap in each.gaps)
-    return not each.problem and gone_us >= each.end_us - each.start_us - MIN_GAP_US
+    # The last seconds are neither footage nor a gap yet.
+    is_empty = each.recorded == 0 or gone_us >= each.end_us - each.start_us - MIN_GAP_US
+    return is_empty and not each.problem
 
 
 def _describe_start(each: CameraCoverage) -> str:
@@ -144,7 +146,7 @@ def _missing_parts(each: CameraCoverage, *, began_together: bool) -> list[str]:
             )
         )
     elif each.recorded is not None and not _was_analysed(each):
-        parts.append(translate("no footage of {cameras} was analysed", cameras=_CAMERAS))
+        parts.append(translate("the footage of {cameras} was not analysed", cameras=_CAMERAS))
     return parts
 
 

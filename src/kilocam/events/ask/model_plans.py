@@ -35,7 +35,8 @@ cameras: ids of the cameras that it names.
 from, to: its time, written like "now"; null if it names none, and for an alert.
 words: what a picture must show beside the class, in English: ["red"], ["without", "a", "helmet"].
 Only if needed: hours {{"start": "22:00", "end": "06:00"}}; min_seconds; for "busiest" unit \
-("hour", "day", "camera") and fewest; for "compare" versus {{classes, cameras, from, to}}.
+("hour", "day", "camera") and fewest (true or false); \
+for "compare" versus {{classes, cameras, from, to}}.
 If the question continues "previous", keep what it does not change.
 Example: {{"intent": "any", "classes": ["dog"], "cameras": [], "from": null, "to": null}}\
 """
@@ -77,6 +78,7 @@ class PlanModel:
         }
         if previous is not None:
             before = previous.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+            before |= dict.fromkeys(previous.options, True)
             request["previous"] = {key: before[key] for key in before if key in _FIELDS}
         asked = json.dumps({**request, "question": text}, ensure_ascii=False)
         tokens = (len(_INSTRUCTIONS) + len(asked)) // _CHARACTERS_PER_TOKEN + _ANSWER_TOKENS
@@ -112,6 +114,8 @@ def _tidy(fields: dict[str, Any], zone: tzinfo) -> dict[str, Any]:  # Any: JSON
     tidy = {key: value for key, value in fields.items() if value not in (None, "", {})}
     if isinstance(tidy.get("words"), str):
         tidy["words"] = tidy["words"].split()
+    if tidy.pop("fewest", False) is True:
+        tidy["options"] = ["fewest"]
     if isinstance(tidy.get("versus"), dict):
         tidy["versus"] = _tidy(tidy["versus"], zone)
     for key in tidy.keys() & {"from", "to"}:

@@ -233,7 +233,6 @@ class QuestionPlan:
         return (
             (not colour_matches or (any if self.any_colour else all)(colour_matches))
             and all(phrase.is_in(text) for phrase in self.parsed_phrases)
-            and event.end_us - event.start_us >= self.min_seconds * 1_000_000
             and (not self.now or is_present(event, self.to_us or 0))
         )
 

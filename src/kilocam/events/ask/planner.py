@@ -37,6 +37,7 @@ from kilocam.events.ask.text_format import (
 from kilocam.events.ask.types import Reply
 from kilocam.events.ask.unmatched_words import describe_unmatched_words, find_similar_spelling
 from kilocam.events.picture_checks.types import TEXT_IMAGE_MODEL, VISION_MODEL
+from kilocam.events.search.query_parser import class_of
 from kilocam.events.types import Event, EventFilter
 
 _ABOUT_ONE = frozenset({Intent.FIRST, Intent.LAST, Intent.WHEN, Intent.HOW_LONG})
@@ -125,6 +126,10 @@ async def _answer_rule(finder: EventFinder, plan: QuestionPlan, rule: CameraRule
         raise UnsupportedQuestion(
             translate("I can't tell plates apart at a line or rule: name a zone.")
         )
+    if plan.hours or plan.min_seconds or plan.zones or plan.newest:
+        raise UnsupportedQuestion(
+            translate("At a line or rule, I only count by class and direction, in one period.")
+        )
     from_us, to_us = finder.search_range(plan)
     assert from_us is not None, "rules only answer whether and how many"
     text, cited, coverage = await answer_rule(
@@ -167,7 +172,10 @@ async def _describe_without_words(finder: EventFinder, found: PlanResult) -> Rep
         text, similar = "", list[Event]()
         if not plan.labels:
             text, similar = await find_similar_spelling(finder.data, found)
-        text = describe_unmatched_words(others, plan.words) + text
+        # Dogs are recognised, but not whether one is with a person.
+        names_class = plan.description and any(map(class_of, plan.words))
+        unknown = (plan.description,) if names_class else plan.words
+        text = describe_unmatched_words(others, unknown) + text
         return replace(finder.make_reply(found, text, similar), refused=True)
     # No event fits the rest of the question either, so the answer is "none".
     found = await finder.with_coverage(others)

@@ -85,7 +85,7 @@ class QuestionReader:
                 return filled
             raise
         if set(self._sentence.unknown_words) & set(plan.description.split()):
-            return await self.ask_model() or replace(plan, is_foreign=True)
+            return await self.ask_model() or self._since_last_visit(replace(plan, is_foreign=True))
         return self._since_last_visit(plan)
 
     async def ask_model(self) -> QuestionPlan | None:

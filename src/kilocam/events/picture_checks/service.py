@@ -156,7 +156,7 @@ class _CheckRun:
                 await verdicts.load(events)
                 questions = verdicts.conditions.questions
                 most = verdicts.model.max_pictures(questions, self.request.spent_tokens)
-                self._max_pictures = len(events) if most is None else most
+                self._max_pictures = len(events) if most is None else most - self.request.sent_count
         if not self._has_enough(self.result()):
             undecided = [each for each in events if verdicts.by_id.get(each.id) is None]
             with _noting_failure(self._problems):
@@ -175,12 +175,15 @@ class _CheckRun:
             rejected_count=len(events) - len(confirmed) - len(likely) - len(unchecked),
             unchecked_count=len(unchecked),
             unclear_count=sum(each.id in verdicts for each in unchecked),
+            sent_count=self.verdicts.sent_count,
             models=(*models, self.vision_name) if len(undecided) < len(events) else tuple(models),
             problem=self._problems[-1] if self._problems else "",
         )
 
     def _score(self, event: Event) -> PictureScore:
-        return self.ranking.scores.get(event.id, _UNSCORED)
+        score = self.ranking.scores.get(event.id, _UNSCORED)
+        is_spared = score.is_hopeless and self.request.is_for_alert
+        return score._replace(is_hopeless=False) if is_spared else score
 
     def _is_likely(self, event: Event) -> bool:
         return self._score(event).is_good and not self.verdicts.conditions.absent

@@ -1,7 +1,7 @@
 """What callers ask of the picture check, and what they get."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from kilocam.events.types import Event
 
@@ -26,6 +26,10 @@ class PictureRequest:
     """Candidates are checked in the order of `events`, not the most likely first."""
     spent_tokens: int = 0
     """The part of `llm.tokens_per_question` that the question has used already."""
+    sent_count: int = 0
+    """Pictures that its earlier requests have sent; they count towards the same limits."""
+    is_for_alert: bool = False
+    """The text-image model rejects nothing, because alerts ask only the vision-language model."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,6 +44,8 @@ class PictureResult:
     unchecked_count: int = 0
     unclear_count: int = 0
     """Those of the unchecked whose picture is gone, hidden or too poor; asking again is in vain."""
+    sent_count: int = field(default=0, compare=False)
+    """Pictures that the vision-language model got."""
     models: tuple[str, ...] = ()
     """Names of the models that judged; the one that decides comes last."""
     problem: str = ""

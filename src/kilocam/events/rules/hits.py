@@ -27,9 +27,10 @@ from kilocam.events.rules.group_rules import (
     find_group_hits,
     reach_us,
 )
+from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
 from kilocam.events.rules.track_rules import RuleHit, find_hits, rule_labels, zones_by_name
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
-from kilocam.events.types import ResultPage
+from kilocam.events.types import Event, ResultPage
 
 _SQL = load_queries("kilocam.events.rules")
 
@@ -119,6 +120,11 @@ class RuleHitStore:
         async with self._for(tenant) as transaction:
             rows = await transaction.fetch(_SQL["count_hits"], tenant, camera, rule, from_us, to_us)
         return tuple(HitCount(**row) for row in rows)
+
+    async def zone_visits(self, tenant: str, events: Sequence[Event]) -> ZoneVisits:
+        """When these events were in which zones."""
+        async with self._for(tenant) as transaction:
+            return await load_zone_visits(transaction, tenant, {e.id: e.start_us for e in events})
 
     async def evaluate(
         self, tenant: str, camera: str, rule: str, *, from_us: int, to_us: int

@@ -69,3 +69,8 @@ order by at desc, rule desc, event desc, ordinal desc limit $10;
 select rule, kind, direction, label, count(*) as hits from rule_hit
 where tenant = $1 and camera = $2 and ($3::text is null or rule = $3) and at >= $4 and at < $5
 group by rule, kind, direction, label order by rule, kind, direction, label;
+
+-- name: zone_visits
+-- When some events were in which zones.
+select event::text as event, rule as zone, at as from_us, value as seconds from rule_hit
+where tenant = $1 and event = any($2::text[]::uuid[]) and kind = 'zone' and at >= $3;

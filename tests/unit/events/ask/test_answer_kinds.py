@@ -1,6 +1,7 @@
 """Summaries, comparisons, follow-ups, proposed alerts, and answers by pictures."""
 
 from dataclasses import replace
+from datetime import UTC
 from types import SimpleNamespace
 from zoneinfo import ZoneInfo
 
@@ -10,7 +11,8 @@ from tests.unit.events.ask.test_service import NOW, FakeData, ask, cited, person
 from kilocam.core import Gap, GapCause
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import DigestAnomaly, matches_filter
-from kilocam.events.ask import RecordedFootage
+from kilocam.events.ask import CameraRule, Plan, RecordedFootage
+from kilocam.events.ask.model_plans import parse_plan
 from kilocam.events.digest.anomalies import Anomaly, AnomalyKind, EventCountSeries, PartOfDay
 from kilocam.events.picture_checks.types import PictureModels, PictureResult
 
@@ -75,8 +77,9 @@ class House(FakeData):
         if not request.is_english:
             return PictureResult(likely=good, models=("sorter",), **rest)
         return PictureResult(
-            confirmed=good, unchecked_count=self.unchecked, models=("eye",), **rest
-        )
+            confirmed=good, unchecked_count=self.unchecked, models=("eye",),
+            sent_count=len(request.events), **rest,
+        )  # fmt: skip
 
     async def look_now(self, camera, question, limit_s):
         return bool(self.shown), NOW
@@ -125,9 +128,21 @@ def test_unusual_needs_earlier_days_and_lies_in_the_period():
     assert "bear" not in reply.answer
 
 
+def test_camera_that_never_answered_has_not_begun_to_record():
+    class Dark(House):
+        async def footage(self, camera, from_us, to_us):
+            so_far = Gap(start_us=from_us, end_us=to_us - 3_000_000, cause=GapCause.UNKNOWN)
+            return RecordedFootage(share=0.0, gaps=(so_far,))
+
+    assert "Nothing was recorded" in ask("what happened today?", Dark()).answer
+
+
 def test_away_begins_at_the_last_visit():
     data, question = House(at("old", 9), at("new", 13)), "what happened while I was away?"
     assert cited(ask(question, data, last_visit_us=NOW - 2 * HOUR_US)) == ["new"]
+    foreign = "War ein Mann mit Dudelsack da, während ich weg war?"
+    plan = ask(foreign, data, last_visit_us=NOW - HOUR_US).plan
+    assert ("is_foreign" in plan.options, plan.start.timestamp() * 1e6) == (True, NOW - HOUR_US)
     assert "don't know when you left" in ask(question, data).answer
 
 
@@ -149,6 +164,16 @@ def test_comparison_with_a_gap_is_not_proven():
     answer = ask(MORE, data).answer
     assert "not proven" in answer
     assert not answer.startswith("More")
+
+
+def test_both_sides_of_a_comparison_share_the_limit_of_pictures():
+    data = House(at("a", 9), at("b", 10), at("c", -9), shown=[])
+    ask("were there more people with hats today than yesterday?", data)
+    assert [each.sent_count for each in data.requests] == [0, 2]
+
+
+def test_model_can_ask_for_the_quietest():
+    assert parse_plan('{"intent": "busiest", "fewest": true}', UTC).options == ("fewest",)
 
 
 def test_description_is_not_compared_without_a_model():
@@ -200,6 +225,16 @@ def test_follow_up(question, part, cites):
     reply = ask(question, data, previous=ask("when was the last person at door-0?", data).plan)
     assert part in reply.answer
     assert cited(reply) == cites
+
+
+@pytest.mark.parametrize(
+    "more", [{"options": ["newest"]}, {"min_seconds": 60}, {"hours": {"start": "22:00"}}]
+)
+def test_line_refuses_what_it_would_ignore(more):
+    data = House()
+    data.stored_rules = [CameraRule(camera="door-0", name="entry", kind="line")]
+    plan = Plan(intent="count", cameras=["door-0"], words=["entry"], **more)
+    assert "only count by class" in ask("", data, plan=plan).answer
 
 
 def test_plan_gives_the_same_answer_and_can_be_changed():
@@ -255,6 +290,10 @@ def test_missing_model_is_named():
     assert not ask("people in red", House(PLAIN)).missing_model
 
 
+def test_class_is_not_called_unknown():
+    assert 'recognise "a person with a dog"' in ask("person walking a dog", House(PLAIN)).answer
+
+
 def test_other_language_is_searched_by_description():
     data = House(HAT, PLAIN, shown=[HAT])
     reply = ask("戴帽子的人", data)
@@ -294,6 +333,32 @@ def test_proposal_shows_what_it_would_have_found_yesterday():
 def test_proposal_counts_only_long_stays():
     data = House(at("short", -5), at("long", -6, seconds=200))
     assert cited(ask("tell me when someone stays for more than 2 minutes", data)) == ["long"]
+
+
+def test_proposal_measures_the_stay_in_the_zone():
+    passing, waiting = (replace(at(n, -5, seconds=200), zones=("lawn",)) for n in "pw")
+
+    class Garden(House):
+        async def zone_visits(self, events):
+            return {
+                (each.id, "lawn"): [(each.start_us, each.start_us + seconds * 10**6)]
+                for each, seconds in ((passing, 5), (waiting, 150))
+            }
+
+    data = Garden(passing, waiting)
+    data.stored_rules = [CameraRule(camera="door-0", name="lawn", kind="zone")]
+    assert cited(ask("tell me when someone is on the lawn for over 2 minutes", data)) == ["w"]
+
+
+def test_proposal_leaves_out_a_car_that_was_parked_before_its_hours():
+    cars = (
+        replace(at(n, h, "car", seconds=-h * 3600), still=True) for n, h in (("a", -9), ("b", -1))
+    )
+    assert cited(ask("tell me when a car is there after 10 pm", House(*cars))) == ["b"]
+
+
+def test_alert_for_an_absence_is_refused():
+    assert "not to happen" in ask("notify me if nobody comes by 9", House()).answer
 
 
 def test_remainder_without_a_model_is_refused():

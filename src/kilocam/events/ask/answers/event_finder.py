@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import tzinfo
 
+from kilocam.core.types.object_classes import KIND_OF, THING_KINDS
 from kilocam.core.units import DAY_US
 from kilocam.events.ask.answer_text import MAX_CITATIONS, PlanResult
 from kilocam.events.ask.caller_data import CallerData, CameraState
@@ -26,6 +27,7 @@ from kilocam.events.ask.event_text import describe_place
 from kilocam.events.ask.plan import STILL_EXTRA_US, Intent, QuestionPlan
 from kilocam.events.ask.text_format import format_period
 from kilocam.events.ask.types import CameraCoverage, Reply, ReportStep, Step
+from kilocam.events.rules.stays import StayCondition
 from kilocam.events.types import Event, EventFilter
 
 _RECENT_US = 60_000_000
@@ -71,6 +73,8 @@ class EventFinder:
         """Why a model has not judged them."""
         self.spent_tokens = 0
         """Estimated tokens for a model's plan."""
+        self.sent_count = 0
+        """Pictures that the vision-language model got."""
 
     async def find(self, plan: QuestionPlan) -> PlanResult:
         """Return the events whose fields and texts match a plan, still without coverage."""
@@ -194,13 +198,30 @@ class EventFinder:
         found, has_all = await self.data.events(
             wanted, newest_only=from_us is None and not plan.filters_after_reading
         )
-        return [each for each in found if self._matches(plan, each)], has_all
+        events = [each for each in found if plan.matches_event(each)]
+        if plan.hours or plan.min_seconds:
+            events = await self._filter_stays(plan, events, from_us or 0)
+        return events, has_all
 
-    def _matches(self, plan: QuestionPlan, event: Event) -> bool:
-        return plan.matches_event(event) and (
-            plan.hours is None
-            or any(plan.hours.include(at_us, self.zone) for at_us in (event.start_us, event.end_us))
-        )
+    async def _filter_stays(
+        self, plan: QuestionPlan, events: Sequence[Event], from_us: int
+    ) -> list[Event]:
+        condition = StayCondition(
+            zones=plan.zones, min_seconds=plan.min_seconds, hours=plan.hours, timezone=self.zone,
+            since_us=from_us,
+        )  # fmt: skip
+        visits = await self.data.zone_visits(events) if plan.zones else {}
+        return [
+            each
+            for each in events
+            if condition.fits(each.id, (each.start_us, each.end_us), visits, _active_us(plan, each))
+        ]
+
+
+def _active_us(plan: QuestionPlan, event: Event) -> int:
+    """A parked thing gives an alert only when it comes."""
+    is_parked = event.still and KIND_OF.get(event.label) in THING_KINDS
+    return event.start_us if is_parked and plan.intent is Intent.ALERT else event.end_us
 
 
 def _coverage_range(

@@ -98,9 +98,11 @@ async def check_pictures(
         events=_in_order(plan, events), description=plan.description,
         is_english=not plan.is_foreign, limit_s=limit_s, enough=1 if _needs_one(plan) else None,
         in_order=_needs_one(plan) and plan.intent is not Intent.ANY,
-        spent_tokens=finder.spent_tokens,
+        spent_tokens=finder.spent_tokens, sent_count=finder.sent_count,
+        is_for_alert=plan.intent is Intent.ALERT,
     )  # fmt: skip
     result = await finder.data.check_pictures(request, report)
+    finder.sent_count += result.sent_count
     if result.problem:
         finder.model_problem = result.problem
         finder.report_step(Step(did="model", came=result.problem))

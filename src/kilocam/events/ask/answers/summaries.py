@@ -190,9 +190,7 @@ async def _find_speech(finder: EventFinder, wanted: EventFilter) -> SummarySecti
 
 def _describe_totals(found: PlanResult, counts: Sequence[EventCounts]) -> SummarySection:
     if found.has_all:
-        text = format_answer(found)[0]
-        if not found.is_complete:
-            text = text.replace(f" {found.missing_text}", "")  # the gaps came first
+        text, _ = format_answer(replace(found, has_said_missing=True))
         return SummarySection(kind="totals", text=text)
     classes, cameras = Counter[str](), Counter[str]()
     for each in counts:

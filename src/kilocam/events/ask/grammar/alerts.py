@@ -40,6 +40,7 @@ _REFERS_BACK = re.compile(
 )
 _NO_MEANING = re.compile(r",? (?:but )?only(?: (?:if|when))?\b|\banother\b|^(?:if|when)\b")
 _ANYTHING = re.compile(r"\b(?:(?:any|some)thing happens|activity)\b")
+_ABSENCE = re.compile(r"(?:there is )?(?:nobody|no[ -]one|nothing)\b")
 _CHANGE = re.compile(r"(?:at|in|on|after|before|between|from|during|for|if|when|with\w*|week\w+)\b")
 
 
@@ -66,6 +67,9 @@ def _read_clause(condition: str, context: QuestionContext) -> Clause:
 
 
 def _read_condition(condition: str, context: QuestionContext) -> QuestionPlan:
+    if _ABSENCE.match(condition.strip()):
+        reason = translatable("An alert cannot wait for something not to happen.")
+        raise refusal(reason, ImpossibleQuestion)
     clause = _read_clause(_ANYTHING.sub("motion", condition), context)
     if (footage := read_footage_question(clause)) and footage.words:
         reason = translatable("For cameras that fail, add a notification rule for faults.")

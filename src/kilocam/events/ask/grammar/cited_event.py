@@ -90,11 +90,11 @@ def read_event_question(clause: Clause, context: QuestionContext) -> QuestionPla
 
 
 def _names_other_object(clause: Clause, context: QuestionContext) -> bool:
-    """Whether "that car" is not the cited event: it has its own camera, or another class."""
+    """Whether "that car" is not the cited event: it has its own camera, time or class."""
     found = _POINTER.search(clause.text)
     labels = lexicon.labels_of(found[1]) if found and found[1] else ()
     if not labels or context.previous is None:
-        return bool(labels and clause.plan.cameras)
+        return bool(labels and (clause.plan.cameras or clause.plan.from_us))
     earlier = context.previous.labels
     return bool(earlier) and set(similar_labels(labels[0])).isdisjoint(earlier)
 

@@ -1,0 +1,60 @@
+"""Whether an object stayed long enough, and at the right hours. For alerts and for questions."""
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import tzinfo
+
+from kilocam.core.types.active_hours import ActiveHours
+from kilocam.core.units import MINUTE_US, SECOND_US
+from kilocam.database import Transaction
+from kilocam.database.named_queries import load_queries
+
+_SQL = load_queries("kilocam.events.rules")
+
+_STEP_US = 30 * MINUTE_US
+"""A long stay may have begun before the hours, and ended after them."""
+Stay = tuple[int, int]
+"""The first and the last moment."""
+ZoneVisits = Mapping[tuple[str, str], Sequence[Stay]]
+"""By event and zone."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StayCondition:
+    """With zones, a visit to one of them must fit; without, the whole event."""
+
+    zones: Sequence[str]
+    min_seconds: int
+    hours: ActiveHours | None
+    timezone: tzinfo
+    since_us: int
+    """The hours of earlier days do not count."""
+
+    def fits(self, event: str, whole: Stay, visits: ZoneVisits, active_us: int) -> bool:
+        """Whether a stay is long enough at some moment within the hours, up to `active_us`."""
+        stays = [stay for zone in self.zones for stay in visits.get((event, zone), ())]
+        return any(self._stay_fits(*stay, active_us) for stay in stays or [whole])
+
+    def _stay_fits(self, from_us: int, to_us: int, active_us: int) -> bool:
+        reached_us = from_us + self.min_seconds * SECOND_US
+        if reached_us > to_us:
+            return False
+        if self.hours is None:
+            return True
+        last_us = max(reached_us, min(to_us, active_us))
+        moments = (last_us, *range(max(reached_us, self.since_us), last_us, _STEP_US))
+        return any(self.hours.include(each, self.timezone) for each in moments)
+
+
+async def load_zone_visits(
+    transaction: Transaction, tenant: str, starts_us: Mapping[str, int]
+) -> ZoneVisits:
+    """Load the visits of some events; `starts_us` has their starts by id."""
+    visits = defaultdict(list)
+    if starts_us:
+        since_us = min(starts_us.values())
+        for row in await transaction.fetch(_SQL["zone_visits"], tenant, list(starts_us), since_us):
+            to_us = row["from_us"] + round(row["seconds"] * SECOND_US)
+            visits[row["event"], row["zone"]].append((row["from_us"], to_us))
+    return visits
