@@ -42,9 +42,10 @@ from bench.harness.running_kilocam import RunningKilocam, running_kilocam
 from kilocam.analysis.detection.default_detector import make_default_detector
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.picture_detection import detect_whole
-from kilocam.analysis.models.manifest import VISION_MODEL, models_directory
+from kilocam.analysis.models.manifest import models_directory
 from kilocam.bench.sight.picture_sets import PictureSet, SetPicture, read_set
 from kilocam.core import now_us
+from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.database import Row
 from kilocam.media import VideoEncoding, draw_still, encode_media, resized
 from kilocam.simulate import CameraGroup

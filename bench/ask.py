@@ -30,7 +30,7 @@ from bench.harness.report import Check, at_least, at_most, parse_options, percen
 from bench.harness.running_kilocam import RunningKilocam
 
 from kilocam.core import parse_time
-from kilocam.events.picture_checks.types import TEXT_IMAGE_MODEL, VISION_MODEL
+from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
 from kilocam.simulate import Ledger
 
 SHED = '[[camera]]\nid = "shed"\nurl = "rtsp://127.0.0.1:9/nobody"\n'
@@ -59,7 +59,7 @@ def prove(*, plain: bool) -> Result:
     more = 0 if plain else 1  # the models need a longer quiet time before the footage repeats
     questions, groups = films.questions, films.groups(more)
     with (
-        added_models(*(() if plain else (TEXT_IMAGE_MODEL, VISION_MODEL))),
+        added_models(*(() if plain else (DESCRIPTION_MODEL, VISION_MODEL))),
         recording_kilocam(groups=groups, names=films.names, extra=SHED) as it,
     ):
         began = _action_starts(it, films)

@@ -30,7 +30,6 @@ from bench.harness.report import Check, at_most, load_average, parse_options, pr
 from typing_extensions import override
 
 from kilocam.analysis import Contribution, WindowResult
-from kilocam.analysis.models.manifest import DESCRIPTION_MODEL
 from kilocam.bench.search.database import BenchDatabase, open_bench_database
 from kilocam.bench.search.load import load_events, read_state
 from kilocam.bench.search.synthetic_events import (
@@ -40,6 +39,7 @@ from kilocam.bench.search.synthetic_events import (
     SyntheticTenant,
 )
 from kilocam.core import SystemClock
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.events import EventFilter, EventQueries, HybridSearch, warm_up_search
 from kilocam.events.embeddings.description_scores import NEUTRAL_TEXTS, Description

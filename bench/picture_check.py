@@ -26,9 +26,10 @@ from kilocam.analysis.embeddings.image_model import ObjectEmbedder
 from kilocam.analysis.embeddings.text_model import TextEmbedder
 from kilocam.analysis.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.model_catalogue.trial import known_picture
-from kilocam.analysis.models.manifest import DESCRIPTION_MODEL, load_model
+from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.bench.sight.picture_sets import SetPicture, read_set
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.events.embeddings.description_scores import Description
 from kilocam.events.picture_checks.questions import PictureConditions
 from kilocam.events.picture_checks.ranking import PictureScore

@@ -17,8 +17,8 @@ from bench.harness.smolvlm_gguf import write_picture_model, write_text_model
 from kilocam.analysis.model_catalogue.conversion.safetensors_file import SafetensorsFile
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.model_catalogue.sources import download_sources
-from kilocam.analysis.models.manifest import VISION_MODEL
 from kilocam.analysis.models.setup.http_download import PATIENCE_S
+from kilocam.core.types.model_states import VISION_MODEL
 
 _PROGRAM = "llama-server"
 

@@ -37,7 +37,8 @@ from kilocam.analysis.models.manifest import (
     load_model,
     models_directory,
 )
-from kilocam.analysis.ocr.service import OcrOptions, OcrService
+from kilocam.analysis.ocr.request_queue import OcrOptions
+from kilocam.analysis.ocr.service import OcrService
 from kilocam.analysis.pictures import PieceSource, StoredPieces
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.types import ActivityBaseline, WindowCounts

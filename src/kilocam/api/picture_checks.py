@@ -7,6 +7,7 @@ from kilocam.api.camera_lookup import CameraLookup, hides_picture
 from kilocam.api.catalogue import Caller
 from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, now_us
+from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.units import MINUTE_US
 from kilocam.events import Event
 from kilocam.events.picture_checks.interfaces import PermittedPictures
@@ -22,7 +23,6 @@ from kilocam.media import ObjectCrop
 from kilocam.playback import UNALTERED_VIEW, Playback, PlaybackError, ViewOptions
 
 _MAX_AGE_US = MINUTE_US
-_WHOLE_PICTURE = (0.0, 0.0, 1.0, 1.0)
 
 
 class PictureChecks:
@@ -81,7 +81,7 @@ class PictureChecks:
         """
         key, view = await self._cameras.view(caller.for_camera(camera), camera)
         try:
-            picture, at_us = await self._playback.crop(key, None, _WHOLE_PICTURE, view)
+            picture, at_us = await self._playback.crop(key, None, WHOLE_PICTURE, view)
         except PlaybackError:
             picture, at_us = None, 0
         if picture is None or now_us() - at_us > _MAX_AGE_US:

@@ -5,9 +5,10 @@ from collections.abc import AsyncIterator
 
 from kilocam.analysis.errors import AnalysisError
 from kilocam.analysis.model_catalogue.trial import known_picture
-from kilocam.analysis.models.manifest import VISION_MODEL, models_directory
+from kilocam.analysis.models.manifest import models_directory
 from kilocam.cli.check_result import CheckResult
 from kilocam.core.settings import LlmSettings
+from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.events.ask.model_plans import try_model as try_known_plan
 from kilocam.events.ask.service import MODEL_TIMEOUT_S
 from kilocam.events.picture_checks.endpoint_model import EndpointVisionModel

@@ -14,6 +14,7 @@ from av.video.frame import VideoFrame
 from numpy.typing import NDArray
 
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.media.image_mask import Box, paint_polygons, pixelate_boxes
 
 ObjectFinder: TypeAlias = Callable[
@@ -28,7 +29,6 @@ FINDER_INPUT_SIDE = 600
 DETECTION_INTERVAL_S = 0.2
 """Interval between detections."""
 BEFORE_S, AFTER_S = 1.0, 0.2
-_WHOLE: Box = (0.0, 0.0, 1.0, 1.0)
 
 
 class VideoRedactor:
@@ -86,7 +86,7 @@ class VideoRedactor:
             width, height = self._size or (frame.width, frame.height)
             found = self._find(pixels, width / height, self._class_names, self._detection_count)
             self._detection_count += 1
-        self._detections.append((_at(frame), (_WHOLE,) if found is None else found))
+        self._detections.append((_at(frame), (WHOLE_PICTURE,) if found is None else found))
 
     def _ready(self, until: int) -> Iterator[VideoFrame]:
         while self._waiting and (at := _at(self._waiting[0])) <= until:

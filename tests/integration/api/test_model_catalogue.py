@@ -13,8 +13,9 @@ from tests.fakes.whole_api import ok
 from tests.integration.api.test_several_servers import until
 
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
-from kilocam.analysis.models.manifest import STRONG_MODEL, VISION_MODEL, is_installed
+from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed
 from kilocam.bus import Bus
+from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.installation.model_manager import ModelManager, model_group
 
 pytestmark = pytest.mark.asyncio

@@ -7,10 +7,10 @@ import pytest
 from bench.harness.large_models import link_model
 from tests.fakes.llm_server import Act, model_server, refuses, says
 
-from kilocam.analysis.models.manifest import VISION_MODEL
 from kilocam.cli.check_result import CheckResult
 from kilocam.cli.doctor_llm import try_model
 from kilocam.core.settings import LlmSettings
+from kilocam.core.types.model_states import VISION_MODEL
 
 pytestmark = pytest.mark.asyncio
 PLAN = says('{"intent": "count", "classes": ["car"], "cameras": ["gate"]}')

@@ -27,12 +27,12 @@ from kilocam.analysis import (
     event_id,
     models_directory,
 )
-from kilocam.analysis.models.manifest import DESCRIPTION_MODEL
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import StoredPieces, picture_at
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, SystemClock, Window
 from kilocam.core.settings import AnalysisSettings, Settings
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.database import TenantDatabase
 from kilocam.events import DisabledClassLog, EventFilter, SimilarityIndex, create_partitions
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS

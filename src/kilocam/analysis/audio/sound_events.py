@@ -7,9 +7,8 @@ from kilocam.analysis.audio.types import DetectedSound, Transcript
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import SOUND, Contribution, TimedBox
+from kilocam.core.types.geometry import WHOLE_PICTURE
 
-WHOLE_PICTURE = (0.0, 0.0, 1.0, 1.0)
-"""Sounds have no position, so their box is the whole picture."""
 MAX_PAUSE_US = 5_000_000
 """The same sound after a longer pause is a new event."""
 

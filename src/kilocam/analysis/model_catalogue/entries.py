@@ -8,15 +8,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 from kilocam.analysis.models.manifest import (
-    DESCRIPTION_MODEL,
     SMALL_SPEECH_MODEL,
     SPEECH_MODEL,
     STRONG_MODEL,
     TINY_SPEECH_MODEL,
-    VISION_MODEL,
     YOLOX_MODEL,
 )
 from kilocam.analysis.models.setup.http_download import RemoteFile
+from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
 
 HUGGING_FACE = "https://huggingface.co"
 

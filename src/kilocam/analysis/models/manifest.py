@@ -15,6 +15,7 @@ from typing import TypeVar
 
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.json_fields import parse_fields
+from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
 
 DETECTOR_MODEL = "ssdlite-mobilenet-v2-int8"
 FLOAT_DETECTOR_MODEL = "ssdlite-mobilenet-v2"
@@ -35,10 +36,6 @@ YOLOX_MODEL = "yolox-nano"
 """The default detector wherever it is installed."""
 STRONG_MODEL = "detr-resnet-50"
 """Optional; a slow detector for motion in which the default detector finds no object."""
-DESCRIPTION_MODEL = "siglip2-base"
-"""Optional; embeds pictures and texts in one space, for search by description."""
-VISION_MODEL = "smolvlm-256m"
-"""Optional; answers yes/no questions about pictures."""
 VISION_RUNTIME = "vision-language"
 SPEECH_RUNTIME = "faster-whisper"
 YOLOX_RUNTIME = "yolox"

@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
-from kilocam.analysis.ocr.types import WHOLE_PICTURE, TextLine
-from kilocam.core.types.geometry import Box
+from kilocam.analysis.ocr.types import TextLine
+from kilocam.core.types.geometry import WHOLE_PICTURE, Box
 
 EDGE = 0.15
 """Share of the picture's height, at its top and at its bottom."""

@@ -1,7 +1,7 @@
 """Finds lines of text in a picture or a part of it. Runs in a worker process.
 
 Uses PP-OCR through RapidOCR on one thread. One picture takes about 0.3 s of CPU time, so
-`service.py` selects the pictures.
+`request_queue.py` selects the pictures.
 """
 
 import math

@@ -10,11 +10,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from difflib import SequenceMatcher
 
-from kilocam.analysis.ocr.types import WHOLE_PICTURE, TextLine
+from kilocam.analysis.ocr.types import TextLine
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import TEXT, Contribution, TimedBox
-from kilocam.core.types.geometry import Box, intersection, iou
+from kilocam.core.types.geometry import WHOLE_PICTURE, Box, intersection, iou
 
 MAX_AGE_US = 900_000_000
 """A text that was not found for this long becomes a new event. Longer than

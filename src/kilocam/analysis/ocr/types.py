@@ -6,8 +6,6 @@ from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.geometry import Box
 
-WHOLE_PICTURE: Box = (0.0, 0.0, 1.0, 1.0)
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OcrTask:

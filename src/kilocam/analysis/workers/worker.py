@@ -23,7 +23,6 @@ from kilocam.analysis.models.manifest import (
     EMBEDDING_MODEL,
     OCR_MODEL,
     SOUND_MODEL,
-    VISION_MODEL,
     has_sound_model,
     load_model,
 )
@@ -40,6 +39,7 @@ from kilocam.analysis.workers.ipc import (
 )
 from kilocam.core.machine.heap import keep_freed_memory
 from kilocam.core.types.accelerators import GRAPHICS_ACCELERATORS, Accelerator, split_accelerator
+from kilocam.core.types.model_states import VISION_MODEL
 
 if TYPE_CHECKING:
     from kilocam.analysis.detection.pipeline import WindowAnalyser

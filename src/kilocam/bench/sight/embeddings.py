@@ -12,15 +12,10 @@ from numpy.typing import NDArray
 from kilocam.analysis.embeddings.image_model import Floats, ObjectEmbedder
 from kilocam.analysis.embeddings.text_model import TextEmbedder
 from kilocam.analysis.embeddings.types import TextEmbeddingTask
-from kilocam.analysis.models.manifest import (
-    DESCRIPTION_MODEL,
-    EMBEDDING_MODEL,
-    Model,
-    is_installed,
-    load_model,
-)
+from kilocam.analysis.models.manifest import EMBEDDING_MODEL, Model, is_installed, load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.bench.sight.picture_sets import Fields, Figures, PictureSet
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.events.embeddings.camera_means import (
     CameraMeans,
     CameraSample,

@@ -20,8 +20,7 @@ from kilocam.analysis.detection.plugins import Detector
 from kilocam.analysis.models.manifest import OCR_MODEL, load_model
 from kilocam.analysis.ocr.engine import OcrEngine
 from kilocam.analysis.ocr.plate_lines import remove_plates
-from kilocam.analysis.ocr.service import OcrOptions, region_around
-from kilocam.analysis.ocr.types import WHOLE_PICTURE
+from kilocam.analysis.ocr.request_queue import OcrOptions, region_around
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import Picture
 from kilocam.analysis.plates.reader import PlateReader
@@ -29,6 +28,7 @@ from kilocam.analysis.plates.types import is_large_enough
 from kilocam.analysis.plates.vote import PlateVote
 from kilocam.bench.sight.picture_sets import MAX_PIXELS, Figures, PictureSet, SetPicture
 from kilocam.core.types.analysis_results import TimedBox
+from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.types.plates import PLATE_LABELS, match_plate
 from kilocam.events.phrases import extract_phrases
 from kilocam.media import decode_image

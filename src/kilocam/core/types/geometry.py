@@ -9,6 +9,7 @@ from dataclasses import dataclass
 Point = tuple[float, float]
 Box = tuple[float, float, float, float]
 """x, y, width, height."""
+WHOLE_PICTURE: Box = (0.0, 0.0, 1.0, 1.0)
 _Matrix = tuple[float, ...]
 """3 x 3, row by row."""
 _MARGIN = 1.0

@@ -3,6 +3,11 @@
 from dataclasses import dataclass
 from typing import Literal
 
+DESCRIPTION_MODEL = "siglip2-base"
+"""Optional; embeds pictures and texts in one space, for search by description."""
+VISION_MODEL = "smolvlm-256m"
+"""Optional; answers yes/no questions about pictures."""
+
 InstallState = Literal["available", "installing", "installed", "failed"]
 
 

@@ -5,6 +5,7 @@ Never does: HTTP; SQL; read anything but the data of the caller; let a model wor
 Start reading at: `service.py`, then `question_reader.py` and `planner.py`.
 """
 
+from kilocam.events.ask.answers.unmatched_words import describe_search_limits
 from kilocam.events.ask.caller_data import (
     PAGE_SIZE,
     AnalysisCoverage,
@@ -30,7 +31,6 @@ from kilocam.events.ask.types import (
     ReportStep,
     Step,
 )
-from kilocam.events.ask.unmatched_words import describe_search_limits
 
 __all__ = [
     "BUILT_IN",

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from kilocam.core.languages import translate
+from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.core.types.plates import looks_like_plate
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
@@ -10,7 +11,6 @@ from kilocam.events.alerts.saved_searches import find_plate_keys
 from kilocam.events.alerts.types import SavedSearch
 from kilocam.events.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.events.picture_checks.questions import MAX_DESCRIPTION_LENGTH
-from kilocam.events.picture_checks.types import VISION_MODEL
 from kilocam.events.search.alert_requests import SOUND_WORDS
 from kilocam.events.search.query_parser import CYCLIST, SearchQuery, split_name
 

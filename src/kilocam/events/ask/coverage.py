@@ -20,7 +20,12 @@ from kilocam.events.ask.coverage_text import (
     MIN_GAP_US,
     join_gaps,
 )
-from kilocam.events.ask.text_format import format_clock, format_range, join_first, join_words
+from kilocam.events.ask.text_format import (
+    format_clock,
+    format_range,
+    join_first,
+    join_words,
+)
 from kilocam.events.ask.types import CameraCoverage, CoverageGap
 from kilocam.events.backfill.requests import DisabledClassSpan
 

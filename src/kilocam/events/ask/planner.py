@@ -7,27 +7,26 @@ from dataclasses import replace
 
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.types.analysis_results import SPEECH
-from kilocam.events.ask.answer_text import (
-    MAX_CITATIONS,
-    PlanResult,
-    format_answer,
-    format_pending_answer,
-)
+from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
 from kilocam.events.ask.answers.alert_proposals import propose_alert
+from kilocam.events.ask.answers.camera_status import answer_camera_status, describe_fault
 from kilocam.events.ask.answers.comparisons import compare_counts, find_busiest
 from kilocam.events.ask.answers.counts import is_countable
 from kilocam.events.ask.answers.event_finder import EventFinder
 from kilocam.events.ask.answers.pictures import answer_by_pictures, judge_pictures, look_now
+from kilocam.events.ask.answers.rule_questions import answer_rule, find_rule
 from kilocam.events.ask.answers.single_events import answer_about_event
 from kilocam.events.ask.answers.summaries import BLINDING_FAULTS, summarise
+from kilocam.events.ask.answers.unmatched_words import (
+    describe_unmatched_words,
+    find_similar_spelling,
+)
 from kilocam.events.ask.caller_data import CameraRule
-from kilocam.events.ask.camera_status import answer_camera_status, describe_fault
 from kilocam.events.ask.coverage import find_coverage
 from kilocam.events.ask.coverage_text import describe_missing
-from kilocam.events.ask.event_text import describe_classes, quote_all
 from kilocam.events.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
+from kilocam.events.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.events.ask.plate_questions import describe_plates
-from kilocam.events.ask.rule_questions import answer_rule, find_rule
 from kilocam.events.ask.text_format import (
     format_camera,
     format_range_with_zone,
@@ -35,8 +34,8 @@ from kilocam.events.ask.text_format import (
     join_words,
 )
 from kilocam.events.ask.types import Reply
-from kilocam.events.ask.unmatched_words import describe_unmatched_words, find_similar_spelling
-from kilocam.events.picture_checks.types import TEXT_IMAGE_MODEL, VISION_MODEL
+from kilocam.events.ask.wording.answer_text import format_answer, format_pending_answer
+from kilocam.events.ask.wording.event_text import describe_classes, quote_all
 from kilocam.events.search.query_parser import class_of
 from kilocam.events.types import Event, EventFilter
 
@@ -104,7 +103,7 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
 async def _find_missing_model(finder: EventFinder, plan: QuestionPlan) -> str:
     models = await finder.data.picture_models()
     if plan.is_foreign:
-        return "" if models.text_image else TEXT_IMAGE_MODEL
+        return "" if models.text_image else DESCRIPTION_MODEL
     return "" if models.vision else VISION_MODEL
 
 

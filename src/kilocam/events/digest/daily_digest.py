@@ -29,8 +29,8 @@ from kilocam.events.digest.anomalies import (
     find_anomalies,
 )
 from kilocam.events.errors import DayNotStored, InvalidEventRequest, map_event_errors
+from kilocam.events.search.clock_times import local_time_us
 from kilocam.events.search.ranking import filter_parameters, use_custom_plans
-from kilocam.events.search.time_parser import local_time_us
 from kilocam.events.types import ANALYSED, Event, EventFilter, event_from_row
 
 _SQL = load_event_queries("kilocam.events.digest")

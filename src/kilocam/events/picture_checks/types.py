@@ -5,10 +5,6 @@ from dataclasses import dataclass, field
 
 from kilocam.events.types import Event
 
-TEXT_IMAGE_MODEL = "siglip2-base"
-VISION_MODEL = "smolvlm-256m"
-"""Both as the catalogue of models names them."""
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PictureRequest:

@@ -15,6 +15,7 @@ from kilocam.core.types.analysis_results import (
     ResultRejected,
     TimedBox,
 )
+from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.types.reported_events import EventSource, ReportedEvent
 from kilocam.database import (
     NoPartition,
@@ -34,7 +35,6 @@ _SQL = load_event_queries()
 _OWN_SQL = load_queries("kilocam.events.store", "reported_events.sql")
 
 MAX_TEXT_LENGTH = 200
-_WHOLE_PICTURE = (0.0, 0.0, 1.0, 1.0)
 _PART_US = 60_000_000
 """Retention finds a contribution only within 90 s of its start, so a long event needs several."""
 _MAX_PARTS = 60
@@ -135,7 +135,7 @@ def _parts(event: ReportedEvent) -> Iterator[tuple[Window, Contribution]]:
     for start_us, end_us in zip(starts, [*starts[1:], event.end_us], strict=False):
         # The first box gives the event its picture.
         boxes = [
-            TimedBox(at_us=at_us, box=_WHOLE_PICTURE, score=1.0)
+            TimedBox(at_us=at_us, box=WHOLE_PICTURE, score=1.0)
             for at_us in sorted({start_us, end_us})
         ]
         yield (

@@ -19,8 +19,9 @@ from kilocam.analysis import (
     worker_command,
 )
 from kilocam.analysis.embeddings.service import EmbeddingRequest, EmbeddingStorage
-from kilocam.analysis.models.manifest import DESCRIPTION_MODEL, is_installed
+from kilocam.analysis.models.manifest import is_installed
 from kilocam.core import Clock, Window
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
 
 _OPTIONS = EmbeddingOptions(settle_us=8_000_000)
 _POOL_OPTIONS = PoolOptions(workers=1, start_s=300.0, task_s=120.0)

@@ -63,6 +63,7 @@ from kilocam.api.routes.user_sign_in import UserSignInRoutes
 from kilocam.camera_setup.discovery import discover_cameras, own_networks
 from kilocam.core.metrics import Metrics
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.database.exclusive_work import ExclusiveLock
 from kilocam.events import (
     BackfillRequestStore,
@@ -73,7 +74,6 @@ from kilocam.events import (
 )
 from kilocam.events.alerts.check_queue import CheckQueue
 from kilocam.events.alerts.checker import AlertChecker, EventJudge
-from kilocam.events.picture_checks.types import VISION_MODEL
 from kilocam.evidence import ClipFiles
 from kilocam.fleet import (
     AddressCipher,

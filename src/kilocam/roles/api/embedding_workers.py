@@ -28,11 +28,12 @@ from kilocam.analysis import (
     worker_command,
 )
 from kilocam.analysis.errors import WorkerStartError
-from kilocam.analysis.models.manifest import DESCRIPTION_MODEL, is_installed
+from kilocam.analysis.models.manifest import is_installed
 from kilocam.analysis.retry import read_footage
 from kilocam.core import CameraKey, Clock
 from kilocam.core.cache import Cache
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.events import Event, EventsUnavailable, InvalidEventRequest
 
 _log = logging.getLogger(__name__)

@@ -21,9 +21,10 @@ from kilocam.analysis import (
     worker_command,
 )
 from kilocam.analysis.errors import AnalysisError, WorkerStartError
-from kilocam.analysis.models.manifest import VISION_MODEL, is_installed
+from kilocam.analysis.models.manifest import is_installed
 from kilocam.analysis.vision_language.types import VisionTask
 from kilocam.core.background import in_background
+from kilocam.core.types.model_states import VISION_MODEL
 
 _log = logging.getLogger(__name__)
 IDLE_S = 300.0

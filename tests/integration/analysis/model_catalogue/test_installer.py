@@ -24,13 +24,8 @@ from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.model_catalogue.installer import InstallCancelled, ModelInstaller
 from kilocam.analysis.model_catalogue.status import entry_status
 from kilocam.analysis.models.install_state import install_problem
-from kilocam.analysis.models.manifest import (
-    DESCRIPTION_MODEL,
-    STRONG_MODEL,
-    YOLOX_MODEL,
-    is_installed,
-    load_model,
-)
+from kilocam.analysis.models.manifest import STRONG_MODEL, YOLOX_MODEL, is_installed, load_model
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
 
 
 def passing_network() -> bytes:

@@ -12,9 +12,10 @@ from tests.fakes.encoded_footage import T0, Recording, encode, pictures_of, reco
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.models.manifest import OCR_MODEL, load_model, models_directory
 from kilocam.analysis.ocr.engine import OcrEngine
-from kilocam.analysis.ocr.types import WHOLE_PICTURE, OcrTask
+from kilocam.analysis.ocr.types import OcrTask
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core import Window
+from kilocam.core.types.geometry import WHOLE_PICTURE
 
 S = 1_000_000
 

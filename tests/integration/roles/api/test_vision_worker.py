@@ -9,9 +9,8 @@ from tests.integration.api.test_several_servers import until
 
 from kilocam.analysis import ModelError, WorkerError
 from kilocam.analysis.model_catalogue.trial import known_picture
-from kilocam.analysis.models import manifest
+from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.events.picture_checks.questions import PictureConditions
-from kilocam.events.picture_checks.types import TEXT_IMAGE_MODEL, VISION_MODEL
 from kilocam.media import crop_object
 from kilocam.roles.api.vision_socket import SharedVisionModel, share_vision_model
 from kilocam.roles.api.vision_worker import LocalVisionModel
@@ -72,7 +71,3 @@ async def test_damaged_model_is_not_started_for_each_picture(tmp_path):
             with pytest.raises(ModelError, match=f"models add {VISION_MODEL}"):
                 await model.ask(b"", ["A dog?"])
     assert model.pool.counts.started == 1
-
-
-async def test_answers_name_models_of_the_catalogue():
-    assert (TEXT_IMAGE_MODEL, VISION_MODEL) == (manifest.DESCRIPTION_MODEL, manifest.VISION_MODEL)

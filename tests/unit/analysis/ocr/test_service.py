@@ -13,11 +13,13 @@ from tests.fakes import pieces as made
 from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Grey
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError
 from kilocam.analysis.interfaces import AnalysisSummary
-from kilocam.analysis.ocr.service import OcrOptions, OcrQueue, OcrService
-from kilocam.analysis.ocr.types import WHOLE_PICTURE, OcrOutcome, OcrTask, TextLine
+from kilocam.analysis.ocr.request_queue import OcrOptions, OcrQueue
+from kilocam.analysis.ocr.service import OcrService
+from kilocam.analysis.ocr.types import OcrOutcome, OcrTask, TextLine
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey, SystemClock, Window, now_us
 from kilocam.core.types.analysis_results import Contribution, ResultRejected
+from kilocam.core.types.geometry import WHOLE_PICTURE
 
 S = 1_000_000
 GATE, YARD = CameraKey("default", "gate"), CameraKey("default", "yard")

@@ -1,4 +1,4 @@
-from kilocam.analysis.ocr.service import OcrOptions
+from kilocam.analysis.ocr.request_queue import OcrOptions
 from kilocam.analysis.ocr.text_tracker import MAX_AGE_US, TextTracker
 from kilocam.analysis.ocr.types import TextLine
 from kilocam.core import CameraKey

@@ -30,6 +30,7 @@ from kilocam.api.operations.searches.picture_matches import (
 from kilocam.api.problems import Problem
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.types.plates import PlateFilter
 from kilocam.core.units import HOUR_US
 from kilocam.events import (
@@ -60,7 +61,6 @@ MAX_UPLOAD_S = 30.0
 ROUTE_RANGE_US = 2 * HOUR_US
 """A route covers this time before and after an event, unless the request names a time."""
 MAX_SIGHTINGS = 100
-_WHOLE = (0.0, 0.0, 1.0, 1.0)
 
 
 class SimilarTo(ApiModel):
@@ -359,7 +359,7 @@ async def _receive_picture(body: Body) -> bytes:
 def _box(text: str) -> tuple[float, float, float, float]:
     """Parse the parameter `box`."""
     if not text:
-        return _WHOLE
+        return WHOLE_PICTURE
     box = parse_picture_part(text)
     if box is None or max(box[0] + box[2], box[1] + box[3]) > 1.001:
         raise Problem(

@@ -6,14 +6,14 @@ from datetime import datetime, timedelta
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.units import SECOND_US
 from kilocam.events.ask.alert_plans import check_alert_plan, describe_alert_needs
-from kilocam.events.ask.answer_text import PlanResult
 from kilocam.events.ask.answers.event_finder import EventFinder
 from kilocam.events.ask.answers.pictures import describe_check, judge_pictures
-from kilocam.events.ask.event_text import describe_subject, quote
 from kilocam.events.ask.plan import QuestionPlan
+from kilocam.events.ask.plan_result import PlanResult
 from kilocam.events.ask.text_format import join_parts
 from kilocam.events.ask.types import Reply
-from kilocam.events.search.time_parser import local_time_us
+from kilocam.events.ask.wording.event_text import describe_subject, quote
+from kilocam.events.search.clock_times import local_time_us
 
 
 async def propose_alert(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:

@@ -7,17 +7,12 @@ from datetime import datetime, timedelta, tzinfo
 
 from kilocam.core.languages import translate
 from kilocam.core.units import DAY_US, HOUR_US, SECOND_US
-from kilocam.events.ask.answer_text import (
-    MAX_CITATIONS,
-    PlanResult,
-    describe_matches,
-    format_answer,
-)
 from kilocam.events.ask.answers.counts import count_events, total_count
 from kilocam.events.ask.answers.event_finder import EventFinder
 from kilocam.events.ask.answers.pictures import describe_check, judge_pictures
 from kilocam.events.ask.coverage import measure_recorded_us
 from kilocam.events.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
+from kilocam.events.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.events.ask.text_format import (
     format_camera,
     format_period,
@@ -25,7 +20,9 @@ from kilocam.events.ask.text_format import (
     join_parts,
 )
 from kilocam.events.ask.types import Reply
-from kilocam.events.search.time_parser import local_time_us
+from kilocam.events.ask.wording.answer_text import format_answer
+from kilocam.events.ask.wording.match_text import describe_matches
+from kilocam.events.search.clock_times import local_time_us
 
 _MAX_PARTS = 32 * 24
 _SHOWN = 4

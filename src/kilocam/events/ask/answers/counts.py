@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from kilocam.core.languages import translate
 from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF
-from kilocam.events.ask.answer_text import PlanResult
 from kilocam.events.ask.caller_data import CallerData
 from kilocam.events.ask.plan import QuestionPlan, UnsupportedQuestion
+from kilocam.events.ask.plan_result import PlanResult
 from kilocam.events.digest.daily_digest import EventCounts
 from kilocam.events.search.query_parser import CYCLIST
 from kilocam.events.types import EventFilter

@@ -9,7 +9,6 @@ from datetime import tzinfo
 
 from kilocam.core.types.object_classes import KIND_OF, THING_KINDS
 from kilocam.core.units import DAY_US
-from kilocam.events.ask.answer_text import MAX_CITATIONS, PlanResult
 from kilocam.events.ask.caller_data import CallerData, CameraState
 from kilocam.events.ask.coverage import (
     AUDIO_CLASSES,
@@ -23,10 +22,11 @@ from kilocam.events.ask.coverage import (
     wait_for_audio_analysis,
 )
 from kilocam.events.ask.coverage_text import describe_coverage
-from kilocam.events.ask.event_text import describe_place
 from kilocam.events.ask.plan import STILL_EXTRA_US, Intent, QuestionPlan
+from kilocam.events.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.events.ask.text_format import format_period
 from kilocam.events.ask.types import CameraCoverage, Reply, ReportStep, Step
+from kilocam.events.ask.wording.event_text import describe_place
 from kilocam.events.rules.stays import StayCondition
 from kilocam.events.types import Event, EventFilter
 

@@ -8,20 +8,23 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from kilocam.core.languages import translate, translate_count
+from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
-from kilocam.events.ask.answer_text import (
-    MAX_CITATIONS,
-    PlanResult,
-    describe_matches,
-    format_answer,
-)
 from kilocam.events.ask.answers.event_finder import EventFinder
 from kilocam.events.ask.caller_data import ToolRefused
-from kilocam.events.ask.event_text import describe_event
 from kilocam.events.ask.plan import Intent, QuestionPlan
-from kilocam.events.ask.text_format import format_camera, format_clock, join_parts, join_words
+from kilocam.events.ask.plan_result import MAX_CITATIONS, PlanResult
+from kilocam.events.ask.text_format import (
+    format_camera,
+    format_clock,
+    join_parts,
+    join_words,
+)
 from kilocam.events.ask.types import CurrentPicture, Reply, Step
-from kilocam.events.picture_checks.types import VISION_MODEL, PictureRequest, PictureResult
+from kilocam.events.ask.wording.answer_text import format_answer
+from kilocam.events.ask.wording.event_text import describe_event
+from kilocam.events.ask.wording.match_text import describe_matches
+from kilocam.events.picture_checks.types import PictureRequest, PictureResult
 from kilocam.events.search.query_parser import CYCLIST
 from kilocam.events.types import Event
 

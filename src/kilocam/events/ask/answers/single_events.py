@@ -4,15 +4,20 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.core.languages import capitalise, translate
-from kilocam.events.ask.answer_text import MAX_CITATIONS
+from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.events.ask.answers.event_finder import EventFinder
 from kilocam.events.ask.answers.pictures import check_pictures, describe_verdict
 from kilocam.events.ask.caller_data import ToolRefused
-from kilocam.events.ask.event_text import describe_event, describe_object, quote
 from kilocam.events.ask.plan import Intent, QuestionPlan, UnsupportedQuestion, is_present
-from kilocam.events.ask.text_format import format_clock, format_length, join_parts, join_words
+from kilocam.events.ask.plan_result import MAX_CITATIONS
+from kilocam.events.ask.text_format import (
+    format_clock,
+    format_length,
+    join_parts,
+    join_words,
+)
 from kilocam.events.ask.types import Reply
-from kilocam.events.picture_checks.types import VISION_MODEL
+from kilocam.events.ask.wording.event_text import describe_event, describe_object, quote
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event
 

@@ -8,25 +8,12 @@ from datetime import date, datetime, timedelta, tzinfo
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.types.analysis_results import SPEECH
 from kilocam.core.units import SECOND_US
-from kilocam.events.ask.answer_text import (
-    PlanResult,
-    describe_matches,
-    describe_shares,
-    format_answer,
-    sort_by_time,
-)
+from kilocam.events.ask.answers.camera_status import describe_fault
 from kilocam.events.ask.answers.counts import count_events, total_count
 from kilocam.events.ask.answers.event_finder import EventFinder
 from kilocam.events.ask.caller_data import PAGE_SIZE
-from kilocam.events.ask.camera_status import describe_fault
-from kilocam.events.ask.event_text import (
-    at_camera,
-    describe_event,
-    describe_object,
-    name_class,
-    quote,
-)
 from kilocam.events.ask.plan import QuestionPlan
+from kilocam.events.ask.plan_result import PlanResult
 from kilocam.events.ask.text_format import (
     format_camera,
     format_clock,
@@ -36,11 +23,20 @@ from kilocam.events.ask.text_format import (
     join_words,
 )
 from kilocam.events.ask.types import Reply, SummarySection
+from kilocam.events.ask.wording.answer_text import format_answer, sort_by_time
+from kilocam.events.ask.wording.event_text import (
+    at_camera,
+    describe_event,
+    describe_object,
+    name_class,
+    quote,
+)
+from kilocam.events.ask.wording.match_text import describe_matches, describe_shares
 from kilocam.events.digest.anomalies import MIN_DAYS, describe_anomaly
 from kilocam.events.digest.daily_digest import DigestAnomaly, EventCounts
+from kilocam.events.search.clock_times import local_time_us
 from kilocam.events.search.incidents import Incident, group_incidents
 from kilocam.events.search.query_parser import stored_labels
-from kilocam.events.search.time_parser import local_time_us
 from kilocam.events.types import Event, EventFilter, SearchMatch
 
 BLINDING_FAULTS = ("frozen", "black", "covered")

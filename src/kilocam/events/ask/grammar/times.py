@@ -13,16 +13,18 @@ from kilocam.events.ask.grammar.lexicon import LINGERING_VERBS
 from kilocam.events.ask.grammar.refusals import NO_DATE, refusal
 from kilocam.events.ask.plan import PRESENT_US, Intent, QuestionPlan
 from kilocam.events.errors import InvalidEventRequest
-from kilocam.events.search.time_parser import (
+from kilocam.events.search.clock_times import (
     CLOCK_PATTERN,
     DAY_MINUTES,
-    NUMBERS,
     PARTS_OF_DAY,
-    WEEKDAYS,
     parse_clock_range,
     parse_clock_time,
-    parse_time_expression,
     part_of_day_minutes,
+)
+from kilocam.events.search.time_parser import (
+    NUMBERS,
+    WEEKDAYS,
+    parse_time_expression,
     reject_unparsed_time,
 )
 

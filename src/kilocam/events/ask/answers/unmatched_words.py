@@ -8,12 +8,13 @@ import difflib
 from collections.abc import Sequence
 
 from kilocam.core.languages import ENGLISH, current_language, name_colours, translate
-from kilocam.events.ask.answer_text import PlanResult, describe_matches
 from kilocam.events.ask.caller_data import CallerData, ToolRefused
-from kilocam.events.ask.event_text import at_camera, describe_classes, quote, quote_all
 from kilocam.events.ask.plan import Intent, QuestionPlan
+from kilocam.events.ask.plan_result import PlanResult
 from kilocam.events.ask.text_format import format_clock, join_parts, join_words
 from kilocam.events.ask.vocabulary import CLOTHING_WORDS
+from kilocam.events.ask.wording.event_text import at_camera, describe_classes, quote, quote_all
+from kilocam.events.ask.wording.match_text import describe_matches
 from kilocam.events.search.query_parser import COLOURS, CYCLIST, labels_of_class
 from kilocam.events.types import Event, EventFilter, SearchResult
 

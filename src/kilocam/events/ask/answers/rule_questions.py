@@ -5,15 +5,20 @@ from collections.abc import Mapping, Sequence
 
 from kilocam.core.languages import join_all, translate, translate_noun, translate_term
 from kilocam.core.types.camera_rules import REDACTION_KINDS
-from kilocam.events.ask.answer_text import MAX_CITATIONS
 from kilocam.events.ask.caller_data import CallerData, CameraRule, ToolRefused
 from kilocam.events.ask.coverage import MAX_CAMERAS, find_coverage
 from kilocam.events.ask.coverage_text import describe_missing, is_complete
-from kilocam.events.ask.event_text import at_camera, quote_all
 from kilocam.events.ask.grammar.remainder import remove_words
 from kilocam.events.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
-from kilocam.events.ask.text_format import format_camera, format_period, join_parts, join_words
+from kilocam.events.ask.plan_result import MAX_CITATIONS
+from kilocam.events.ask.text_format import (
+    format_camera,
+    format_period,
+    join_parts,
+    join_words,
+)
 from kilocam.events.ask.types import CameraCoverage
+from kilocam.events.ask.wording.event_text import at_camera, quote_all
 from kilocam.events.search.query_parser import split_name
 from kilocam.events.types import Event
 

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 
 from kilocam.core.languages import translate, translate_count, translate_term
 from kilocam.events.ask.caller_data import CameraState
-from kilocam.events.ask.event_text import quote
 from kilocam.events.ask.plan import QuestionPlan
 from kilocam.events.ask.text_format import (
     format_camera,
@@ -13,6 +12,7 @@ from kilocam.events.ask.text_format import (
     format_range,
 )
 from kilocam.events.ask.types import Reply
+from kilocam.events.ask.wording.event_text import quote
 from kilocam.events.types import Event
 
 _MAX_SHOWN = 20

@@ -1,31 +1,18 @@
 """Writes answers about events: what was counted, where and when, and what is uncertain."""
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Sequence
+from dataclasses import replace
 
 from kilocam.core import Span, merge_spans
 from kilocam.core.languages import (
-    NounPhrase,
-    capitalise,
     name_colours,
     translatable,
     translate,
     translate_count,
-    translate_noun,
 )
-from kilocam.events.ask.coverage import AUDIO_CLASSES, UnanalysedAudio
-from kilocam.events.ask.coverage_text import describe_missing, is_complete
-from kilocam.events.ask.event_text import (
-    add_limits,
-    at_camera,
-    describe_event,
-    describe_subject,
-    name_class,
-    quote_all,
-    quote_event,
-)
-from kilocam.events.ask.plan import Intent, QuestionPlan, is_present
+from kilocam.events.ask.plan import Intent, is_present
+from kilocam.events.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.events.ask.text_format import (
     format_camera,
     format_clock,
@@ -34,13 +21,30 @@ from kilocam.events.ask.text_format import (
     join_parts,
     join_words,
 )
-from kilocam.events.ask.types import CameraCoverage
+from kilocam.events.ask.wording.event_text import (
+    add_limits,
+    at_camera,
+    describe_event,
+    describe_subject,
+    name_class,
+    quote_event,
+)
+from kilocam.events.ask.wording.match_text import (
+    MAX_SHARES,
+    describe_matches,
+    describe_one,
+    describe_scope,
+    describe_shares,
+    describe_word_limits,
+    detection_verb,
+    most_first,
+    repeat_clause,
+    repeat_note,
+)
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event
 
-MAX_CITATIONS = 10
 _MAX_TIMES = 6
-_MAX_SHARES = 12
 _VALID_FOR_NEWEST = frozenset({Intent.FIND, Intent.LAST, Intent.COUNT})
 """Answers of these intents are right even if only the newest events were read, or they say so."""
 _CITED_IN_ORDER = frozenset({Intent.ANY, Intent.COUNT, Intent.FIND, Intent.SUMMARY, Intent.WHEN})
@@ -64,42 +68,6 @@ _PRESENCE = {
         translatable("{things!c} were read at {cameras} from {range}"),
     ),
 }
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class PlanResult:
-    """Events that match a plan, with their coverage."""
-
-    plan: QuestionPlan
-    events: Sequence[Event]
-    """Newest first."""
-    has_all: bool
-    """Whether these are all matches."""
-    where: str
-    when: str
-    coverage: tuple[CameraCoverage, ...] = ()
-    cameras: int = 0
-    """Number of cameras whose coverage matters."""
-    checked_us: tuple[int, int] = (0, 0)
-    """The time of the coverage."""
-    unanalysed_audio: Sequence[UnanalysedAudio] = ()
-    """Sound that was not analysed yet when the events were read."""
-    from_us: int | None = None
-    to_us: int
-    has_said_missing: bool = False
-    """An earlier part of the answer has said what is missing."""
-
-    @property
-    def is_complete(self) -> bool:
-        """Whether the time is fully recorded and analysed."""
-        return is_complete(self.coverage, self.cameras)
-
-    @property
-    def missing_text(self) -> str:
-        """Description of missing footage and analysis; empty if nothing is missing."""
-        if self.is_complete or self.has_said_missing:
-            return ""
-        return describe_missing(self.coverage, self.cameras)
 
 
 def format_answer(found: PlanResult) -> tuple[str, list[Event]]:
@@ -135,7 +103,7 @@ def format_answer(found: PlanResult) -> tuple[str, list[Event]]:
         and not (found.plan.now or found.plan.newest_first)
     ):
         cited = sort_by_time(cited, found.plan.from_us)
-    return " ".join([text, *more, *_word_notes(found.plan)]), cited[:MAX_CITATIONS]
+    return " ".join([text, *more, *describe_word_limits(found.plan)]), cited[:MAX_CITATIONS]
 
 
 def sort_by_time(events: Sequence[Event], from_us: int) -> list[Event]:
@@ -148,48 +116,9 @@ def format_pending_answer(found: PlanResult) -> tuple[str, list[Event]]:
     text = translate(
         "The last {thing} is not known yet. {missing} Ask again in a minute, or for everything "
         "so far.",
-        thing=_describe_one(found), missing=found.missing_text,
+        thing=describe_one(found), missing=found.missing_text,
     )  # fmt: skip
     return text, []
-
-
-def describe_matches(found: PlanResult, many: int) -> str:
-    """Describe the matches: `2 people at gate today`."""
-    things = describe_subject(found.plan, many)
-    text = translate("{count} {things}{where}{when}", count=many, things=things, **_scope(found))
-    return NounPhrase(text, things.form)
-
-
-def _scope(found: PlanResult) -> dict[str, str]:
-    """Return place and time; each begins with a space, or is empty."""
-    return {"where": f" {found.where}".rstrip(), "when": f" {found.when}".rstrip()}
-
-
-def _describe_one(found: PlanResult) -> NounPhrase:
-    thing = describe_subject(found.plan, 1)
-    return NounPhrase(join_parts(thing, found.where), thing.form)
-
-
-def _detection_verb(found: PlanResult) -> str:
-    """Return how the events were detected: `seen`, `heard` or `read`."""
-    labels = set(found.plan.labels)
-    if labels and labels <= AUDIO_CLASSES:
-        return "heard"
-    return "read" if labels == {"text"} else "seen"
-
-
-def _word_notes(plan: QuestionPlan) -> list[str]:
-    unseen = (plan.unseen,) if plan.unseen else ()
-    notes = (
-        (plan.words, translatable("I looked for {words} in signs, speech and captions.")),
-        (plan.motion, translatable("I can't tell how something moved, so I left out {words}.")),
-        (
-            plan.looks,
-            translatable("I can't recognise {words}, only people and their main colours."),
-        ),
-        (unseen, translatable("One picture cannot show {words}, so I left it out.")),
-    )
-    return [translate(note, words=quote_all(words)) for words, note in notes if words]
 
 
 def _with_missing(found: PlanResult, *parts: str) -> str:
@@ -198,30 +127,16 @@ def _with_missing(found: PlanResult, *parts: str) -> str:
 
 
 def _answer_none(found: PlanResult) -> str:
-    scope = _scope(found if found.cameras else replace(found, when=""))
+    scope = describe_scope(found if found.cameras else replace(found, when=""))
     thing = describe_subject(found.plan, 1)
-    none = translate(_NONE_FOUND[_detection_verb(found)], thing=thing, **scope)
+    none = translate(_NONE_FOUND[detection_verb(found)], thing=thing, **scope)
     parts = [_with_missing(found, none)]
     if not found.has_all:
         parts.append(translate("I could go through the newest events only, so this is not proven."))
     if found.from_us is None:
         start = format_clock(found.checked_us[0])
         parts.append(translate("I checked back to {time}, so this is not proven.", time=start))
-    return " ".join([*parts, *_word_notes(found.plan)])
-
-
-def _repeat_clause(found: PlanResult) -> str:
-    """Say that one person may count several times; empty for speech and text."""
-    kinds = found.plan.class_names
-    if _detection_verb(found) != "seen":
-        return ""
-    if len(kinds) == 1:
-        return translate("one {thing} can count several times", thing=name_class(kinds[0]))
-    return translate("one person or thing can count several times")
-
-
-def _repeat_note(found: PlanResult) -> str:
-    return f"{capitalise(clause)}." if (clause := _repeat_clause(found)) else ""
+    return " ".join([*parts, *describe_word_limits(found.plan)])
 
 
 def _at_least(amount: str, *, is_exact: bool) -> str:
@@ -231,7 +146,7 @@ def _at_least(amount: str, *, is_exact: bool) -> str:
 def _answer_count(found: PlanResult) -> tuple[str, list[Event]]:
     many = len(found.events)
     count = _at_least(describe_matches(found, many), is_exact=found.has_all and found.is_complete)
-    note = _repeat_note(found) if many > 1 else ""
+    note = repeat_note(found) if many > 1 else ""
     return _with_missing(found, f"{count}.", note, *_describe_shares(found)), list(found.events)
 
 
@@ -261,26 +176,6 @@ def _describe_shares(found: PlanResult) -> list[str]:
     return describe_shares(Counter(labels), Counter(cameras))
 
 
-def describe_shares(classes: Mapping[str, int], cameras: Mapping[str, int]) -> list[str]:
-    """Name the counts by label and by camera's id, if there are several."""
-    parts = []
-    for sentence, counts, name in (
-        (translatable("By class: {counts}."), classes, translate_noun),
-        (translatable("By camera: {counts}."), cameras, format_camera),
-    ):
-        named = sorted(((name(key), many) for key, many in counts.items()), key=_most_first)
-        shown = [f"{key} {many}" for key, many in named]
-        if rest := shown[_MAX_SHARES:]:
-            shown[_MAX_SHARES:] = [translate("{count} others", count=len(rest))]
-        if len(shown) > 1:
-            parts.append(translate(sentence, counts=", ".join(shown)))
-    return parts
-
-
-def _most_first(item: tuple[str, int]) -> tuple[int, str]:
-    return -item[1], item[0]
-
-
 def _answer_any(found: PlanResult) -> tuple[str, list[Event]]:
     plan = found.plan
     has_several = len(plan.class_names) > 1 or bool(plan.together)
@@ -306,7 +201,7 @@ def _describe_each_class(found: PlanResult) -> str:
         things = name_class(kind, many)
         parts.append(f"{many} {things}" if many else translate("no {things}", things=things))
     counts = add_limits(join_words(parts), found.plan)
-    return translate("There were {counts}{where}{when}.", counts=counts, **_scope(found))
+    return translate("There were {counts}{where}{when}.", counts=counts, **describe_scope(found))
 
 
 def _describe_presence(found: PlanResult) -> str:
@@ -318,10 +213,10 @@ def _describe_presence(found: PlanResult) -> str:
     what = describe_subject(found.plan, many)
     one = translate("an {thing}" if what[0] in "aeiou" else "a {thing}", thing=what)
     text = translate_count(
-        many, *_PRESENCE[_detection_verb(found)], one=one, things=what,
+        many, *_PRESENCE[detection_verb(found)], one=one, things=what,
         cameras=join_words(cameras), range=format_range(first.start_us, last.end_us),
     )  # fmt: skip
-    notes = "; ".join(filter(None, [_count_sightings(many), _repeat_clause(found)]))
+    notes = "; ".join(filter(None, [_count_sightings(many), repeat_clause(found)]))
     return f"{text}." if many == 1 else f"{text} ({notes})."
 
 
@@ -352,13 +247,13 @@ def _describe_time(event: Event) -> str:
 
 
 def _answer_first(found: PlanResult) -> tuple[str, list[Event]]:
-    first, thing = _first(found.events), _describe_one(found)
+    first, thing = _first(found.events), describe_one(found)
     text = translate("The first {thing}: {event}.", thing=thing, event=describe_event(first))
     return _with_missing(found, text), [first]
 
 
 def _answer_last(found: PlanResult) -> tuple[str, list[Event]]:
-    last, thing = _last(found.events), _describe_one(found)
+    last, thing = _last(found.events), describe_one(found)
     text = translate("The last {thing}: {event}.", thing=thing, event=describe_event(last))
     return _with_missing(found, text), [last]
 
@@ -412,8 +307,8 @@ def _answer_which_camera(found: PlanResult) -> tuple[str, list[Event]]:
         by_camera.setdefault(format_camera(each.camera), []).append(each)
     order = sorted(by_camera.items(), key=lambda item: (-len(item[1]), item[0]))
     shown = [f"{camera} ({_count_sightings(len(events))})" for camera, events in order]
-    rest = translate("{count} others", count=len(shown) - _MAX_SHARES)
-    cameras = join_words([join_words(shown[:_MAX_SHARES]), rest] if shown[_MAX_SHARES:] else shown)
+    rest = translate("{count} others", count=len(shown) - MAX_SHARES)
+    cameras = join_words([join_words(shown[:MAX_SHARES]), rest] if shown[MAX_SHARES:] else shown)
     text = add_limits(f"{cameras} {found.when}", found.plan)
     return _with_missing(found, f"{text}."), [events[0] for _, events in order]
 
@@ -424,8 +319,8 @@ def _answer_colour(found: PlanResult) -> tuple[str, list[Event]]:
         colours = name_colours(one.colours) or translate("Not told")
         return translate("{colours}: {what}.", colours=colours, what=describe_event(one)), [one]
     many = Counter(name_colours(e.colours) or translate("colour not told") for e in found.events)
-    shown = [f"{colour} ({count})" for colour, count in sorted(many.items(), key=_most_first)]
-    colours, matches = join_words(shown[:_MAX_SHARES]), describe_matches(found, len(found.events))
+    shown = [f"{colour} ({count})" for colour, count in sorted(many.items(), key=most_first)]
+    colours, matches = join_words(shown[:MAX_SHARES]), describe_matches(found, len(found.events))
     return translate("{colours}: {what}.", colours=colours, what=matches), list(found.events)
 
 
@@ -443,7 +338,7 @@ def _answer_quote(found: PlanResult) -> tuple[str, list[Event]]:
 
 
 def _answer_summary(found: PlanResult) -> tuple[str, list[Event]]:
-    parts = _describe_extent(found), *_describe_shares(found), _repeat_note(found)
+    parts = _describe_extent(found), *_describe_shares(found), repeat_note(found)
     return _with_missing(found, *parts), list(found.events)
 
 

@@ -1,0 +1,273 @@
+"""Selects pictures for OCR.
+
+The analysis of each window reports which region changed. OCR runs on changed regions, the most
+overdue camera first. Changes without a moving object (a sign, a parcel) have priority. A region
+that looks as it did at the last OCR is skipped for a while.
+The queue has one request for each region of a camera: the first picture of its newest look. Old
+requests expire. All outcomes are counted.
+"""
+
+from collections import Counter, deque
+from dataclasses import dataclass, field, replace
+
+from kilocam.analysis.detection.motion_detection import Grey
+from kilocam.analysis.interfaces import AnalysisSummary
+from kilocam.analysis.ocr.camera_clock import remove_clock
+from kilocam.analysis.ocr.plate_lines import VehiclePlaces, remove_plates
+from kilocam.analysis.ocr.text_ends import WatchedTexts, extend_texts, looks_different
+from kilocam.analysis.ocr.text_tracker import TextTracker
+from kilocam.analysis.ocr.types import OcrOutcome
+from kilocam.core import CameraKey
+from kilocam.core.types.analysis_results import Contribution
+from kilocam.core.types.geometry import WHOLE_PICTURE, Box, enclosing_box, iou
+
+_S = 1_000_000
+MAX_BACKOFF_DOUBLINGS = 6
+"""Limit of the back-off after failures: the interval grows to about four minutes."""
+MAX_REQUESTS_PER_CAMERA = 4
+"""Waiting requests for different regions. More drop the oldest."""
+SWITCHED_OFF_US = 15 * _S
+"""A camera whose OCR is switched off makes no request for this time."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OcrOptions:
+    """CPU share and intervals of OCR."""
+
+    core_share: float = 0.25
+    """Share of one core."""
+    min_core_share: float = 0.01
+    """Share of one core while detection is overloaded."""
+    interval_us: int = 4 * _S
+    """Between two OCR runs of a camera whose region changed."""
+    unchanged_interval_us: int = 60 * _S
+    """Between two OCR runs of a camera whose region looks the same."""
+    whole_picture_interval_us: int = 600 * _S
+    """Between two OCR runs on the whole picture of a camera without changes."""
+    max_wait_us: int = 60 * _S
+    """Requests expire after this time."""
+    margin: float = 0.04
+    """Margin around the changed region, as a fraction of the picture's sides."""
+    max_region: float = 0.6
+    """If the region is a larger fraction of the picture, OCR runs on the whole picture."""
+    static_change_weight: float = 3.0
+    """Priority factor of changes without a moving object."""
+    read_us: int = 600_000
+    """Length of footage to fetch, from the start of the window."""
+    read_timeout_s: float = 10.0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OcrRequest:
+    """A region of a camera's picture that waits for OCR."""
+
+    summary: AnalysisSummary
+    region: Box
+    requested_us: int
+    """On the monotonic clock, like all times in this file except those of windows."""
+    vehicles: tuple[Box, ...] = ()
+    """Their plates are left to `PlateService`."""
+    ending: tuple[Contribution, ...] = ()
+    """If any, only these texts are looked for: it may be their last picture."""
+
+
+@dataclass(slots=True)
+class _Camera:
+    texts: TextTracker
+    added_us: int
+    requests: deque[OcrRequest] = field(default_factory=deque)
+    """For different regions, the oldest first."""
+    read_us: int | None = None
+    """Time of the last OCR run."""
+    grey: Grey | None = None
+    """Small grey picture at the last OCR run."""
+    whole_us: int | None = None
+    """Time of the last OCR run on the whole picture."""
+    failures: int = 0
+    """Consecutive failures."""
+    paused_until_us: int = 0
+    vehicles: VehiclePlaces = field(default_factory=VehiclePlaces)
+    watched: WatchedTexts = field(default_factory=WatchedTexts)
+    unread: AnalysisSummary | None = None
+    """The newest window without a request. A second result for a window replaces the first."""
+
+
+class OcrQueue:
+    """Requests by camera. Does no I/O."""
+
+    def __init__(self, options: OcrOptions, counts: Counter[str]) -> None:
+        self._options = options
+        self._cameras: dict[CameraKey, _Camera] = {}
+        self._asking: dict[CameraKey, _Camera] = {}
+        """The cameras that may have requests."""
+        self._counts = counts
+
+    def add_summary(self, summary: AnalysisSummary, now_us: int) -> bool:
+        """Add a request if the analysed window has a region that is due; returns whether it has."""
+        camera = self._cameras.get(summary.key)
+        if camera is None:
+            camera = self._cameras[summary.key] = _Camera(TextTracker(summary.key), now_us)
+        if now_us < camera.paused_until_us:
+            return False
+        camera.texts.update_background(summary.window.start_us, summary.changed)
+        vehicles = camera.vehicles.update(summary.objects, summary.window.start_us)
+        region = self._region(summary, camera, now_us)
+        if region is None or not self._is_due(camera, summary, region, now_us):
+            has_request = self._request_ending(camera, summary, now_us)
+            camera.unread = summary
+            return has_request
+        request = OcrRequest(summary=summary, region=region, requested_us=now_us, vehicles=vehicles)
+        self._add_request(camera, request)
+        self._request_ending(camera, summary, now_us)
+        return True
+
+    def _request_ending(self, camera: _Camera, summary: AnalysisSummary, now_us: int) -> bool:
+        """Add a request for the picture before this one, if the place of a text has changed."""
+        if summary.grey is None:
+            return False
+        changed = camera.watched.take_changed(summary.grey, summary.window.start_us)
+        if (before := camera.unread) is None:
+            return False
+        due_us = before.window.start_us - self._options.interval_us
+        if ending := tuple(each for each in changed if each.best.at_us <= due_us):
+            region = region_around(enclosing_box([e.best.box for e in ending]), self._options)
+            request = OcrRequest(summary=before, region=region, requested_us=now_us, ending=ending)
+            self._add_request(camera, request)
+            camera.unread = None
+        return bool(ending)
+
+    def _add_request(self, camera: _Camera, request: OcrRequest) -> None:
+        self._counts["wished"] += 1
+        waiting = []
+        for each in camera.requests:
+            if each.ending or request.ending or not _is_same_place(each.region, request.region):
+                waiting.append(each)
+            elif each is camera.requests[-1] and self._shows_the_same(each, request):
+                # The earlier picture tells when the text came.
+                request = replace(each, requested_us=request.requested_us)
+        waiting = waiting[-MAX_REQUESTS_PER_CAMERA + 1 :]
+        self._counts["replaced"] += len(camera.requests) - len(waiting)
+        camera.requests = deque([*waiting, request])
+        self._asking[request.summary.key] = camera
+
+    def _shows_the_same(self, earlier: OcrRequest, later: OcrRequest) -> bool:
+        age_us = later.summary.window.start_us - earlier.summary.window.start_us
+        return age_us < self._options.max_wait_us and not looks_different(
+            earlier.summary.grey, later.summary.grey, later.region
+        )
+
+    def take(self, now_us: int) -> OcrRequest | None:
+        """Remove and return the oldest request of the most overdue camera."""
+        best: tuple[float, _Camera] | None = None
+        oldest_us = now_us - self._options.max_wait_us
+        for key, camera in list(self._asking.items()):
+            while camera.requests and camera.requests[0].requested_us < oldest_us:
+                camera.requests.popleft()
+                self._counts["expired"] += 1
+            if not camera.requests:
+                del self._asking[key]
+                continue
+            weight = (
+                1.0
+                if camera.requests[0].summary.has_moving_object
+                else self._options.static_change_weight
+            )
+            # A new camera comes before one whose last OCR run was when the new one was added.
+            new_us = camera.added_us - self._options.interval_us
+            overdue = (now_us - (new_us if camera.read_us is None else camera.read_us)) * weight
+            if best is None or overdue > best[0]:
+                best = overdue, camera
+        return best[1].requests.popleft() if best is not None else None
+
+    def complete(
+        self, request: OcrRequest, outcome: OcrOutcome, now_us: int
+    ) -> tuple[Contribution, ...]:
+        """Record the result of a request. Returns what it adds to events."""
+        camera = self._cameras.get(request.summary.key)
+        if camera is None:
+            return ()  # another process owns the camera now
+        if request.ending:
+            return extend_texts(request.ending, outcome)
+        summary = request.summary
+        lines = remove_clock(outcome.lines, outcome.at_us, request.region)
+        contributions = camera.texts.add_lines(
+            summary.window.start_us,
+            outcome.at_us,
+            remove_plates(lines, request.vehicles),
+            region=request.region,
+            changed=summary.changed,
+        )
+        if summary.changed is not None and summary.grey is not None:
+            still_there = self._cancel_endings(camera, outcome)
+            camera.watched.add([*still_there, *contributions], summary.grey)
+        camera.read_us, camera.grey, camera.failures = now_us, summary.grey, 0
+        if request.region == WHOLE_PICTURE:
+            camera.whole_us = now_us
+        return contributions
+
+    def _cancel_endings(self, camera: _Camera, outcome: OcrOutcome) -> list[Contribution]:
+        """Drop the requests for texts that a later picture still has; returns these texts."""
+        found: list[Contribution] = []
+        for each in list(camera.requests):
+            is_earlier = each.ending and each.summary.window.start_us < outcome.at_us
+            if is_earlier and len(extend_texts(each.ending, outcome)) == len(each.ending):
+                camera.requests = deque(other for other in camera.requests if other is not each)
+                self._counts["replaced"] += 1
+                found += each.ending
+        return found
+
+    def failed(self, request: OcrRequest, now_us: int) -> None:
+        """Record a failure. The camera's interval doubles with each consecutive failure."""
+        camera = self._cameras.get(request.summary.key)
+        if camera is not None:
+            camera.read_us, camera.grey = now_us, None
+            camera.failures = min(camera.failures + 1, MAX_BACKOFF_DOUBLINGS)
+
+    def pause(self, key: CameraKey, now_us: int) -> None:
+        """Forget the texts of a camera that is switched off, and take no request for a while."""
+        if (camera := self._cameras.get(key)) is not None:
+            self._counts["off"] += len(camera.requests)
+            self._asking.pop(key, None)
+            self._cameras[key] = _Camera(
+                TextTracker(key), now_us, paused_until_us=now_us + SWITCHED_OFF_US
+            )
+
+    def drop(self, partition: int) -> None:
+        """Remove the cameras of a partition."""
+        for key in [key for key in self._cameras if key.is_in(partition)]:
+            del self._cameras[key]
+            self._asking.pop(key, None)
+
+    def _region(self, summary: AnalysisSummary, camera: _Camera, now_us: int) -> Box | None:
+        if summary.changed is not None:
+            return region_around(summary.changed, self._options)
+        if (
+            camera.whole_us is not None
+            and now_us - camera.whole_us < self._options.whole_picture_interval_us
+        ):
+            return None
+        return WHOLE_PICTURE
+
+    def _is_due(self, camera: _Camera, summary: AnalysisSummary, region: Box, now_us: int) -> bool:
+        if camera.read_us is None:
+            return True
+        # Without a change the region is the whole picture, and its own interval has passed.
+        if summary.changed is None or looks_different(camera.grey, summary.grey, region):
+            interval_us = self._options.interval_us
+        else:
+            interval_us = self._options.unchanged_interval_us
+        return now_us - camera.read_us >= interval_us << camera.failures
+
+
+def _is_same_place(one: Box, other: Box) -> bool:
+    return iou(one, other) >= 0.5
+
+
+def region_around(changed: Box, options: OcrOptions) -> Box:
+    """The changed region with a margin, or the whole picture if that is large."""
+    left, top = (max(0.0, part - options.margin) for part in changed[:2])
+    right = min(1.0, changed[0] + changed[2] + options.margin)
+    bottom = min(1.0, changed[1] + changed[3] + options.margin)
+    if (right - left) * (bottom - top) > options.max_region:
+        return WHOLE_PICTURE
+    return (left, top, right - left, bottom - top)
