@@ -5,8 +5,8 @@
 FOLDER is a set of described pictures, as for `kilocam bench sight`. Eleven of them move across an
 empty street, one after the other. They are the first ones in which the detector sees one person
 there: one with the tag, and ten without. The vision model has no part in this choice. Each appears
-just after a key frame. Two simulated RTSP cameras show them in turns, because the tracker may take
-two people within 12 s for one. A user asks for the alert and confirms it.
+just after a key frame. A simulated RTSP camera shows them. A user asks for the alert and confirms
+it.
 
 It takes three and a half minutes. The exit status is 1 unless the notification is in the user's
 inbox within 10 s of the appearance, and the model has seen and rejected the ten others.
@@ -53,8 +53,7 @@ from kilocam.simulate import CameraGroup
 _LIMIT_S = 10
 _OTHERS, _FITTING = 10, 5
 """The number of people who do not fit, and of those that come before the one who does."""
-_START_S, _TURN_S, _SHOWN_S = 40, 10, 6
-_CAMERAS = ("gate", "yard")
+_START_S, _TURN_S, _SHOWN_S = 40, 12, 6
 _FILM_S = _START_S + (_OTHERS + 1) * _TURN_S
 _SIDE = 256
 _EARLY_US = 500_000
@@ -106,11 +105,11 @@ def _paste(street: np.ndarray, person: np.ndarray, turn: int, step: int) -> np.n
     return frame
 
 
-def _draw(chosen: Sequence[SetPicture], camera: int) -> Iterator[np.ndarray]:
+def _draw(chosen: Sequence[SetPicture]) -> Iterator[np.ndarray]:
     people = [*map(_scale, chosen)]
     for number, frame in enumerate(draw_still(replace(quiet(), seconds=_FILM_S))):
         turn, step = divmod(number - _first_frame(0), _TURN_S * FPS)
-        is_shown = turn >= 0 and turn % 2 == camera and step < _SHOWN_S * FPS
+        is_shown = turn >= 0 and step < _SHOWN_S * FPS
         yield _paste(frame, people[turn], turn, step) if is_shown else frame
 
 
@@ -156,8 +155,8 @@ def _measure(it: RunningKilocam, chosen: Sequence[SetPicture], sentence: str) ->
     events = asyncio.run(_read_events(it))
     it.end_cameras()
     shown_us = [
-        it.ledger.picture_us(turn % 2, frame, near_us=begun_us + frame * 1_000_000 // FPS)
-        for turn, frame in enumerate(map(_first_frame, range(len(chosen))))
+        it.ledger.picture_us(0, frame, near_us=begun_us + frame * 1_000_000 // FPS)
+        for frame in map(_first_frame, range(len(chosen)))
     ]
     turns = [
         [each for each in events if 0 <= each["start_us"] + _EARLY_US - at_us < _TURN_S * 1e6]
@@ -189,13 +188,12 @@ def main() -> int:
     encoding = VideoEncoding(
         width=WIDTH, height=HEIGHT, fps=Fraction(FPS), bitrate_kbps=512, key_interval_s=2.0
     )
-    films = (encode_media(e, _draw(chosen, n), encoding=encoding) for n, e in enumerate(_CAMERAS))
-    cameras = [CameraGroup(source=film, phase_s=0) for film in films]
+    camera = CameraGroup(source=encode_media("people", _draw(chosen), encoding=encoding), phase_s=0)
     with (
         added_models(VISION_MODEL),
-        running_kilocam(groups=cameras, names=_CAMERAS, extra='[llm]\nmodel = "local"\n') as it,
+        running_kilocam(groups=[camera], names=["gate"], extra='[llm]\nmodel = "local"\n') as it,
     ):
-        return _measure(it, chosen, f"Tell me when a {wanted} is at the gate or the yard")
+        return _measure(it, chosen, f"Tell me when a {wanted} is at the gate")
 
 
 if __name__ == "__main__":

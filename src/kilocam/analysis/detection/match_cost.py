@@ -43,6 +43,8 @@ NEW_OBJECT_COST, NEW_AT_EDGE_COST = 9.0, 7.0
 ENTERING_SPEED, MAX_ENTERING_S = 0.4, 2.0
 MISS_COST = 0.5
 """For each second, up to `VELOCITY_S`, in which the detector ran and did not find the object."""
+USUAL_HEIGHT = 0.2
+"""As a share of the picture. The costs of a new object are those for people up to this size."""
 LEFT_COST = 4.0
 """For a track that should have left the picture by now."""
 
@@ -78,7 +80,7 @@ def walk_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
     return (
         _motion_cost(track, found, aspect)
         + (size + _appearance_cost(track, found)) * (CUT_WEIGHT if is_cut else 1.0)
-        + MISS_COST * min(track.missed_us / 1e6, VELOCITY_S)
+        + _miss_cost(track, found)
         - (NEW_AT_EDGE_COST if _may_be_entering(found, elapsed, aspect) else NEW_OBJECT_COST)
     )
 
@@ -119,6 +121,12 @@ def _motion_cost(track: TrackedObject, found: Detection, aspect: float) -> float
     cost = 4 * math.log1p(((across / spread) ** 2 + (down / depth_spread) ** 2) / 6)
     cost += math.log(spread * depth_spread / JITTER**2)
     return cost if 0 < x < 1 and 0 < y < 1 else cost + LEFT_COST
+
+
+def _miss_cost(track: TrackedObject, found: Detection) -> float:
+    """A picture has few places for a large person, so the next one is near the last by chance."""
+    few_places = 2 * math.log(max(1.0, found.box[3] / USUAL_HEIGHT))
+    return (MISS_COST + few_places / VELOCITY_S) * min(track.missed_us / 1e6, VELOCITY_S)
 
 
 def _moved(track: TrackedObject, seconds: float) -> tuple[float, float]:

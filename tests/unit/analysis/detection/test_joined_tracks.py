@@ -37,6 +37,20 @@ def test_hidden_person_is_recognised_by_appearance(appearance: bytes, is_same: b
     assert (after.event_id == before.event_id) == is_same
 
 
+@pytest.mark.parametrize(
+    ("appearance", "is_same"), [(RED, True), (bytes([150, 37, 37] * 6), False)]
+)
+def test_person_near_the_camera_is_rejoined_only_if_alike(appearance: bytes, is_same: bool) -> None:
+    tracker, ids = Tracker(KEY), set()
+    for at, x, look in ((0, 0.6, RED), (2, 0.56, RED), (8, 0, b""), (10, 0.16, appearance)):
+        box = (x, 0.2, 0.15, 0.55)
+        person = Detection(label="person", score=0.8, box=box, at_us=at * S, appearance=look)
+        tracker.begin_window(at * S)
+        tracker.update([person] if look else [], at * S, 16 / 9)
+        ids |= {each.event_id for each in tracker.findings()}
+    assert (len(ids) == 1) == is_same
+
+
 def test_people_who_swap_places_between_key_frames_keep_their_events() -> None:
     tracker = Tracker(KEY)
     red, _ = _window(tracker, 0, (0.4, RED), (0.55, BLUE))
