@@ -36,6 +36,8 @@ SHORT_S, SHORT_SITE_LANGUAGE_ODDS = 1.5, 30.0
 """One word, such as a call for help, says little about its language."""
 MIN_DOUBTED_LOG_PROBABILITY = -0.85
 """A less likely sentence in a doubted language is mostly wrong, whatever was spoken."""
+MIN_ENGLISH_PROBABILITY, MIN_CLEAR_LOG_PROBABILITY = 0.45, -0.45
+"""Whisper leans to English. If it still doubts, only very likely words are English: an accent."""
 _RIVAL_COUNT, _MIN_RIVAL_PROBABILITY = 2, 0.05
 _BEAM_SIZE = 5
 _MIN_TOKEN_LIMIT, _MAX_TOKENS_PER_S = 12, 12
@@ -94,9 +96,11 @@ def spoken_language(
         return ranked[0]
     own, is_short = decode(site), length_s <= SHORT_S
     others = [each for each in ranked if each != site]
-    if ranked[0] != site and not own.is_likely:
+    is_garbled = not is_short and own.mean_log_probability < MIN_DOUBTED_LOG_PROBABILITY
+    if is_garbled or (ranked[0] != site and not own.is_likely):
         return others[0]
-    if not is_short and own.mean_log_probability < MIN_DOUBTED_LOG_PROBABILITY:
+    is_clear = own.mean_log_probability > MIN_CLEAR_LOG_PROBABILITY
+    if site == "en" and guesses[site] < MIN_ENGLISH_PROBABILITY and not is_clear:
         return others[0]
     odds = SHORT_SITE_LANGUAGE_ODDS if is_short else SITE_LANGUAGE_ODDS
     to_beat = own.log_probability + math.log(guesses[site] * odds)

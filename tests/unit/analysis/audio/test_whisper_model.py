@@ -29,6 +29,14 @@ def test_language_is_judged_by_guess_and_text(guesses, log_probabilities, expect
     assert spoken_language("es", guesses, decode, 3.0) == expected
 
 
+@pytest.mark.parametrize(
+    ("english", "log_probability", "expected"), [(0.3, -3, "es"), (0.3, -1, "en"), (0.6, -3, "en")]
+)
+def test_doubted_english_needs_clear_words(english, log_probability, expected):
+    said = SpeechHypothesis(text="a", log_probability=log_probability, token_count=3)
+    assert spoken_language("en", {"en": english, "es": 0.2}, lambda _: said, 1.0) == expected
+
+
 def test_single_word_gets_the_benefit_of_the_doubt():
     def decode(code: str) -> SpeechHypothesis:
         return SpeechHypothesis(text="a", log_probability=-2, token_count=3)
