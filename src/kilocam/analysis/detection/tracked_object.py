@@ -4,7 +4,7 @@ An alpha-beta filter predicts motion and accepts uneven intervals.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from kilocam.analysis.detection.appearance import blend_appearances
 from kilocam.analysis.detection.colours import NEUTRAL_COLOURS, main_colours
@@ -28,6 +28,8 @@ LOST_STILL_US = 60_000_000
 STILL_US = 10_000_000
 STILL_OVERLAP = 0.6
 POSITION_GAIN, VELOCITY_GAIN, APPEARANCE_GAIN = 0.8, 0.5, 0.3
+HEIGHT_MEMORY_US, MIN_GROWN_FACTOR = 3_000_000, 0.6
+"""Time constant of a person's usual height, and the least quality that a higher box keeps."""
 MIN_COLOUR_SIGHTINGS = 2
 """Confident detections that must show a hue before the object gets it. A single one may show the
 background, or half of the box something else."""
@@ -44,6 +46,8 @@ class TrackedObject:
     anchor_us: int
     velocity: tuple[float, float] = (0.0, 0.0)
     hits: int = 1
+    usual_height: float = 0.0
+    """Of its recent boxes; 0 before the second one."""
     appearance: bytes = b""
     missed_us: int = 0
     """Time from its last detection to the last picture in which it was not found."""
@@ -145,6 +149,8 @@ class TrackedObject:
 
     def update(self, found: Detection) -> None:
         """Continue the track with a detection."""
+        if self.kind not in THING_KINDS:
+            found = self._doubt_growth(found)
         if 0 <= found.at_us - self.at_us <= MATCH_HORIZON_US:
             self._filter_motion(found)
         else:  # the mean velocity over the gap, which may also lie ahead
@@ -164,6 +170,16 @@ class TrackedObject:
             self.anchor, self.anchor_us = newer.box, newer.at_us
         self.box, self.at_us, self.missed_us = newer.box, newer.at_us, 0
         self.hits += 1
+
+    def _doubt_growth(self, found: Detection) -> Detection:
+        """A box that is suddenly higher often holds two people, and is no better picture."""
+        usual, height = self.usual_height or self.box[3], found.box[3]
+        gain = min(1.0, abs(found.at_us - self.at_us) / HEIGHT_MEMORY_US)
+        self.usual_height = usual + gain * (height - usual)
+        if height <= self.usual_height:
+            return found
+        factor = max(MIN_GROWN_FACTOR, (self.usual_height / height) ** 3)
+        return replace(found, quality=round(found.quality * factor, 4))
 
     def _filter_motion(self, found: Detection) -> None:
         elapsed = max((found.at_us - self.at_us) / 1e6, 1e-3)

@@ -71,6 +71,22 @@ def test_new_tracker_continues_a_stored_event(at: int, x: float, is_same: bool) 
     assert (found.event_id == stored[0].event_id, found.opens) == (is_same, not is_same)
 
 
+@pytest.mark.parametrize(
+    ("heights", "best"),
+    [([0.2, 0.2, 0.27, 0.27, 0.2], 0.2), ([0.2, 0.23, 0.26, 0.3, 0.35, 0.4], 0.4)],
+    ids=["box around two people", "person who comes nearer"],
+)
+def test_best_picture_is_large_but_not_suddenly(heights: list[float], best: float) -> None:
+    tracker = Tracker(KEY)
+    tracker.begin_window(0)
+    for number, height in enumerate(heights):
+        at_us, box = number * S // 2, (0.4, 0.8 - height, height / 4, height)
+        found = Detection(label="person", score=0.8, box=box, at_us=at_us, quality=height)
+        tracker.update([found], at_us, 16 / 9)
+    [person] = tracker.findings()
+    assert person.best.box[3] == best
+
+
 def test_quality_prefers_large_whole_and_sharp() -> None:
     sharp = np.repeat((np.indices((200, 200)) // 10).sum(0)[..., None] % 2 * 200, 3, 2)
     blurred = sum(np.roll(sharp, step, axis=1) for step in range(6)) // 6
