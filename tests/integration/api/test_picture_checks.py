@@ -148,6 +148,17 @@ async def test_each_model_works_alone_and_the_best_candidate_goes_first(stage):
     assert await stage.check(NO_HAT) == ([0], [], 1, 1)
 
 
+async def test_proposed_alert_is_judged_by_the_vision_model_alone(stage):
+    stage.embed(HOPELESS, POSSIBLE, GOOD)
+    assert await stage.check(is_for_alert=True) == ([0, 1, 2], [], 0, 0)
+
+
+async def test_earlier_pictures_of_a_question_count_towards_its_limit(stage):
+    stage.vision.max_pictures = lambda *_: 3
+    assert await stage.check(sent_count=2) == ([0], [], 0, 2)
+    assert stage.result.sent_count == 1
+
+
 async def test_failures_leave_events_unchecked_and_asking_again_gets_further(stage):
     async def fail():
         raise WorkerError("/a/path is damaged")
