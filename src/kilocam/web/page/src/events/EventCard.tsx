@@ -85,9 +85,11 @@ export function EventCard(props: Playable) {
   };
   const [come, setCome] = useState(false); // before, a box would be drawn on nothing
   const [attempt, setAttempt] = useState(0); // at loading the picture
-  const [failedAttempt, setFailedAttempt] = useState<number>();
+  const request = `${attempt} ${card.picture}`;
+  const [failedRequest, setFailedRequest] = useState("");
   const retry = () => {
-    setFailedAttempt(attempt);
+    setCome(false);
+    setFailedRequest(request);
     if (attempt < RETRY_MS.length) setTimeout(() => setAttempt(attempt + 1), RETRY_MS[attempt]);
   };
   const video = useRef<HTMLVideoElement>(null);
@@ -118,7 +120,7 @@ export function EventCard(props: Playable) {
             aria-label={t("Play {0}", title)}
             onClick={() => play(card.id)}
           >
-            {failedAttempt === attempt ? (
+            {failedRequest === request ? (
               <span class="veil">{t("No picture")}</span>
             ) : (
               <img
