@@ -163,7 +163,7 @@ def _citation_error(
         if end < first - _SLACK_S or start > last + _SLACK_S:
             return f"{event['title']} {start - first:.0f} s after it began"
     if start < end:
-        span = f"from={cited['start']}&to={cited['end']}"
+        span = f"from={event['start']}&to={event['end']}"
         there = it.get_json(f"/v1/cameras/{cited['camera']}/footage?{span}")
         if there["coverage"] < 0.99:
             return f"{event['title']}: {there['coverage']:.0%} of its footage"
