@@ -167,6 +167,15 @@ class AudioQueue:
             if not loud:
                 audio_range.due_us += self._options.quiet_interval_us - self._options.interval_us
 
+    def repeat_turn(self, request: AudioRequest) -> None:
+        """Let a live range that is behind go on at once, after a request without speech.
+
+        That costs little. With one request a turn, a camera that talks would delay all others.
+        """
+        is_behind = request.to_us - request.from_us >= self._options.max_length_us
+        if is_behind and request.audio_range.ends_us is None:
+            request.audio_range.due_us = 0
+
     def failed(self, request: AudioRequest, now_us: int) -> None:
         """Record a failure. The request is repeated, and skipped after `max_attempts`."""
         audio_range = request.audio_range

@@ -306,6 +306,8 @@ class AudioService(ThrottledService[AudioRequest]):
             self._queue.complete(
                 request, outcome.until_us, loud=outcome.loud, floor_db=outcome.floor_db
             )
+            if "speech" not in outcome.spent_us:
+                self._queue.repeat_turn(request)
 
     async def _save_contributions(self, request: AudioRequest, outcome: AudioOutcome) -> bool:
         """Store transcripts and sounds.

@@ -43,6 +43,8 @@ _BEAM_SIZE = 5
 _MIN_TOKEN_LIMIT, _MAX_TOKENS_PER_S = 12, 12
 """Nobody speaks faster. The limit ends a repetition early."""
 _MAX_LENGTH = 448
+_MIN_FRAMES, _SILENT_FRAMES, _MAX_FRAMES = 1500, 300, 3000
+"""Of 10 ms. Whisper was trained on 30 s. Half of that takes half the time, and costs few words."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -135,7 +137,7 @@ class WhisperRecogniser:
         know `language`.
         """
         features = self._whisper.feature_extractor(sound.pcm)[:, :-1]
-        encoded = self._whisper.encode(pad_or_trim(features))
+        encoded = self._whisper.encode(pad_or_trim(features, self._frame_count(features.shape[1])))
         length_s = len(sound.pcm) / SAMPLE_RATE
         max_tokens = _MIN_TOKEN_LIMIT + int(_MAX_TOKENS_PER_S * length_s)
         decode = cache(partial(self._decode, encoded, max_tokens))
@@ -149,6 +151,11 @@ class WhisperRecogniser:
             text=found.text if spoken == language else "",
             score=math.exp(found.mean_log_probability),
         )
+
+    def _frame_count(self, spoken_count: int) -> int:
+        if not self._whisper.model.is_multilingual:  # its transcripts stay as they were
+            return _MAX_FRAMES
+        return min(_MAX_FRAMES, max(_MIN_FRAMES, spoken_count + _SILENT_FRAMES))
 
     def _guess_language(self, encoded: object) -> dict[str, float]:
         if not self._whisper.model.is_multilingual:

@@ -182,3 +182,22 @@ def test_camera_dropped_during_a_request_stays_dropped() -> None:
     timed.heard()
     assert timed.take(NOW + 10) is None
     assert GATE not in timed.queue
+
+
+def test_camera_that_talks_does_not_leave_a_silent_one_behind() -> None:
+    queue, now_us = AudioQueue(AudioQueueOptions()), 30 * S
+    for name in ("talks", "silent"):
+        queue.set_ranges(
+            CameraKey("t", name), [AudioProgress(start_us=0, until_us=0, ends_us=None)]
+        )
+    lags_us = []
+    for _ in range(30):
+        request = queue.next_request(now_us)
+        queue.complete(request, request.to_us, loud=True, floor_db=None)
+        if request.audio_range.key.camera == "talks":
+            now_us += 30 * S
+        else:
+            queue.repeat_turn(request)
+            lags_us.append(now_us - request.to_us)
+    assert len(lags_us) < 25
+    assert max(lags_us) < 45 * S
