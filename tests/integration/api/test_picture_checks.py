@@ -159,6 +159,13 @@ async def test_earlier_pictures_of_a_question_count_towards_its_limit(stage):
     assert stage.result.sent_count == 1
 
 
+async def test_surest_yes_is_named_also_from_stored_answers(stage):
+    stage.vision.hats = [0.6, 0.9, 0.7]
+    for _ in range(2):
+        await stage.check()
+        assert stage.result.clearest == stage.events[1]
+
+
 async def test_failures_leave_events_unchecked_and_asking_again_gets_further(stage):
     async def fail():
         raise WorkerError("/a/path is damaged")

@@ -171,6 +171,7 @@ class _CheckRun:
         models = [_name(self.ranking.model)] if self.ranking.scores and self.ranking.judges else []
         return PictureResult(
             confirmed=confirmed,
+            clearest=max(confirmed, key=lambda e: self.verdicts.sureness[e.id], default=None),
             likely=likely,
             rejected_count=len(events) - len(confirmed) - len(likely) - len(unchecked),
             unchecked_count=len(unchecked),

@@ -34,6 +34,8 @@ class PictureResult:
 
     confirmed: tuple[Event, ...] = ()
     """The vision-language model says yes."""
+    clearest: Event | None = field(default=None, compare=False)
+    """The first of those with the surest yes."""
     likely: tuple[Event, ...] = ()
     """Good matches of the text-image model, which the vision-language model has not seen."""
     rejected_count: int = 0

@@ -285,6 +285,18 @@ def test_one_person_is_the_last_that_fits():
     assert cited(reply) == ["plain"]
 
 
+def test_one_person_is_the_clearest_match():
+    class Sure(House):
+        async def check_pictures(self, request, report):
+            return replace(await super().check_pictures(request, report), clearest=HAT)
+
+    reply = ask(
+        "how long did the man in the red jacket stay?", Sure(HAT, PLAIN, shown=[HAT, PLAIN])
+    )
+    assert "the clearest of 2" in reply.answer
+    assert cited(reply) == ["hat"]
+
+
 def test_missing_model_is_named():
     assert ask("man with a ladder", House(PLAIN)).missing_model == "smolvlm-256m"
     assert not ask("people in red", House(PLAIN)).missing_model

@@ -147,9 +147,8 @@ def answer_by_pictures(
     if matches.events and matches.plan.intent not in _LISTED:
         plan, others_text = matches.plan, ""
         if plan.newest or (plan.one and plan.intent is Intent.HOW_LONG):
-            matches = replace(matches, events=[max(matches.events, key=lambda e: e.end_us)])
-            if (count := len(judged.matches.events)) > 1:
-                others_text = translate("This is the last of {count} that fit.", count=count)
+            chosen, others_text = _choose_one(judged)
+            matches = replace(matches, events=[chosen])
         text, cited = format_answer(matches)
         text = join_parts(text, others_text, describe_check(judged))
     else:
@@ -159,6 +158,17 @@ def answer_by_pictures(
         listed = "; ".join(map(describe_event, others))
         text += " " + translate("Signs, speech or captions mention it: {events}.", events=listed)
     return replace(finder.make_reply(matches, text, [*cited, *others]), by=judged.model)
+
+
+def _choose_one(judged: JudgedEvents) -> tuple[Event, str]:
+    """Return the event that "the man in the blue jacket" means, and a sentence about the others."""
+    matches, clearest = judged.matches, judged.result.clearest
+    last, count = max(matches.events, key=lambda each: each.end_us), len(matches.events)
+    if clearest and clearest != last and not matches.plan.newest:
+        return clearest, translate("This is the clearest of {count} that fit.", count=count)
+    if count > 1:
+        return last, translate("This is the last of {count} that fit.", count=count)
+    return last, ""
 
 
 def describe_check(judged: JudgedEvents) -> str:
