@@ -108,9 +108,7 @@ def test_transcript_has_the_time_of_the_speech(
 def test_real_voice_is_transcribed(listener: Transcriber) -> None:
     voice = decode_audio_file(cache_directory() / "footage" / "front-center.wav")
     outcome = _listen(listener, _scene(silence(1), voice, silence(2)), 0, 4)
-    is_base = SpeechModelChoice(models_directory()).name == SPEECH_MODEL
-    expected = "front, center" if is_base else "front center"
-    assert [each.text.strip(".").lower() for each in outcome.transcripts] == [expected]
+    assert [each.text.strip(".").lower() for each in outcome.transcripts] == ["front center"]
 
 
 def test_unfinished_speech_is_left_for_the_next_task(
