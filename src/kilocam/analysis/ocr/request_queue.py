@@ -3,7 +3,7 @@
 The analysis of each window reports which region changed. OCR runs on changed regions, the most
 overdue camera first. Changes without a moving object (a sign, a parcel) have priority. A region
 that looks as it did at the last OCR is skipped for a while.
-The queue has one request for each region of a camera: the first picture of its newest look. Old
+The queue has one request for each region of a camera: the first picture since its last change. Old
 requests expire. All outcomes are counted.
 """
 
