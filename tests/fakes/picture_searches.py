@@ -1,5 +1,6 @@
 """Searches that compare pictures, over a real database and a model that the test controls."""
 
+import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 
@@ -37,6 +38,8 @@ class FakeEmbedder:
     problem: str = ""
     texts: list[str] = field(default_factory=list)
     embedded: list[str] = field(default_factory=list)
+    busy: asyncio.Lock = field(default_factory=asyncio.Lock)
+    """While a test holds it, no picture is embedded."""
 
     def appearance_model(self) -> str:
         return self.appearance
@@ -55,7 +58,8 @@ class FakeEmbedder:
         return vector
 
     async def embed(self, tenant: str, event: Event, model: str) -> EmbeddingOutcome | None:
-        self.embedded.append(event.id)
+        async with self.busy:
+            self.embedded.append(event.id)
         if self.problem:
             raise EventsUnavailable(self.problem)
         vector = self.pictures.get(event.id)

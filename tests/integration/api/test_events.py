@@ -772,7 +772,8 @@ async def test_description_has_good_matches_or_says_that_there_is_none(
         async def search(query: str, **more: object) -> dict[str, Any]:
             return (await client.post("/v1/search", json={"query": query} | more)).json()
 
-        first = await search("Show me a man with an umbrella at gate this week", wait=0)
+        async with model.busy:
+            first = await search("Show me a man with an umbrella at gate this week", wait=0)
         assert "a man with an umbrella" in model.texts
         assert (first["pictures"]["unchecked"], first["unmatched"]) == (2, [])
         assert "2 events are not checked yet" in first["note"]
