@@ -153,10 +153,9 @@ class AudioQueue:
     ) -> None:
         """Record progress after a request."""
         audio_range = request.audio_range
-        longest = request.to_us - request.from_us >= self._options.max_length_us
         # A whole request without progress: skip it, or the range would never advance.
         audio_range.until_us = (
-            request.to_us if longest and until_us <= request.from_us else until_us
+            request.to_us if self._is_longest(request) and until_us <= request.from_us else until_us
         )
         audio_range.failures = 0
         camera = self._cameras.get(audio_range.key)
@@ -172,8 +171,7 @@ class AudioQueue:
 
         That costs little. With one request a turn, a camera that talks would delay all others.
         """
-        is_behind = request.to_us - request.from_us >= self._options.max_length_us
-        if is_behind and request.audio_range.ends_us is None:
+        if self._is_longest(request) and request.audio_range.ends_us is None:
             request.audio_range.due_us = 0
 
     def failed(self, request: AudioRequest, now_us: int) -> None:
@@ -211,6 +209,9 @@ class AudioQueue:
             last=audio_range.ends_us is not None and to_us >= audio_range.ends_us,
             floor_db=self._cameras[audio_range.key].floor_db,
         )
+
+    def _is_longest(self, request: AudioRequest) -> bool:
+        return request.to_us - request.from_us >= self._options.max_length_us
 
     def _all(self) -> Iterator[AudioRange]:
         return (each for camera in self._cameras.values() for each in camera.ranges)
