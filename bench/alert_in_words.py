@@ -3,10 +3,9 @@
     python -m bench.alert_in_words FOLDER [--tag umbrella]
 
 FOLDER is a set of described pictures, as for `kilocam bench sight`. Eleven of them move across an
-empty street, one after the other. They are the first ones in which the detector sees one person
-there: one with the tag, and ten without. The vision model has no part in this choice. Each appears
-just after a key frame. A simulated RTSP camera shows them. A user asks for the alert and confirms
-it.
+empty street, one after the other, on a simulated RTSP camera. They are the first ones in which the
+detector sees one person: one with the tag, and ten without. The vision model has no part in this
+choice. Each appears just after a key frame. A user asks for the alert and confirms it.
 
 It takes three and a half minutes. The exit status is 1 unless the notification is in the user's
 inbox within 10 s of the appearance, and the model has seen and rejected the ten others.
@@ -18,10 +17,8 @@ import time
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from fractions import Fraction
-from functools import partial
-from itertools import islice, product
+from itertools import islice
 from pathlib import Path
-from types import SimpleNamespace
 
 import httpx
 import numpy as np
@@ -47,7 +44,7 @@ from kilocam.bench.sight.picture_sets import PictureSet, SetPicture, read_set
 from kilocam.core import now_us
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.database import Row
-from kilocam.media import VideoEncoding, draw_still, encode_media, resized
+from kilocam.media import VideoEncoding, draw_still, encode_media
 from kilocam.simulate import CameraGroup
 
 _LIMIT_S = 10
@@ -66,16 +63,10 @@ _EVENTS = """
 
 def _choose(pictures: PictureSet, tag: str) -> list[SetPicture]:
     _, detector = make_default_detector(models_directory())
-    street = next(draw_still(quiet()))
-
-    def count_people(frame: np.ndarray) -> int:
-        picture = SimpleNamespace(width=WIDTH, height=HEIGHT, at_us=0, rgb=partial(resized, frame))
-        found, _ = detect_whole(detector, picture, None)
-        return sum(each.label == "person" and each.score >= THRESHOLD for each in found)
 
     def shows_one_person(picture: SetPicture) -> bool:
-        person, places = _scale(picture), product((0, 1), (2 * FPS, 4 * FPS))
-        return all(count_people(_paste(street, person, *each)) == 1 for each in places)
+        found, _ = detect_whole(detector, picture.decode(), None)
+        return sum(each.label == "person" and each.score >= THRESHOLD for each in found) == 1
 
     people = [(each, each.objects[0]) for each in pictures.pictures]
     tagged = (each for each, person in people if tag in person["tags"])
@@ -91,26 +82,19 @@ def _first_frame(turn: int) -> int:
     return (_START_S + turn * _TURN_S) * FPS + 1
 
 
-def _scale(entry: SetPicture) -> np.ndarray:
-    picture = entry.decode()
-    scale = _SIDE / max(picture.width, picture.height)
-    return picture.rgb(round(picture.width * scale), round(picture.height * scale))
-
-
-def _paste(street: np.ndarray, person: np.ndarray, turn: int, step: int) -> np.ndarray:
-    """People come from the left and the right in turns."""
-    frame, (height, width, _) = street.copy(), person.shape
-    top, left = (HEIGHT - height) // 2, WIDTH - width - step if turn % 2 else step
-    frame[top : top + height, left : left + width] = person
-    return frame
-
-
 def _draw(chosen: Sequence[SetPicture]) -> Iterator[np.ndarray]:
-    people = [*map(_scale, chosen)]
+    """People come from the left and the right in turns."""
+    people = []
+    for picture in (each.decode() for each in chosen):
+        scale = _SIDE / max(picture.width, picture.height)
+        people.append(picture.rgb(round(picture.width * scale), round(picture.height * scale)))
     for number, frame in enumerate(draw_still(replace(quiet(), seconds=_FILM_S))):
         turn, step = divmod(number - _first_frame(0), _TURN_S * FPS)
-        is_shown = turn >= 0 and step < _SHOWN_S * FPS
-        yield _paste(frame, people[turn], turn, step) if is_shown else frame
+        if turn >= 0 and step < _SHOWN_S * FPS:
+            height, width, _ = people[turn].shape
+            top, left = (HEIGHT - height) // 2, WIDTH - width - step if turn % 2 else step
+            frame[top : top + height, left : left + width] = people[turn]
+        yield frame
 
 
 def _confirm(it: RunningKilocam, user: httpx.Client, sentence: str) -> str:

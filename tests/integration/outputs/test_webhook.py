@@ -75,7 +75,7 @@ async def test_webhook_signature_covers_time_and_body(server: ModelServer) -> No
         (answers(b"", 500), OutputUnavailable, "status 500", 0),
         (answers(b"", 429, "Retry-After: 9\r\n"), OutputUnavailable, "status 429", 9_000_000),
         (answers(b"", 503, "Retry-After: later\r\n"), OutputUnavailable, "status 503", 0),
-        (keeps_silent, OutputUnavailable, "3 s", 0),
+        (keeps_silent, OutputUnavailable, r"0\.3 s", 0),
         (hangs_up, OutputUnavailable, "connection failed", 0),
     ],
 )
@@ -85,7 +85,7 @@ async def test_anything_but_2xx_acknowledges_nothing(
 ) -> None:  # fmt: skip
     caplog.set_level(logging.DEBUG)
     server.will(act)
-    async with receiver(server, 3 if act is keeps_silent else 20.0) as hook:
+    async with receiver(server, 0.3 if act is keeps_silent else 20.0) as hook:
         with pytest.raises(kind, match=text) as caught:
             await hook.deliver([outgoing(1)], "")
     assert getattr(caught.value, "wait_us", 0) == wait_us
