@@ -118,13 +118,17 @@ class QuestionPlan:
     cited: str = ""
     """The id of the answer's first citation, which "it" means in the next question."""
     route: Literal["", "after", "before"] = ""
-    """`SIMILAR` asks only for later or earlier events."""
+    """`SIMILAR`, `FIRST` and `LAST` ask only for events after or before `event`."""
+    neighbour: Event | None = None
+    """For `FIRST` and `LAST` with a `route`: `event`, once it is read."""
     rules: bool = False
     """The question may name a zone or a line."""
     motion: tuple[str, ...] = ()
     """Words for movement, which events do not distinguish."""
     looks: tuple[str, ...] = ()
     """Words for men, women and clothes; events have only colours."""
+    body_styles: tuple[str, ...] = ()
+    """Words such as "van"; events say only "car"."""
     direction: str = ""
     """Direction of a line crossing: `left_to_right`, `right_to_left`."""
     one: bool = False
@@ -171,7 +175,7 @@ class QuestionPlan:
     @property
     def filters_after_reading(self) -> bool:
         """Whether it has conditions that a list of events cannot apply."""
-        return bool(self.colours or self.description or self.hours or self.min_seconds)
+        return any((self.colours, self.description, self.hours, self.min_seconds, self.neighbour))
 
     @property
     def searches_text(self) -> bool:
@@ -186,7 +190,7 @@ class QuestionPlan:
         one.
         """
         looks = set(self.looks)
-        if self.unseen or "without" in self.description.split():
+        if self.unseen or self.body_styles or "without" in self.description.split():
             return True
         return not self.one and bool(
             (self.words and not self.labels)
@@ -234,7 +238,18 @@ class QuestionPlan:
             (not colour_matches or (any if self.any_colour else all)(colour_matches))
             and all(phrase.is_in(text) for phrase in self.parsed_phrases)
             and (not self.now or is_present(event, self.to_us or 0))
+            and self._is_beyond_neighbour(event)
         )
+
+    def last_us(self, event: Event) -> int:
+        """The time by which the last event is chosen. Neighbours are in the order of arrival."""
+        return event.start_us if self.neighbour else event.end_us
+
+    def _is_beyond_neighbour(self, event: Event) -> bool:
+        if self.neighbour is None:
+            return True
+        own, other = ((each.start_us, each.id) for each in (event, self.neighbour))
+        return own > other if self.route == "after" else own < other
 
 
 def is_present(event: Event, now_us: int) -> bool:

@@ -15,7 +15,7 @@ from kilocam.events.ask.answers.counts import is_countable
 from kilocam.events.ask.answers.event_finder import EventFinder
 from kilocam.events.ask.answers.pictures import answer_by_pictures, judge_pictures, look_now
 from kilocam.events.ask.answers.rule_questions import answer_rule, find_rule
-from kilocam.events.ask.answers.single_events import answer_about_event
+from kilocam.events.ask.answers.single_events import answer_about_event, with_neighbour
 from kilocam.events.ask.answers.summaries import BLINDING_FAULTS, summarise
 from kilocam.events.ask.answers.unmatched_words import (
     describe_unmatched_words,
@@ -60,6 +60,8 @@ async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -
         return answer_camera_status(plan, finder.cameras)
     if plan.intent is Intent.COVERAGE:
         return await _answer_coverage(finder, plan)
+    if plan.event and plan.route and plan.intent in (Intent.FIRST, Intent.LAST):
+        plan = await with_neighbour(finder, plan)
     answer = _OWN_ANSWERS.get(plan.intent, answer_about_event if plan.event else _answer_events)
     reply = await answer(finder, plan, pictures_s)
     if plan.asks_who:
@@ -189,7 +191,9 @@ async def _find_in_texts(finder: EventFinder, found: PlanResult) -> PlanResult:
     if not (plan.labels and plan.text) or plan.searches_text or plan.intent in _COUNTS_OBJECTS:
         return found
     words = (*plan.colours, *plan.class_words, *plan.words)
-    plan = replace(plan, labels=(), together=(), colours=(), looks=(), one=False, words=words)
+    plan = replace(
+        plan, labels=(), together=(), colours=(), looks=(), body_styles=(), one=False, words=words
+    )
     in_texts = await finder.find_again(found, plan)
     events = [each for each in in_texts.events if each.text or each.description]
     return replace(in_texts, events=events) if events else found

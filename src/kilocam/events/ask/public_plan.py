@@ -81,7 +81,8 @@ class Plan(PlanPart):
         Literal["hour", "day", "camera"], Field(description="What `busiest` looks for.")
     ] = "hour"
     route: Annotated[
-        Literal["", "after", "before"], Field(description="Only later or earlier `similar` events.")
+        Literal["", "after", "before"],
+        Field(description="For `similar`, `first` and `last`: only after or before `event`."),
     ] = ""
     plates: Annotated[
         _Word, Field(description="A plate, a name on a list, `known plates` or `unknown plates`.")

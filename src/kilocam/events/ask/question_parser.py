@@ -11,7 +11,7 @@ from datetime import UTC, tzinfo
 from kilocam.core.names import NamedCamera
 from kilocam.events.ask.grammar import follow_ups, intents
 from kilocam.events.ask.grammar.alerts import read_alert
-from kilocam.events.ask.grammar.cited_event import read_event_question
+from kilocam.events.ask.grammar.cited_event import read_event_question, read_neighbour
 from kilocam.events.ask.grammar.clauses import QuestionContext, read_clause
 from kilocam.events.ask.grammar.comparisons import read_comparison
 from kilocam.events.ask.grammar.idioms import remove_politeness, remove_request
@@ -70,8 +70,8 @@ def parse_question(
 
 def _read_question(sentence: str, context: QuestionContext) -> QuestionPlan:
     text, has_marker = follow_ups.remove_marker(remove_request(sentence))
-    if comparison := read_comparison(text, context):
-        return comparison
+    if plan := read_neighbour(text, context) or read_comparison(text, context):
+        return plan
     if context.previous and (
         earlier := follow_ups.read_earlier(text, follow_ups.previous_plan(context), context)
     ):

@@ -130,9 +130,11 @@ def _local(at: int) -> datetime:
 
 def format_period(from_us: int | None, to_us: int, now_us: int) -> str:
     """Format the time of a question: `today`, `since 15:30`, `between 15:30 and 15:40`."""
-    if from_us is None:
-        return translate("so far")
     ends_now = to_us >= now_us - SECOND_US
+    if from_us is None and ends_now:
+        return translate("so far")
+    if from_us is None:
+        return translate("until {time}", time=format_clock(to_us))
     if ends_now and abs(now_us - from_us - DAY_US) < SECOND_US:
         return translate("in the last 24 hours")
     begins, ends = _local(from_us), _local(to_us)

@@ -228,6 +228,57 @@ def test_follow_up(question, part, cites):
 
 
 @pytest.mark.parametrize(
+    ("start", "step", "lead", "order"),
+    [
+        ("when was the last car?", "and before that?", "Before that: ", "cba"),
+        ("when was the first car today?", "the next one", "After that: ", "bcd"),
+        ("Wann kam das letzte Auto?", "Und davor?", "Davor: ", "cba"),
+    ],
+)
+def test_follow_ups_step_through_events_by_arrival(start, step, lead, order):
+    long_stay = at("a", 8, "car", seconds=3 * 3600)
+    data = House(long_stay, at("b", 9, "car"), at("c", 10, "car"), at("d", 12, "car"), at("e", 11))
+    reply = ask(start, data)
+    for name in order:
+        reply = ask(step, data, previous=reply.plan)
+        assert cited(reply) == [name]
+        assert reply.answer.startswith(lead)
+    assert cited(ask(step, data, previous=reply.plan)) == []
+
+
+def test_events_with_the_same_start_are_neighbours():
+    data = House(at("a", 9), at("b", 9))
+    first = ask("when was the first person today?", data)
+    second = ask("and then?", data, previous=first.plan)
+    assert sorted(cited(first) + cited(second)) == ["a", "b"]
+    assert "No further person" in ask("and then?", data, previous=second.plan).answer
+
+
+def test_event_before_names_the_gap_in_between():
+    data = House(at("a", 8, seconds=4 * 3600), at("b", 12))
+    last = ask("when was the last person at door-0?", data)
+    data.gaps = (gap(9, 10),)
+    assert "09:00" in ask("and before that?", data, previous=last.plan).answer
+
+
+def test_van_is_chosen_by_its_picture():
+    van = at("van", 9, "car")
+    reply = ask("when was the last van?", House(van, at("car", 10, "car"), shown=[van]))
+    assert cited(reply) == ["van"]
+    assert "can't recognise" not in reply.answer
+
+
+@pytest.mark.parametrize("kind", ["van", "taxi"])
+def test_car_is_not_called_a_van_without_a_model(kind):
+    data = House(at("car", 10, "car"))
+    reply = ask(f"was there a {kind} today?", data)
+    assert reply.answer.startswith("Perhaps.")
+    assert f'"{kind}"' in reply.answer
+    assert reply.missing_model
+    assert ask(f"was it a {kind}?", data, previous=ask("the last car", data).plan).refused
+
+
+@pytest.mark.parametrize(
     "more", [{"options": ["newest"]}, {"min_seconds": 60}, {"hours": {"start": "22:00"}}]
 )
 def test_line_refuses_what_it_would_ignore(more):

@@ -233,7 +233,7 @@ def _coverage_range(
     if events and plan.intent is Intent.FIRST:
         return start_us, max(start_us + 1, min(to_us, *(each.start_us for each in events)))
     if events and (plan.newest or plan.intent is Intent.LAST):
-        last_us = max(each.end_us for each in events)
+        last_us = max(map(plan.last_us, events))
         return min(last_us, to_us - 1), to_us
     return start_us, to_us
 

@@ -122,7 +122,7 @@ def _needs_one(plan: QuestionPlan) -> bool:
 def _in_order(plan: QuestionPlan, events: Sequence[Event]) -> list[Event]:
     if plan.intent is Intent.FIRST:
         return sorted(events, key=lambda each: each.start_us)
-    return sorted(events, key=lambda each: -each.end_us)
+    return sorted(events, key=lambda each: -plan.last_us(each))
 
 
 async def _find_candidates(
@@ -134,7 +134,7 @@ async def _find_candidates(
         found = await finder.find_again(found, replace(found.plan, colours=()))
     return replace(
         found,
-        plan=replace(found.plan, looks=(), motion=(), together=(), description=""),
+        plan=replace(found.plan, looks=(), body_styles=(), motion=(), together=(), description=""),
         events=[each for each in found.events if each.label in KIND_OF],
     )
 

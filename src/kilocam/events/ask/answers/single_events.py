@@ -1,6 +1,7 @@
 """Answers questions about one event: "what colour was it?", "where did he go next?"."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 
 from kilocam.core.languages import capitalise, translate
@@ -28,19 +29,41 @@ async def answer_about_event(finder: EventFinder, plan: QuestionPlan, limit_s: f
     Raises:
         UnsupportedQuestion: the caller may not see it, or it is gone.
     """
-    try:
+    with _refuse_unknown_event():
         if plan.intent is Intent.SIMILAR:
             text, cited = await (_follow if plan.route else _find_similar)(finder, plan)
             return _reply(finder, text, cited)
         event = await finder.data.event(plan.event)
-    except ToolRefused as error:
-        if error.status >= 500:
-            raise
-        raise UnsupportedQuestion(str(error)) from None
     if plan.intent is Intent.ANY and (plan.description or plan.words or plan.unseen):
         return await _check_picture(finder, plan, event, limit_s)
     text = join_parts(_lead(plan, event, finder.now_us), _describe(event))
     return _reply(finder, text, [event])
+
+
+async def with_neighbour(finder: EventFinder, plan: QuestionPlan) -> QuestionPlan:
+    """Return the plan for the events that began before or after the one that it names.
+
+    Raises:
+        UnsupportedQuestion: the caller may not see that one, or it is gone.
+    """
+    with _refuse_unknown_event():
+        event = await finder.data.event(plan.event)
+    plan, at_us = replace(plan, event="", neighbour=event, now=False), event.start_us
+    if plan.route == "after":
+        to_us = plan.to_us if at_us < (plan.to_us or 0) else None
+        return replace(plan, from_us=max(at_us, plan.from_us or 0), to_us=to_us)
+    from_us = plan.from_us if (plan.from_us or 0) <= at_us else None
+    return replace(plan, from_us=from_us, to_us=min(at_us + 1, plan.to_us or at_us + 1))
+
+
+@contextmanager
+def _refuse_unknown_event() -> Iterator[None]:
+    try:
+        yield
+    except ToolRefused as error:
+        if error.status >= 500:
+            raise
+        raise UnsupportedQuestion(str(error)) from None
 
 
 def _reply(finder: EventFinder, text: str, cited: Sequence[Event]) -> Reply:

@@ -40,7 +40,11 @@ _REFERS_BACK = re.compile(
 )
 _NO_MEANING = re.compile(r",? (?:but )?only(?: (?:if|when))?\b|\banother\b|^(?:if|when)\b")
 _ANYTHING = re.compile(r"\b(?:(?:any|some)thing happens|activity)\b")
-_ABSENCE = re.compile(r"(?:there is )?(?:nobody|no[ -]one|nothing)\b")
+_ABSENCE = re.compile(
+    r"(?:there is )?(?:nobody|no[ -]one|nothing)\b"
+    r"|(?:the|my|our|an?) (?:[\w-]+ ){1,3}(?:is|are|has|have) (?:gone|missing|empty|clear|free)"
+    r"(?=\W*$| (?:from|for|again|after|at)\b)"
+)
 _CHANGE = re.compile(r"(?:at|in|on|after|before|between|from|during|for|if|when|with\w*|week\w+)\b")
 
 

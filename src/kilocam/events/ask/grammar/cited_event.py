@@ -43,6 +43,42 @@ _DETAILS = re.compile(
     r"|describe|what (?:else|exactly))(?: (?:about|on|of))?\W*$"
 )
 _ABOUT_EVENT = (Intent.COLOUR, Intent.HOW_LONG, Intent.WHEN, Intent.WHICH_CAMERA)
+_NEIGHBOUR = re.compile(
+    r"(?:(?P<what>what)(?: is| has)?(?: happened| came| was)?|(?P<who>who) (?:came|was(?: there)?)"
+    r"|when was|show(?: me)?)? ?(?P<same>the )?(?:one |time )?"
+    r"(?:(?P<before>before|earlier|previous)|after(?:wards)?|later|next|then)"
+    r"(?: that| this)?(?: one| time)?(?: happened)?\W*"
+)
+_HAVE_NEIGHBOURS = (*_ABOUT_EVENT, Intent.ANY, Intent.FIRST, Intent.LAST)
+"""After a list or a count, "before that" does not refer to one event."""
+
+
+def read_neighbour(text: str, context: QuestionContext) -> QuestionPlan | None:
+    """Return the plan of "the one before" or "what happened next?"; None for other sentences."""
+    found = _NEIGHBOUR.fullmatch(text)
+    if found is None:
+        return None
+    route: _Route = "before" if found["before"] else "after"
+    plan = replace(previous_plan(context), event=_cited_id(context), route=route)
+    asked = context.previous
+    if not (asked and plan.event and (asked.event or asked.intent in _HAVE_NEIGHBOURS)):
+        raise refusal(NOT_UNDERSTOOD)
+    if found["who"] or (found["what"] and not found["same"]):
+        labels = ("person",) if found["who"] else ()
+        plan = QuestionPlan(
+            intent=plan.intent, labels=labels, cameras=plan.cameras, groups=plan.groups,
+            places=plan.places, event=plan.event, route=route,
+        )  # fmt: skip
+    elif asked.intent is Intent.SIMILAR:
+        return replace(plan, intent=Intent.SIMILAR)  # "where did he go? And then?"
+    return replace(
+        plan, intent=Intent.LAST if found["before"] else Intent.FIRST, asks_who=bool(found["who"]),
+        from_us=None, to_us=None, now=False, away=False, present=False, newest=False, one=False,
+    )  # fmt: skip
+
+
+def _cited_id(context: QuestionContext) -> str:
+    return context.previous.cited or context.previous.event if context.previous else ""
 
 
 def read_event_question(clause: Clause, context: QuestionContext) -> QuestionPlan | None:
@@ -51,7 +87,7 @@ def read_event_question(clause: Clause, context: QuestionContext) -> QuestionPla
     if text is None or _names_other_object(clause, context):
         return None
     plan = replace(previous_plan(context), asks_who=False, versus=None, present=False)
-    event = context.previous.cited or context.previous.event if context.previous else ""
+    event = _cited_id(context)
     if plan.intent is Intent.LOOK_NOW:  # its words are a question, not a description
         plan = replace(plan, remainder=())
     if not event and not plan.labels and not plan.remainder:

@@ -63,7 +63,7 @@ def describe(words: Sequence[str]) -> str:
     subjects = find_subjects(words)
     is_plain = LINKS - {"without"} | COLOURS | (lexicon.SHADES if COLOURS & set(words) else set())
     if all(
-        word in is_plain or (at in subjects and singular(word) not in lexicon.VISIBLE_KINDS)
+        word in is_plain or (at in subjects and not _needs_picture(word))
         for at, word in enumerate(words)
     ):
         return ""
@@ -78,11 +78,16 @@ def describe(words: Sequence[str]) -> str:
     return text.replace(" ,", ",")
 
 
+def _needs_picture(noun: str) -> bool:
+    one = singular(noun)
+    return one in lexicon.VISIBLE_KINDS or one in lexicon.BODY_STYLES
+
+
 def _subject_noun(word: str) -> str:
     one = singular(word)
     if one in ("kid", "staff"):
         return "child" if one == "kid" else "worker"
-    is_specific = one in lexicon.VISIBLE_KINDS or one in (*lexicon.BODY_STYLES, "man", "scooter")
+    is_specific = _needs_picture(word) or one in ("man", "scooter")
     return one if is_specific else kind_of(word) or word
 
 
@@ -102,4 +107,4 @@ def _indefinite(phrase: list[str], is_first: bool) -> list[str]:
     if head in lexicon.MASS_NOUNS or (head.endswith("s") and not head.endswith(("ss", "us"))):
         return [*lead, *nouns]
     is_vowel = nouns[0][0] in "aeiou" and not nouns[0].startswith(("uni", "ups", "us", "ut"))
-    return [*lead, "an" if is_vowel else "a", *nouns[:-1], head]
+    return [*lead, "an" if is_vowel or nouns[0] == "suv" else "a", *nouns[:-1], head]

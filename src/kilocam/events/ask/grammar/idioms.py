@@ -158,6 +158,8 @@ _DESCRIPTIONS = compile_replacements(
     (r"\b(?:h[au]ng(?:s|ing)?|stick(?:s|ing)?) (?:around|about|out)\b", "loitering"),
     (r"\b(some|any)(?:one|body) (?:is )?park(?:s|ed|ing)?\b(?! (?:an?|the|their)\b)",
      "a vehicle parked"),
+    (r"\b((?:car|truck|van|vehicle)s?|lorry|bus)(?: (?:is|are|was|were|been))? "
+     r"(?:sits?|sitting|sat|idl(?:e[sd]?|ing))\b", r"\1 standing"),
     (r"(?<!the car )(?<!the )(?<!a )\bparks?\b", "parked"),
     (r"\boff[ -](?:the |its )?(?:leash|lead)\b", "without a leash"),
     (r"\b(?:tak(?:e|es|ing)|took) (?:an? )?(?:photo|picture)s?\b", "photographing"),

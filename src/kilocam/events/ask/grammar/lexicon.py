@@ -46,7 +46,7 @@ _KINDS = {
         skateboarder teenager teen toddler baby adult youth senior student female male smoker
         woman lady girl boy child kid crew user
     """,
-    "car": "taxi cab convertible limousine jeep tesla bmw audi toyota honda ford mercedes porsche",
+    "car": "cab convertible limousine jeep tesla bmw audi toyota honda ford mercedes porsche",
     "truck": "pickup semi tanker semi-truck",
     "vehicle": "ambulance camper motorhome",
     "dog": "labrador poodle terrier retriever husky bulldog",
@@ -54,8 +54,8 @@ _KINDS = {
 }
 VISIBLE_KINDS = {word: kind for kind, words in _KINDS.items() for word in words.split()}
 """Nouns for some objects of a class; only a picture tells which."""
-BODY_STYLES = word_set("van minivan sedan saloon hatchback suv coupe")
-"""These often mean any car."""
+BODY_STYLES = word_set("van minivan sedan saloon hatchback suv coupe taxi")
+"""Kinds of cars. Only a picture tells which; no text is searched for them."""
 UNKNOWN_PEOPLE = word_set("intruder stranger burglar thief prowler trespasser shoplifter")
 _SYNONYMS = {
     **dict.fromkeys(BODY_STYLES | {"auto"}, "car"),

@@ -49,7 +49,7 @@ def apply_remainder(plan: QuestionPlan, remainder: Sequence[str]) -> QuestionPla
     plan = replace(
         plan, remainder=tuple(remainder), phrases=tuple(QUOTED.findall(text)), words=(), colours=(),
         any_colour=False, looks=(), motion=(), together=(), class_words=(), description="",
-        unseen="", rules=False, direction="", labels=tuple(sorted(plan.labels)),
+        body_styles=(), unseen="", rules=False, direction="", labels=tuple(sorted(plan.labels)),
     )  # fmt: skip
     if plan.is_foreign and not plan.labels:  # the words have no English meaning
         searched = tuple(word for word in words if word not in LINKS)
@@ -108,6 +108,7 @@ def _apply_to_objects(plan: QuestionPlan, words: list[str]) -> QuestionPlan:
         any_colour=len(colours) > 1 and "or" in words,
         words=tuple(dict.fromkeys(searched)),
         looks=tuple(sorted((PERSON_WORDS | CLOTHING_WORDS).intersection(words))),
+        body_styles=tuple(sorted(lexicon.BODY_STYLES.intersection(map(singular, nouns)))),
         motion=tuple(word for word in seen if word in MOTION_WORDS),
         rules=rules,
         direction=direction[0].replace(" ", "_") if direction else "",

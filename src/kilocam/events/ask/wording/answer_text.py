@@ -54,6 +54,11 @@ _NONE_FOUND = {
     "heard": translatable("No {thing} was heard{where}{when}."),
     "read": translatable("No {thing} was read{where}{when}."),
 }
+_NEIGHBOUR = {
+    "before": translatable("Before that: {event}."),
+    "after": translatable("After that: {event}."),
+}
+_NO_NEIGHBOUR = translatable("No further {thing} was found{where}{when}.")
 _PRESENCE = {
     "seen": (
         translatable("{one!c} was at {cameras} from {range}"),
@@ -129,8 +134,8 @@ def _with_missing(found: PlanResult, *parts: str) -> str:
 def _answer_none(found: PlanResult) -> str:
     scope = describe_scope(found if found.cameras else replace(found, when=""))
     thing = describe_subject(found.plan, 1)
-    none = translate(_NONE_FOUND[detection_verb(found)], thing=thing, **scope)
-    parts = [_with_missing(found, none)]
+    none = _NO_NEIGHBOUR if found.plan.neighbour else _NONE_FOUND[detection_verb(found)]
+    parts = [_with_missing(found, translate(none, thing=thing, **scope))]
     if not found.has_all:
         parts.append(translate("I could go through the newest events only, so this is not proven."))
     if found.from_us is None:
@@ -247,15 +252,18 @@ def _describe_time(event: Event) -> str:
 
 
 def _answer_first(found: PlanResult) -> tuple[str, list[Event]]:
-    first, thing = _first(found.events), describe_one(found)
-    text = translate("The first {thing}: {event}.", thing=thing, event=describe_event(first))
-    return _with_missing(found, text), [first]
+    return _answer_one(found, translatable("The first {thing}: {event}."), _first(found.events))
 
 
 def _answer_last(found: PlanResult) -> tuple[str, list[Event]]:
-    last, thing = _last(found.events), describe_one(found)
-    text = translate("The last {thing}: {event}.", thing=thing, event=describe_event(last))
-    return _with_missing(found, text), [last]
+    last = max(found.events, key=lambda each: (found.plan.last_us(each), each.id))
+    return _answer_one(found, translatable("The last {thing}: {event}."), last)
+
+
+def _answer_one(found: PlanResult, sentence: str, event: Event) -> tuple[str, list[Event]]:
+    sentence = _NEIGHBOUR[found.plan.route] if found.plan.neighbour else sentence
+    text = translate(sentence, thing=describe_one(found), event=describe_event(event))
+    return _with_missing(found, text), [event]
 
 
 def _answer_when(found: PlanResult) -> tuple[str, list[Event]]:

@@ -50,6 +50,7 @@ def describe_word_limits(plan: QuestionPlan) -> list[str]:
             plan.looks,
             translatable("I can't recognise {words}, only people and their main colours."),
         ),
+        (plan.body_styles, translatable("I can't recognise {words}.")),
         (unseen, translatable("One picture cannot show {words}, so I left it out.")),
     )
     return [translate(note, words=quote_all(words)) for words, note in notes if words]

@@ -249,7 +249,11 @@ const PLATES: Part = {
 
 const EVENT: Part = {
   label: t("One event"),
-  describe: ({ event }) => (event ? t("The chosen event") : ""),
+  describe: ({ event, route, intent }) => {
+    if (!event) return "";
+    if (!route || !["first", "last"].includes(intent)) return t("The chosen event");
+    return route === "before" ? t("Before the chosen event") : t("After the chosen event");
+  },
   remove: ({ intent }) => ({ event: null, intent: ["event", "similar"].includes(intent) ? "find" : intent }),
 };
 
