@@ -18,6 +18,7 @@ async def apply_conditions(
 ) -> None:
     """Store an alert or queue a check for each row of the query `look` whose times fit."""
     by_name = {each.name: each for each in searches}
+    conditions = {name: _condition_of(by_name[name]) for name in {e["search"] for e in matches}}
     in_zones = {e["event"]: e["start_us"] for e in matches if by_name[e["search"]].zones}
     visits = await load_zone_visits(transaction, tenant, in_zones)
     alerts: list[Row] = []
@@ -26,7 +27,7 @@ async def apply_conditions(
         search = by_name[match["search"]]
         whole = match["start_us"], match["end_us"]
         # `active_us` is its last movement: a car that came at noon is no news at night.
-        if _condition_of(search).fits(match["event"], whole, visits, match["active_us"]):
+        if conditions[search.name].fits(match["event"], whole, visits, match["active_us"]):
             (checks if search.description else alerts).append(match)
     if alerts:
         columns = ([each[name] for each in alerts] for name in ("search", "event", "start_us"))
