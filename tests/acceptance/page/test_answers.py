@@ -61,6 +61,11 @@ def test_chips_are_changed_added_and_removed_by_keys(page: Page, system: Running
     page.get_by_role("combobox").select_option("last")
     press(button(page, "Ask again"))
     expect(page.get_by_test_id("answer")).to_contain_text("The last person")
+    ask(page, "and the one before?")
+    expect(page.get_by_test_id("answer")).to_contain_text("Before that: ")
+    expect(page.get_by_text("Before the chosen event")).to_be_visible()
+    press(button(page, "Remove: One event"))
+    expect(page.get_by_test_id("answer")).to_contain_text("The last person")
 
     button(page, "Add a condition").press("Enter")
     button(page, "Duration").press("Enter")

@@ -268,6 +268,14 @@ def test_van_is_chosen_by_its_picture():
     assert "can't recognise" not in reply.answer
 
 
+@pytest.mark.parametrize(("left_s_ago", "is_there"), [(5, True), (300, False)])
+def test_picture_answer_says_yes_only_to_what_is_still_there(left_s_ago, is_there):
+    van = replace(person("van", 600, left_s_ago, "white"), label="car")
+    reply = ask("is there a van?", House(van, shown=[van]))
+    assert cited(reply) == ["van"]
+    assert reply.answer.startswith("Yes.") == ("1 still there" in reply.answer) == is_there
+
+
 @pytest.mark.parametrize("kind", ["van", "taxi"])
 def test_car_is_not_called_a_van_without_a_model(kind):
     data = House(at("car", 10, "car"))

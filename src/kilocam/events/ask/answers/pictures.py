@@ -12,7 +12,7 @@ from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.events.ask.answers.event_finder import EventFinder
 from kilocam.events.ask.caller_data import ToolRefused
-from kilocam.events.ask.plan import Intent, QuestionPlan
+from kilocam.events.ask.plan import Intent, QuestionPlan, is_present
 from kilocam.events.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.events.ask.text_format import (
     format_camera,
@@ -206,7 +206,12 @@ def _list_matches(judged: JudgedEvents) -> str:
         model=judged.model,
         events=listed,
     )
-    return f"{translate('Yes.')} {text}" if plan.intent is Intent.ANY and not plan.present else text
+    if plan.present:
+        count = sum(is_present(each, judged.candidates.to_us) for each in events)
+        if not count:  # no "no": an unchecked one may be there
+            return text
+        text = join_parts(text, translate("{count} still there.", count=count))
+    return join_parts(translate("Yes."), text) if plan.intent is Intent.ANY else text
 
 
 def _describe_checked(judged: JudgedEvents) -> str:
