@@ -12,7 +12,7 @@ from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.events.ask.answers.event_finder import EventFinder
 from kilocam.events.ask.caller_data import ToolRefused
-from kilocam.events.ask.plan import Intent, QuestionPlan, is_present
+from kilocam.events.ask.plan import Intent, QuestionPlan
 from kilocam.events.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.events.ask.text_format import (
     format_camera,
@@ -21,7 +21,7 @@ from kilocam.events.ask.text_format import (
     join_words,
 )
 from kilocam.events.ask.types import CurrentPicture, Reply, Step
-from kilocam.events.ask.wording.answer_text import format_answer
+from kilocam.events.ask.wording.answer_text import count_present, format_answer
 from kilocam.events.ask.wording.event_text import describe_event
 from kilocam.events.ask.wording.match_text import describe_matches
 from kilocam.events.picture_checks.types import PictureRequest, PictureResult
@@ -207,7 +207,7 @@ def _list_matches(judged: JudgedEvents) -> str:
         events=listed,
     )
     if plan.present:
-        count = sum(is_present(each, judged.candidates.to_us) for each in events)
+        count = count_present(judged.matches)
         if not count:  # no "no": an unchecked one may be there
             return text
         text = join_parts(text, translate("{count} still there.", count=count))

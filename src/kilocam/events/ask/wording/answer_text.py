@@ -91,7 +91,7 @@ def format_answer(found: PlanResult) -> tuple[str, list[Event]]:
             translate("These are only the newest: there are too many to go through them all.")
         )
     if found.plan.present:
-        count = _count_present(found)
+        count = count_present(found)
         if found.plan.intent is Intent.COUNT:
             text = translate("{count} there now. Altogether: {answer}", count=count, answer=text)
         elif count:
@@ -185,7 +185,7 @@ def _answer_any(found: PlanResult) -> tuple[str, list[Event]]:
     plan = found.plan
     has_several = len(plan.class_names) > 1 or bool(plan.together)
     text = _describe_each_class(found) if has_several else _describe_presence(found)
-    is_gone = plan.present and not _count_present(found)
+    is_gone = plan.present and not count_present(found)
     if plan.together:
         text = translate("Perhaps. {answer} I can't tell whether they were together.", answer=text)
     elif is_gone and plan.class_names != ("text",):  # a sign that does not change is not read again
@@ -229,7 +229,7 @@ def _count_sightings(many: int) -> str:
     return translate_count(many, "{count} sighting", "{count} sightings")
 
 
-def _count_present(found: PlanResult) -> int:
+def count_present(found: PlanResult) -> int:
     """Count the events that are still there."""
     return sum(is_present(each, found.to_us) for each in found.events)
 
