@@ -11,7 +11,8 @@ PIPELINE_VERSION = "1"
 def event_id(key: CameraKey, window_start_us: int, ordinal: int, kind: str = "") -> str:
     """Id of the `ordinal`-th event of a kind that begins in a window; the same on every run.
 
-    The id starts with the time of the window (`make_timed_id`). No part of the event is earlier.
+    The id starts with the time of the window (`make_timed_id`). Parts that are found later may
+    be earlier, by up to `MAX_BEFORE_ID_US`.
 
     Args:
         key: the camera.

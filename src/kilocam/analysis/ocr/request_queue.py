@@ -15,6 +15,7 @@ from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.ocr.camera_clock import remove_clock
 from kilocam.analysis.ocr.plate_lines import VehiclePlaces, remove_plates
 from kilocam.analysis.ocr.text_ends import WatchedTexts, extend_texts, looks_different
+from kilocam.analysis.ocr.text_starts import StartSearch
 from kilocam.analysis.ocr.text_tracker import TextTracker
 from kilocam.analysis.ocr.types import OcrOutcome
 from kilocam.core import CameraKey
@@ -69,6 +70,15 @@ class OcrRequest:
     """Their plates are left to `PlateService`."""
     ending: tuple[Contribution, ...] = ()
     """If any, only these texts are looked for: it may be their last picture."""
+    absent_us: int | None = None
+    """Texts that are new in this picture came after that one."""
+    starting: StartSearch | None = None
+    """If set, its texts are looked for in an earlier picture than the summary's."""
+
+    @property
+    def is_for_known_texts(self) -> bool:
+        """Whether it only corrects the times of events."""
+        return bool(self.ending or self.starting)
 
 
 @dataclass(slots=True)
@@ -90,6 +100,8 @@ class _Camera:
     watched: WatchedTexts = field(default_factory=WatchedTexts)
     unread: AnalysisSummary | None = None
     """The newest window without a request. A second result for a window replaces the first."""
+    absent_us: int | None = None
+    """Time of the newest picture that has no unknown text: it was read, or shows no change."""
 
 
 class OcrQueue:
@@ -111,12 +123,20 @@ class OcrQueue:
             return False
         camera.texts.update_background(summary.window.start_us, summary.changed)
         vehicles = camera.vehicles.update(summary.objects, summary.window.start_us)
+        if summary.changed is None and summary.grey is not None:
+            camera.absent_us = summary.window.start_us
         region = self._region(summary, camera, now_us)
         if region is None or not self._is_due(camera, summary, region, now_us):
             has_request = self._request_ending(camera, summary, now_us)
             camera.unread = summary
             return has_request
-        request = OcrRequest(summary=summary, region=region, requested_us=now_us, vehicles=vehicles)
+        request = OcrRequest(
+            summary=summary,
+            region=region,
+            requested_us=now_us,
+            vehicles=vehicles,
+            absent_us=camera.absent_us if _needs_start_search(summary) else None,
+        )
         self._add_request(camera, request)
         self._request_ending(camera, summary, now_us)
         return True
@@ -130,17 +150,30 @@ class OcrQueue:
             return False
         due_us = before.window.start_us - self._options.interval_us
         if ending := tuple(each for each in changed if each.best.at_us <= due_us):
-            region = region_around(enclosing_box([e.best.box for e in ending]), self._options)
+            region = self._region_of(ending)
             request = OcrRequest(summary=before, region=region, requested_us=now_us, ending=ending)
             self._add_request(camera, request)
             camera.unread = None
         return bool(ending)
 
+    def _request_start(
+        self, camera: _Camera, summary: AnalysisSummary, search: StartSearch, now_us: int
+    ) -> None:
+        if not search.is_finished:
+            region = self._region_of(search.texts)
+            self._add_request(
+                camera,
+                OcrRequest(summary=summary, region=region, requested_us=now_us, starting=search),
+            )
+
+    def _region_of(self, texts: tuple[Contribution, ...]) -> Box:
+        return region_around(enclosing_box([each.best.box for each in texts]), self._options)
+
     def _add_request(self, camera: _Camera, request: OcrRequest) -> None:
         self._counts["wished"] += 1
         waiting = []
         for each in camera.requests:
-            if each.ending or request.ending or not _is_same_place(each.region, request.region):
+            if not _is_replaced(each, request):
                 waiting.append(each)
             elif each is camera.requests[-1] and self._shows_the_same(each, request):
                 # The earlier picture tells when the text came.
@@ -189,6 +222,10 @@ class OcrQueue:
         if request.ending:
             return extend_texts(request.ending, outcome)
         summary = request.summary
+        if request.starting:
+            search = request.starting.narrow(outcome)
+            self._request_start(camera, summary, search, now_us)
+            return search.contributions if search.present_us < request.starting.present_us else ()
         lines = remove_clock(outcome.lines, outcome.at_us, request.region)
         contributions = camera.texts.add_lines(
             summary.window.start_us,
@@ -200,6 +237,10 @@ class OcrQueue:
         if summary.changed is not None and summary.grey is not None:
             still_there = self._cancel_endings(camera, outcome)
             camera.watched.add([*still_there, *contributions], summary.grey)
+        if request.absent_us is not None:
+            search = StartSearch.begin(contributions, request.absent_us, outcome.at_us)
+            self._request_start(camera, summary, search, now_us)
+        camera.absent_us = max(camera.absent_us or 0, outcome.at_us)
         camera.read_us, camera.grey, camera.failures = now_us, summary.grey, 0
         if request.region == WHOLE_PICTURE:
             camera.whole_us = now_us
@@ -219,7 +260,7 @@ class OcrQueue:
     def failed(self, request: OcrRequest, now_us: int) -> None:
         """Record a failure. The camera's interval doubles with each consecutive failure."""
         camera = self._cameras.get(request.summary.key)
-        if camera is not None:
+        if camera is not None and not request.starting:  # its picture may lie in a gap
             camera.read_us, camera.grey = now_us, None
             camera.failures = min(camera.failures + 1, MAX_BACKOFF_DOUBLINGS)
 
@@ -259,8 +300,17 @@ class OcrQueue:
         return now_us - camera.read_us >= interval_us << camera.failures
 
 
-def _is_same_place(one: Box, other: Box) -> bool:
-    return iou(one, other) >= 0.5
+def _needs_start_search(summary: AnalysisSummary) -> bool:
+    """A camera with movement is read often anyway, and under overload new texts come first."""
+    return summary.changed is not None and not (
+        summary.has_moving_object or summary.key_frames_only
+    )
+
+
+def _is_replaced(earlier: OcrRequest, later: OcrRequest) -> bool:
+    if earlier.is_for_known_texts or later.is_for_known_texts:
+        return False
+    return iou(earlier.region, later.region) >= 0.5
 
 
 def region_around(changed: Box, options: OcrOptions) -> Box:

@@ -4,7 +4,7 @@ import asyncio
 import logging
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import ClassVar, Protocol
 
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError
@@ -111,12 +111,16 @@ class OcrService(ThrottledService[OcrRequest]):
 
     async def _run_ocr(self, request: OcrRequest) -> OcrOutcome:
         summary = request.summary
-        to_us = summary.window.start_us + self.options.read_us
+        window, from_us = summary.window, summary.gop_us
+        if request.starting:
+            from_us = request.starting.next_us
+            window = replace(window, start_us=from_us, end_us=from_us + self.options.read_us)
+        to_us = window.start_us + self.options.read_us
         footage = await read_footage(
-            self.footage, summary.key, summary.gop_us, to_us, self.options.read_timeout_s
+            self.footage, summary.key, from_us, to_us, self.options.read_timeout_s
         )
         return await self.readers.do(
-            OcrTask(key=summary.key, window=summary.window, region=request.region, footage=footage)
+            OcrTask(key=summary.key, window=window, region=request.region, footage=footage)
         )
 
     async def _store(self, request: OcrRequest, texts: tuple[Contribution, ...]) -> None:

@@ -137,6 +137,43 @@ def test_last_picture_of_a_sign_is_read_when_it_goes(last_text: str, seconds: li
     assert len({each.event_id for each in found}) == sum(each.opens for each in found) == 1
 
 
+def _read_sign(summaries, since: int) -> tuple[list[int], dict[int, tuple[Contribution, ...]]]:
+    """Read a sign that is there from a second on. Returns the seconds read, and what is stored."""
+    queue, seconds, stored = OcrQueue(OPTIONS, Counter()), [], {}
+    for summary in summaries:
+        queue.add_summary(summary, now := summary.window.start_us)
+        while request := queue.take(now):
+            window_us = request.summary.window.start_us
+            at_us = request.starting.next_us if request.starting else window_us
+            seconds.append(at_us // S)
+            outcome = OcrOutcome(at_us=at_us, lines=(EXIT,) * (at_us >= since * S), cost_us=1)
+            if texts := queue.complete(request, outcome, now):
+                stored[window_us // S] = texts
+    return seconds, stored
+
+
+@pytest.mark.parametrize(("pause", "most_reads"), [(2, 0), (6, 2), (18, 4), (60, 5)])
+def test_sign_that_comes_between_two_analyses_starts_when_it_came(pause, most_reads) -> None:
+    empty = [_summary(second, changed=None, grey=_grey(100)) for second in (0, 100 - pause)]
+    for since in range(102 - pause, 102, 2):
+        seconds, stored = _read_sign([*empty, _summary(100, grey=_grey(100, sign=40))], since)
+        [(text,)] = stored.values()
+        assert (text.first_us, text.last_us, text.opens) == (since * S, 100 * S, True)
+        assert len(seconds) <= 2 + most_reads
+
+
+def test_window_without_a_key_frame_does_not_limit_the_search_for_a_start() -> None:
+    quiet = [_summary(0, changed=None, grey=_grey(100)), _summary(298, changed=None)]
+    _, stored = _read_sign([*quiet, _summary(300)], since=10)
+    assert stored[300][0].first_us == 238 * S  # as far as a search goes
+
+
+@pytest.mark.parametrize("reason", ["has_moving_object", "key_frames_only"])
+def test_busy_camera_or_machine_does_not_search_for_a_start(reason) -> None:
+    summaries = [_summary(0, changed=None), replace(_summary(20), **{reason: True})]
+    assert _read_sign(summaries, since=10)[0] == [0, 20]
+
+
 @pytest.mark.parametrize(("later_sign", "second"), [(40, 0), (90, 2)])
 def test_waiting_request_keeps_the_first_picture_of_a_sign(later_sign: int, second: int) -> None:
     timed = QueueInSeconds()
@@ -306,6 +343,26 @@ async def test_text_is_stored_with_its_window() -> None:
         assert task.window == window
         assert (seen.label, seen.text, seen.best.box) == ("text", "EXIT", SIGN)
         await scenario.until(lambda: scenario.service.counts["read"] == 1)
+
+
+@pytest.mark.asyncio
+async def test_earlier_start_is_stored_with_all_texts_of_the_window() -> None:
+    async with _running() as scenario:
+        scenario.service.looked(_summary(94, changed=None, grey=_grey(100)))
+        scenario.service.looked(_summary(100))
+        stop = TextLine(text="STOP", score=0.9, box=(0.3, 0.41, 0.2, 0.03))
+        lines = {94: (), 96: (), 98: (EXIT,), 100: (EXIT, stop)}
+
+        async def read(task: OcrTask) -> OcrOutcome:
+            at_us = task.window.start_us
+            assert task.footage[0][1].wall_us == at_us
+            return OcrOutcome(at_us=at_us, lines=lines.pop(at_us // S), cost_us=1)
+
+        scenario.workers.do = read
+        await scenario.until(lambda: scenario.service.counts["read"] == 4)
+        window, texts = scenario.storage.saved[-1]
+        assert window.start_us == 100 * S
+        assert {each.text: each.first_us // S for each in texts} == {"EXIT": 98, "STOP": 100}
 
 
 @pytest.mark.asyncio
