@@ -111,13 +111,19 @@ def spanish_samples(share: Path, lengths: range, most: int) -> list[SpokenSample
 
 
 def score_samples(
-    recogniser: WhisperRecogniser, samples: Sequence[SpokenSample], spoken: str, site: str
+    recogniser: WhisperRecogniser,
+    samples: Sequence[SpokenSample],
+    spoken: str,
+    site: str,
+    *,
+    follows_foreign: bool = False,
 ) -> SpeechScore:
     """Transcribe recordings in the language `spoken` at a site with the language `site`."""
     score, begun = SpeechScore(len(samples)), time.process_time()
     for sample in samples:
         parts = find_speech(AudioSegment(0, sample.pcm))
-        texts = [found.text for part in parts if (found := recogniser.transcribe(part, site))]
+        found = [recogniser.transcribe(p, site, follows_foreign=follows_foreign) for p in parts]
+        texts = [each.text for each in found if each]
         score.marked += bool(texts) and not any(texts)
         score.with_text += any(texts)
         score.words += len(sample.words)
@@ -139,8 +145,10 @@ def main() -> int:
     share = fetch_recordings()
     recogniser = WhisperRecogniser(load_model(given.model, given.cache / "models"))
 
-    def measure(name: str, samples: Sequence[SpokenSample], spoken: str, site: str) -> SpeechScore:
-        score = score_samples(recogniser, samples, spoken, site)
+    def measure(
+        name: str, samples: Sequence[SpokenSample], spoken: str, site: str, **context: bool
+    ) -> SpeechScore:
+        score = score_samples(recogniser, samples, spoken, site, **context)
         words = f"; {score.wrong} of {score.words} words wrong" if spoken == site else ""
         print(
             f"{spoken} {name}, site {site}: {score.recordings} recordings, {score.marked} marked, "
@@ -159,6 +167,7 @@ def main() -> int:
         short = spanish_samples(share, range(1, 4), len(spanish[::3]))
         for site in ("es", "en"):
             measure("short", short, "es", site)
+            measure("short after a foreign sentence", short, "es", site, follows_foreign=True)
         for spoken, samples, other in (("en", book + cards, "de"), ("es", spanish[::3], "en")):
             measure("noisy", [add_street_noise(s, NOISE_DB) for s in samples], spoken, spoken)
             measure("sentences", samples, spoken, other)

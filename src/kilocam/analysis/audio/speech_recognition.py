@@ -20,7 +20,7 @@ from kilocam.analysis.audio.audio_reader import AudioReader, AudioSegment
 from kilocam.analysis.audio.loudness import SAMPLE_RATE, is_loud
 from kilocam.analysis.audio.sound_classifier import SoundClassifier
 from kilocam.analysis.audio.types import AudioOutcome, AudioTask, DetectedSound, Transcript
-from kilocam.analysis.audio.whisper_model import WhisperRecogniser
+from kilocam.analysis.audio.whisper_model import SHORT_S, WhisperRecogniser
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.core import CameraKey
 from kilocam.core.cache import Cache
@@ -31,7 +31,9 @@ OVERLAP_US = 300_000
 """The end of a range is analysed again with the next one, because a word may start there."""
 MAX_SPEECH_S = 14.0
 """Longer speech is cut."""
-_MAX_READERS = 4096
+CONVERSATION_US = 30_000_000
+"""For this long after a sentence, single words are expected in its language."""
+_MAX_CAMERAS = 4096
 _VAD_OPTIONS = VadOptions(
     threshold=0.5,
     min_speech_duration_ms=250,
@@ -88,7 +90,8 @@ class Transcriber:
         self._choice = choice
         self._recogniser = WhisperRecogniser(choice.load())
         self._stopwatch_ns = stopwatch_ns
-        self._readers = Cache[CameraKey, AudioReader](_MAX_READERS)
+        self._readers = Cache[CameraKey, AudioReader](_MAX_CAMERAS)
+        self._last_sentences = Cache[CameraKey, Transcript](_MAX_CAMERAS)
 
     def process(self, task: AudioTask) -> AudioOutcome:
         """Transcribe and classify the audio of a task."""
@@ -106,12 +109,24 @@ class Transcriber:
                     run.sounds += self._sounds.classify(sound, min(until_us, sound.end_us))
             for part in speech:
                 with run.timed("speech", part):
-                    transcript = self._chosen_recogniser().transcribe(part, task.language)
+                    transcript = self._transcribe(part, task)
                 if transcript is not None:
                     run.transcripts.append(transcript)
             if not broken and until_us < sound.end_us - OVERLAP_US:
                 break  # speech continues; the next task starts where it began
         return run.outcome()
+
+    def _transcribe(self, speech: AudioSegment, task: AudioTask) -> Transcript | None:
+        last = self._last_sentences.get(task.key)
+        follows_foreign = (
+            last is not None and not last.text and 0 <= speech.at_us - last.to_us <= CONVERSATION_US
+        )
+        transcript = self._chosen_recogniser().transcribe(
+            speech, task.language, follows_foreign=follows_foreign
+        )
+        if transcript is not None and len(speech.pcm) > SHORT_S * SAMPLE_RATE:
+            self._last_sentences.put(task.key, transcript)
+        return transcript
 
     def _chosen_recogniser(self) -> WhisperRecogniser:
         """Load another model if one was added or removed."""

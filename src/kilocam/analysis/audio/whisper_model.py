@@ -84,6 +84,8 @@ def spoken_language(
     guesses: Mapping[str, float],
     decode: Callable[[str], SpeechHypothesis],
     length_s: float,
+    *,
+    follows_foreign: bool = False,
 ) -> str:
     """The language of some speech.
 
@@ -92,12 +94,20 @@ def spoken_language(
         guesses: Whisper's probability of each language that it knows.
         decode: gives the text in a language; it is called only in doubt.
         length_s: of the speech.
+        follows_foreign: a sentence in another language came just before. A single word then
+            belongs to that conversation, unless both its language and its text are sure.
     """
     ranked = sorted(guesses, key=lambda language: -guesses[language])
+    others, is_short = [each for each in ranked if each != site], length_s <= SHORT_S
+    if follows_foreign and is_short and others:
+        is_sure = (
+            guesses.get(site, 0.0) >= SURE_LANGUAGE_PROBABILITY
+            and decode(site).mean_log_probability >= MIN_DOUBTED_LOG_PROBABILITY
+        )
+        return site if is_sure else others[0]
     if not MIN_LANGUAGE_PROBABILITY <= guesses.get(site, 0.0) < SURE_LANGUAGE_PROBABILITY:
         return ranked[0]
-    own, is_short = decode(site), length_s <= SHORT_S
-    others = [each for each in ranked if each != site]
+    own = decode(site)
     is_garbled = not is_short and own.mean_log_probability < MIN_DOUBTED_LOG_PROBABILITY
     if is_garbled or (ranked[0] != site and not own.is_likely):
         return others[0]
@@ -130,18 +140,26 @@ class WhisperRecogniser:
                 f"delete the model and {repair_hint(self.name, 'add it again')}"
             ) from error
 
-    def transcribe(self, sound: AudioSegment, language: str) -> Transcript | None:
+    def transcribe(
+        self, sound: AudioSegment, language: str, *, follows_foreign: bool = False
+    ) -> Transcript | None:
         """Transcribe up to 30 s of speech. Returns None if no reliable text is found.
 
         The transcript has no text if the speech is in another language, or if the model does not
-        know `language`.
+        know `language`. See `spoken_language` for `follows_foreign`.
         """
         features = self._whisper.feature_extractor(sound.pcm)[:, :-1]
         encoded = self._whisper.encode(pad_or_trim(features, self._frame_count(features.shape[1])))
         length_s = len(sound.pcm) / SAMPLE_RATE
         max_tokens = _MIN_TOKEN_LIMIT + int(_MAX_TOKENS_PER_S * length_s)
         decode = cache(partial(self._decode, encoded, max_tokens))
-        spoken = spoken_language(language, self._guess_language(encoded), decode, length_s)
+        spoken = spoken_language(
+            language,
+            self._guess_language(encoded),
+            decode,
+            length_s,
+            follows_foreign=follows_foreign,
+        )
         found = decode(spoken)
         if found.is_noise or (spoken == language and not found.has_words):
             return None

@@ -15,7 +15,8 @@ from bench.harness.large_models import link_model
 from numpy.typing import NDArray
 
 from kilocam.analysis.audio.speech_recognition import Transcriber
-from kilocam.analysis.audio.types import AudioOutcome, AudioTask
+from kilocam.analysis.audio.types import AudioOutcome, AudioTask, Transcript
+from kilocam.analysis.audio.whisper_model import WhisperRecogniser
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.model_catalogue.trial import known_speech
 from kilocam.analysis.models.manifest import (
@@ -186,6 +187,24 @@ def test_footage_without_audio_is_done_to_its_end(listener: Transcriber) -> None
     task = AudioTask(key=YARD, from_us=T0, to_us=T0 + 5 * S, last=False, floor_db=None, footage=())
     outcome = listener.process(task)
     assert (outcome.until_us, outcome.transcripts, outcome.loud) == (T0 + 5 * S, (), False)
+
+
+def test_foreign_sentence_counts_until_the_conversation_ends(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    texts, contexts = ["", "yes", "yes", "", "open the gate", "", "yes"], []
+
+    def transcribe(_, sound, _language, *, follows_foreign):
+        contexts.append(follows_foreign)
+        return Transcript(from_us=sound.at_us, to_us=sound.end_us, text=texts.pop(0), score=1)
+
+    monkeypatch.setattr(WhisperRecogniser, "transcribe", transcribe)
+    voice = decode_audio_file(cache_directory() / "footage" / "front-center.wav")
+    long = np.concatenate([voice, voice, silence(2)])
+    word = np.concatenate([voice[len(voice) // 2 :], silence(2)])
+    scene = _scene(silence(1), long, word, silence(30), word, long, long, word, word)
+    _listen(Transcriber(SpeechModelChoice(models_directory())), scene, 0, scene.seconds, last=True)
+    assert contexts == [False, True, False, False, True, False, False]
 
 
 def test_default_model_transcribes_only_the_language_of_the_site(tmp_path: Path) -> None:

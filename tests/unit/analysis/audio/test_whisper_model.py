@@ -45,6 +45,17 @@ def test_single_word_gets_the_benefit_of_the_doubt():
     assert [spoken_language("es", guesses, decode, length_s) for length_s in (1, 3)] == ["es", "en"]
 
 
+@pytest.mark.parametrize(
+    ("english", "log_probability", "length_s", "expected"),
+    [(0.6, -2, 1, "es"), (0.8, -4, 1, "es"), (0.8, -2, 1, "en"), (0.6, -2, 3, "en")],
+)
+def test_word_after_a_foreign_sentence_must_be_sure(english, log_probability, length_s, expected):
+    said = SpeechHypothesis(text="a", log_probability=log_probability, token_count=3)
+    heard = ("en", {"en": english, "es": 0.02}, lambda _: said, length_s)
+    assert spoken_language(*heard) == "en"
+    assert spoken_language(*heard, follows_foreign=True) == expected
+
+
 @pytest.mark.parametrize("text", ["", "...", "6, " * 20])
 def test_punctuation_and_repetitions_are_no_words(text):
     assert not SpeechHypothesis(text=text, log_probability=0, token_count=1).has_words
