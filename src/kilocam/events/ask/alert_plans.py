@@ -53,7 +53,7 @@ def search_of_plan(plan: QuestionPlan, name: str, timezone: str) -> SavedSearch:
     colours = (" or " if plan.any_colour else " ").join(plan.colours)
     words = (" or " if "or" in plan.remainder else " ").join(_words(plan))
     return SavedSearch(
-        name=name, query=name, cameras=plan.cameras, labels=plan.labels, zones=plan.zones,
+        name=name, query=name, cameras=plan.cameras, labels=plan.candidate_labels, zones=plan.zones,
         words=words or colours, plate_keys=_plate_keys(plan),
         patterns=tuple(each.pattern for each in plan.parsed_phrases), hours=plan.hours,
         timezone=timezone if plan.hours else "", min_seconds=plan.min_seconds,

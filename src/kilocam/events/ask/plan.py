@@ -173,6 +173,12 @@ class QuestionPlan:
         return group_labels(self.labels)
 
     @property
+    def candidate_labels(self) -> tuple[str, ...]:
+        """The classes whose pictures are checked. Detectors take many vans for trucks."""
+        is_van = self.description and "car" in self.labels and "van" in self.body_styles
+        return tuple(sorted({*self.labels, "truck"})) if is_van else self.labels
+
+    @property
     def filters_after_reading(self) -> bool:
         """Whether it has conditions that a list of events cannot apply."""
         return any((self.colours, self.description, self.hours, self.min_seconds, self.neighbour))

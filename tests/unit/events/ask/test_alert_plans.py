@@ -58,3 +58,9 @@ def test_description_needs_a_vision_model():
 def test_words_of_the_saved_search(fields, words):
     check_alert_plan(plan_of(fields), has_vision_model=True)
     assert search_of_plan(plan_of(fields), "name", "UTC").words == words
+
+
+@pytest.mark.parametrize(("style", "labels"), [("van", ("car", "truck")), ("taxi", ("car",))])
+def test_alert_for_a_van_also_checks_trucks(style, labels):
+    plan = plan_of({"labels": ("car",), "body_styles": (style,), "description": f"a {style}"})
+    assert search_of_plan(plan, "name", "UTC").labels == labels

@@ -261,8 +261,9 @@ def test_event_before_names_the_gap_in_between():
     assert "09:00" in ask("and before that?", data, previous=last.plan).answer
 
 
-def test_van_is_chosen_by_its_picture():
-    van = at("van", 9, "car")
+@pytest.mark.parametrize("label", ["car", "truck"])
+def test_van_is_chosen_by_its_picture(label):
+    van = at("van", 9, label)
     reply = ask("when was the last van?", House(van, at("car", 10, "car"), shown=[van]))
     assert cited(reply) == ["van"]
     assert "can't recognise" not in reply.answer

@@ -27,7 +27,9 @@ async def propose_alert(finder: EventFinder, plan: QuestionPlan, limit_s: float)
     today = datetime.fromtimestamp(finder.now_us // SECOND_US, finder.zone).date()
     from_us, to_us = (local_time_us(today - timedelta(back), 0, finder.zone) for back in (1, 0))
     words = () if plan.description else plan.words
-    found = await finder.find(replace(plan, from_us=from_us, to_us=to_us, words=words))
+    found = await finder.find(
+        replace(plan, from_us=from_us, to_us=to_us, words=words, labels=plan.candidate_labels)
+    )
     # An event gives one alert, when it is new.
     found = replace(found, events=[each for each in found.events if each.start_us >= from_us])
     parts = [

@@ -128,7 +128,7 @@ def _in_order(plan: QuestionPlan, events: Sequence[Event]) -> list[Event]:
 async def _find_candidates(
     finder: EventFinder, found: PlanResult, plan: QuestionPlan
 ) -> PlanResult:
-    found = await finder.find_again(found, replace(plan, words=()))
+    found = await finder.find_again(found, replace(plan, words=(), labels=plan.candidate_labels))
     if not found.events and set(found.plan.colours) <= set(found.plan.description.split()):
         # Stored colours are wrong in bad light, so the model gets a try.
         found = await finder.find_again(found, replace(found.plan, colours=()))

@@ -101,12 +101,9 @@ def read_subject(text: str, plan: QuestionPlan) -> QuestionPlan:
     is_known = lexicon.is_thing(name) or name in lexicon.BRANDS or name.endswith(("ing", "ed"))
     plan = replace(plan, labels=labels, is_name=bool(name and not labels and not is_known))
     plan = apply_remainder(plan, [*words, *phrases])
-    is_van = any(singular(words[at]) == "van" for at in find_subjects(words))
-    if is_van and plan.description and set(plan.words) - set(plan.unseen.split()):
-        # Detectors take many vans for trucks, and the further words decide anyway.
-        plan = apply_remainder(
-            replace(plan, labels=(*dict.fromkeys((*labels, "truck")),)), plan.remainder
-        )
+    if plan.candidate_labels != plan.labels and set(plan.words) - set(plan.unseen.split()):
+        # The further words decide, so the wider choice also suits a search without a model.
+        plan = apply_remainder(replace(plan, labels=plan.candidate_labels), plan.remainder)
     shorter = apply_remainder(plan, [*_without_plain_nouns(words, plan), *phrases])
     return shorter if shorter == plan else plan
 
