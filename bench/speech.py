@@ -167,7 +167,7 @@ def main() -> int:
         short = spanish_samples(share, range(1, 4), len(spanish[::3]))
         for site in ("es", "en"):
             measure("short", short, "es", site)
-            measure("short after a foreign sentence", short, "es", site, follows_foreign=True)
+        measure("short after a foreign sentence", short, "es", "en", follows_foreign=True)
         for spoken, samples, other in (("en", book + cards, "de"), ("es", spanish[::3], "en")):
             measure("noisy", [add_street_noise(s, NOISE_DB) for s in samples], spoken, spoken)
             measure("sentences", samples, spoken, other)

@@ -94,12 +94,12 @@ def spoken_language(
         guesses: Whisper's probability of each language that it knows.
         decode: gives the text in a language; it is called only in doubt.
         length_s: of the speech.
-        follows_foreign: a sentence in another language came just before. A single word then
-            belongs to that conversation, unless both its language and its text are sure.
+        follows_foreign: a sentence in another language came just before. A single word is then
+            English only if that and its text are sure. Other languages are seldom sure.
     """
     ranked = sorted(guesses, key=lambda language: -guesses[language])
     others, is_short = [each for each in ranked if each != site], length_s <= SHORT_S
-    if follows_foreign and is_short and others:
+    if site == "en" and follows_foreign and is_short and others:
         is_sure = (
             guesses.get(site, 0.0) >= SURE_LANGUAGE_PROBABILITY
             and decode(site).mean_log_probability >= MIN_DOUBTED_LOG_PROBABILITY

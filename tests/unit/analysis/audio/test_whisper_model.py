@@ -43,13 +43,16 @@ def test_single_word_gets_the_benefit_of_the_doubt():
 
     guesses = {"es": 0.03, "en": 0.3}
     assert [spoken_language("es", guesses, decode, length_s) for length_s in (1, 3)] == ["es", "en"]
+    assert spoken_language("es", guesses, decode, 1, follows_foreign=True) == "es"
 
 
 @pytest.mark.parametrize(
     ("english", "log_probability", "length_s", "expected"),
     [(0.6, -2, 1, "es"), (0.8, -4, 1, "es"), (0.8, -2, 1, "en"), (0.6, -2, 3, "en")],
 )
-def test_word_after_a_foreign_sentence_must_be_sure(english, log_probability, length_s, expected):
+def test_english_after_a_foreign_sentence_must_be_sure(
+    english, log_probability, length_s, expected
+):
     said = SpeechHypothesis(text="a", log_probability=log_probability, token_count=3)
     heard = ("en", {"en": english, "es": 0.02}, lambda _: said, length_s)
     assert spoken_language(*heard) == "en"
