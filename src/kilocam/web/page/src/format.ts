@@ -165,6 +165,21 @@ function nameDay(time: number): string {
   return new Intl.RelativeTimeFormat(language, { numeric: "auto" }).format(days, "day");
 }
 
+export const formatMinute = (time: number): string => formatClock(time).slice(0, 5);
+
+/** `Today`, `Yesterday` or `Mon 28 Dec`, in another year with that year. */
+export function formatDate(time: number): string {
+  const name = nameDay(time);
+  if (name !== formatDay(time)) return name[0]!.toUpperCase() + name.slice(1);
+  const locale = navigator.languages.find((tag) => /^\w\w-\w\w$/.test(tag) && tag.startsWith(language));
+  const year = name.slice(0, 4) === formatDay(Date.now()).slice(0, 4) ? undefined : "numeric";
+  const parts = { weekday: "short", day: "numeric", month: "short", year, timeZone: site } as const;
+  return new Date(time).toLocaleDateString(locale ?? language, parts);
+}
+
+/** `Today, 15:31`. */
+export const formatWhen = (time: number): string => withZone(`${formatDate(time)}, ${formatMinute(time)}`, time);
+
 /** `yesterday`, or `yesterday 22:00 to today 06:00`. */
 export function formatPeriod(from: number, to: number): string {
   const range = (first: string, last: string) => (first === last ? first : t("{0} to {1}", first, last));

@@ -4,6 +4,9 @@ import { useLayoutEffect, useState } from "preact/hooks";
 export type Route = { place: string; id: string; query: URLSearchParams; visit: number };
 
 function readRoute(visit: number): Route {
+  // Links of earlier releases name one view for Review and Search.
+  const present = location.hash.replace(/^#\/events\/?$/, "#/review").replace(/^#\/events\b/, "#/search");
+  if (present !== location.hash) history.replaceState(null, "", present);
   const [path = "", query = ""] = location.hash.split("?");
   const [, place = "", id = ""] = path.split("/");
   // A plus belongs to a time zone; `setQuery` writes spaces as %20.

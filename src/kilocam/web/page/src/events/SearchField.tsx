@@ -1,4 +1,5 @@
 // One field for all: what is typed is searched for, Enter gets it an answer, a picture is compared.
+import { ArrowRight, Search } from "lucide-preact";
 import { PictureChooser } from "./ImageSearch";
 import { Plan } from "../operations";
 import { t } from "../i18n";
@@ -26,6 +27,7 @@ export function SearchField({ wanted, want, camera = "gate" }: Given) {
         want({ words, asked: true });
       }}
     >
+      <Search aria-hidden="true" />
       <input
         type="search"
         dir="auto"
@@ -35,7 +37,9 @@ export function SearchField({ wanted, want, camera = "gate" }: Given) {
         value={words}
         onInput={(event) => want({ words: event.currentTarget.value, asked: false })}
       />
-      <button disabled={!words.trim()}>{t("Ask")}</button>
+      <button class="icon" disabled={!words.trim()} aria-label={t("Ask")} title={t("Ask")}>
+        <ArrowRight aria-hidden="true" />
+      </button>
       <PictureChooser take={(picture) => want({ ...EMPTY_INPUT, picture })} />
     </form>
   );

@@ -1,0 +1,59 @@
+// What every view has above it: the search field, health, alerts and the user's menu.
+import { Bell, CircleUser, LogOut, UserCog, UserPlus } from "lucide-preact";
+import { api } from "../api";
+import { attempt } from "../ui/Dialog";
+import { IconButton } from "../ui/IconButton";
+import { Logo } from "../ui/Logo";
+import { Menu } from "../ui/Menu";
+import { PHONE, useMedia } from "../ui/useMedia";
+import { restart, useShared } from "../session";
+import { SearchField, SearchInput } from "../events/SearchField";
+import { SessionOut } from "../operations";
+import { siteTimeLabel } from "../format";
+import { t } from "../i18n";
+import { turnPushOff } from "../notifications/push";
+
+type Given = {
+  place: string;
+  wanted: SearchInput;
+  want: (next: SearchInput) => void;
+  unseen?: number;
+  isFirst?: boolean; // the tenant has no user yet
+};
+
+export function TopBar({ place, wanted, want, unseen, isFirst }: Given) {
+  const { session, cameras } = useShared();
+  const isPhone = useMedia(PHONE);
+  return (
+    <header class={place === "search" ? "top-bar searching" : "top-bar"}>
+      <Logo />
+      <SearchField {...{ wanted, want }} camera={cameras[0]?.name} />
+      {siteTimeLabel() && (
+        <span class="zone" title={t("All times here are those of the site with the cameras.")} data-testid="zone">
+          {siteTimeLabel()}
+        </span>
+      )}
+      {isFirst && !!cameras.length && (
+        <IconButton icon={UserPlus} label={t("Create your account")} href="#/welcome" showLabel={!isPhone} />
+      )}
+      {session.user && (
+        <a href="#/notifications" class="button icon" title={t("Alerts")} data-testid="notifications">
+          <Bell aria-hidden="true" />
+          <span class="visually-hidden">{t("Alerts")}</span>
+          {!!unseen && <b class="badge">{unseen}</b>}
+        </a>
+      )}
+      <Menu label={t("Account")} icon={CircleUser}>
+        <IconButton icon={UserCog} label={t("My account")} href="#/settings/account" showLabel />
+        <IconButton icon={LogOut} label={t("Sign out")} onClick={attempt(() => signOut(session))} showLabel />
+      </Menu>
+    </header>
+  );
+}
+
+async function signOut({ user }: SessionOut): Promise<void> {
+  await api("sign_out", {});
+  await turnPushOff().catch(() => undefined);
+  if (user.startsWith("oidc-")) location.href = "/v1/session/oidc/end";
+  else restart("#/");
+}

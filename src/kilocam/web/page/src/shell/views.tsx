@@ -1,0 +1,41 @@
+// The view for each address. Any other address shows the wall.
+import { ComponentChild, ComponentProps } from "preact";
+import { AnalysisStatus } from "../events/AnalysisStatus";
+import { CameraListState } from "../useCameras";
+import { CameraPage, isCameraId } from "../player/CameraPage";
+import { CasesPage } from "../evidence/CasesPage";
+import { DigestPage } from "../events/DigestPage";
+import { EventsPage } from "../events/EventsPage";
+import { NotificationsPage } from "../notifications/NotificationsPage";
+import { Route } from "../route";
+import { SearchInput } from "../events/SearchField";
+import { SettingsPage } from "../settings/SettingsPage";
+
+type Given = Route & {
+  fleet: CameraListState;
+  wanted: SearchInput;
+  want: (next: SearchInput) => void;
+  inbox: ComponentProps<typeof NotificationsPage>["inbox"];
+};
+
+export function viewOf({ place, id, query, visit, fleet, wanted, want, inbox }: Given): ComponentChild {
+  const { silentSince } = fleet;
+  switch (place) {
+    case "camera":
+      return isCameraId(id) && <CameraPage key={visit} {...{ id, query, silentSince }} listed={!!fleet.cameras} />;
+    case "review":
+      return <EventsPage {...{ wanted, want }} />;
+    case "day":
+      return <DigestPage day={id} />;
+    case "search":
+      return <EventsPage {...{ wanted, want }} />;
+    case "saved":
+      return <CasesPage key={visit} id={id} />;
+    case "system":
+      return <AnalysisStatus />;
+    case "notifications":
+      return <NotificationsPage inbox={inbox} />;
+    case "settings":
+      return <SettingsPage part={id} />;
+  }
+}
