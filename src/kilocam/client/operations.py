@@ -37,6 +37,7 @@ from kilocam.client.schemas import (
     FoundStreamsOut,
     Grant,
     HitList,
+    HttpsOut,
     ImportOut,
     InvitationOut,
     LayoutList,
@@ -92,6 +93,22 @@ from kilocam.client.transport import operation
 
 
 class ClientOperations:
+    @operation("GET", "/v1/https")
+    def get_https(self) -> HttpsOut:
+        """Get the address at which phones reach the web UI."""
+
+    @operation("PUT", "/v1/https")
+    def set_https(self, *, listen: str) -> HttpsOut:
+        """Open or close the HTTPS port; it applies at once."""
+
+    @operation("GET", "/v1/https/kilocam.crt")
+    def get_certificate(self) -> bytes:
+        """Get the self-signed certificate for a device."""
+
+    @operation("POST", "/v1/session/links")
+    def create_link(self) -> LinkOut:
+        """Create a link that signs a browser in, once."""
+
     @operation("GET", "/v1/account")
     def get_account(self) -> UserOut:
         """Get your own user."""
@@ -824,10 +841,6 @@ class ClientOperations:
         body: bytes,
     ) -> SimilarList:
         """List events whose objects look similar to a picture."""
-
-    @operation("POST", "/v1/session/links")
-    def create_link(self) -> LinkOut:
-        """Create a link that signs a browser in, once."""
 
     @operation("POST", "/v1/cameras/{id}/fetch")
     def fetch_footage(self, *, id: str, from_: str, to: str) -> FetchOut:

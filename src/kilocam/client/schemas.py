@@ -4,6 +4,20 @@
 from typing import Any, Literal, NotRequired, TypedDict
 
 
+class HttpsOut(TypedDict):
+    url: str
+    fingerprint: str
+    listen: str
+    problem: str
+    may_change: bool
+    is_in_settings: bool
+
+
+class LinkOut(TypedDict):
+    link: str
+    expires: str
+
+
 class Grant(TypedDict):
     role: NotRequired[Literal["operator", "viewer"]]
     groups: NotRequired[list[str]]
@@ -1323,11 +1337,6 @@ RouteOut = TypedDict(
         "progress": ProgressOut,
     },
 )
-
-
-class LinkOut(TypedDict):
-    link: str
-    expires: str
 
 
 class FetchOut(TypedDict):

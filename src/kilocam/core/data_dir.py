@@ -82,6 +82,11 @@ class DataDir:
         return self.root / "certificate-pins"
 
     @property
+    def https(self) -> Path:
+        """The HTTPS address chosen in the web UI, and this machine's self-signed certificate."""
+        return self.root / "https"
+
+    @property
     def admin_token(self) -> Path:
         """The administrator's API token, mode 600."""
         return self.root / "admin-token"

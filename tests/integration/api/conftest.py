@@ -24,10 +24,10 @@ from kilocam.accounts.sessions import SessionManager
 from kilocam.api import ApiServices, CameraLookup, Catalogue, HealthSources, RateLimit, make_app
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.api.mask_access import MaskAccess
+from kilocam.api.operations.access.sign_in_links import SignInLinkOperations
 from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.footage import FootageOperations
 from kilocam.api.operations.models import ModelOperations
-from kilocam.api.operations.sign_in_links import SignInLinkOperations
 from kilocam.api.operations.tokens import TokenOperations
 from kilocam.core import CameraKey, CameraSession, GapCause, Piece
 from kilocam.core.metrics import Metrics

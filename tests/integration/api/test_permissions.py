@@ -36,6 +36,8 @@ TABLE = [
     (set(), None, "list_machines drain_machine resume_machine remove_machine"),
     (set(), None, "add_model remove_model"),
     ({"admin"}, None, "list_model_catalogue"),
+    ({"admin"}, None, "set_https"),
+    (PEOPLE, None, "get_https get_certificate"),
     ({"admin"}, None, """create_token list_tokens revoke_token create_link list_streams
         list_letters list_users invite_user renew_invitation change_user remove_user
         set_timezone set_privacy list_audit_entries"""),
@@ -72,7 +74,7 @@ VALUES = {
     **SPAN, "name": str(uuid.UUID(int=2)), "role": "viewer", "url": "rtsp://127.0.0.1:9/",
     "query": "person", "plan": {"intent": "alert", "classes": ["person"]},
     "question": "was anybody here?", "classes": ["person"], "kind": "zone", "mode": "home",
-    "version": 1, "key": "", "timezone": "UTC", "machine": str(uuid.UUID(int=1)),
+    "version": 1, "listen": "", "key": "", "timezone": "UTC", "machine": str(uuid.UUID(int=1)),
 }  # fmt: skip
 BY_TYPE = {"string": "1", "array": [], "object": {}, "integer": 1, "number": 1, "boolean": False}
 

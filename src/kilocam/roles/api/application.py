@@ -13,7 +13,10 @@ from kilocam.api import ApiServices, Catalogue, HealthSources, RateLimit, make_a
 from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.catalogue import Caller
+from kilocam.api.https.listener import HttpsListener
 from kilocam.api.link_authors import LinkAuthors
+from kilocam.api.operations.access.https import HttpsOperations
+from kilocam.api.operations.access.sign_in_links import SignInLinkOperations
 from kilocam.api.operations.account import AccountOperations
 from kilocam.api.operations.analysis_stats import AnalysisOperations
 from kilocam.api.operations.api_servers import ApiServerOperations
@@ -46,7 +49,6 @@ from kilocam.api.operations.rules import RuleOperations
 from kilocam.api.operations.searches.alerts_in_words import AlertPlanOperations
 from kilocam.api.operations.searches.by_words import SearchOperations
 from kilocam.api.operations.searches.saved_searches import SavedSearchOperations
-from kilocam.api.operations.sign_in_links import SignInLinkOperations
 from kilocam.api.operations.sites import SiteOperations
 from kilocam.api.operations.streams import StreamOperations
 from kilocam.api.operations.time_zone import TimeZoneOperations
@@ -125,6 +127,7 @@ class ApiApplication:
 
     app: WebApp
     catalogue: Catalogue
+    https: HttpsListener
     notifications: NotificationService
     limit: RateLimit
     servers: ApiServerOperations
@@ -158,6 +161,10 @@ async def build_application(
     )  # fmt: skip
     clips = open_clip_files(installation, stores.database)
     controls = open_camera_controls(installation, stores, peers, networks, stack)
+    has_several = installation.limits.api_processes > 1
+    https = HttpsListener(
+        installation.settings.http, installation.data.https, shares_port=has_several
+    )
     authors = LinkAuthors(documents, stores.users, stores.fleet.tokens)
     model_manager = await stack.enter_async_context(
         ModelManager(installation.machine_name, server.model_group)
@@ -178,6 +185,7 @@ async def build_application(
             stores.users, sign_in.credentials, stores.audit_log, notifications.inbox, authors
         ),
         AccountOperations(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
+        HttpsOperations(https, is_shared=installation.is_shared),
         CameraControlOperations(controls),
         LayoutOperations(documents),
         CameraDeviceOperations(stores.fleet, server.devices),
@@ -207,7 +215,7 @@ async def build_application(
         authors=authors, guesses=sign_in.guesses, zone_of=stores.users.zone,
     ).mount(app)  # fmt: skip
     return ApiApplication(
-        app, catalogue, notifications, services.limit, servers, clips, health, alerts
+        app, catalogue, https, notifications, services.limit, servers, clips, health, alerts
     )
 
 

@@ -11,6 +11,7 @@ from typing_extensions import override
 
 from kilocam.api.access_log import log_only_warnings_on_terminal
 from kilocam.api.app import WebApp
+from kilocam.api.https.listener import HttpsListener
 from kilocam.bus import Bus
 from kilocam.core import CameraKey, ConfigError, now_us
 from kilocam.core.languages import use_language
@@ -40,21 +41,36 @@ _WARM_UP_WAITS_S = (1, 2, 4, 8, 16)
 
 
 class _Server(uvicorn.Server):
-    """uvicorn without its signal handlers, because `RoleProcess` has its own."""
+    """uvicorn with an HTTPS port, and without signal handlers: `RoleProcess` has its own."""
 
-    def __init__(self, config: uvicorn.Config) -> None:
+    def __init__(self, config: uvicorn.Config, https: HttpsListener) -> None:
         super().__init__(config)
         self.listening = asyncio.Event()
+        self._https = https
+        self._serving_https: asyncio.Task[None] | None = None
 
     @override
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
         await super().startup(sockets)
+        self._serving_https = asyncio.create_task(self._https.run(self._create_protocol))
         self.listening.set()
+
+    def _create_protocol(self) -> asyncio.Protocol:
+        return self.config.http_protocol_class(  # type: ignore[call-arg]  # as uvicorn calls it
+            config=self.config, server_state=self.server_state, app_state=self.lifespan.state
+        )
+
+    @override
+    async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
+        self.stop_listening()
+        await super().shutdown(sockets)
 
     def stop_listening(self) -> None:
         """Take no new connections; the open ones go on."""
         for listener in self.servers if self.started else ():
             listener.close()
+        if self._serving_https:
+            self._serving_https.cancel()
 
     @override
     @contextmanager
@@ -106,7 +122,7 @@ async def main(child: RoleProcess) -> None:
             await shared.wait_current()
         config = _config(child, installation, application.app)
         sockets = [_shared_port(config)] if installation.limits.api_processes > 1 else None
-        await _serve(child, _Server(config), sockets, stores, server)
+        await _serve(child, _Server(config, application.https), sockets, stores, server)
 
 
 async def _receive_uploads(installation: Installation, stack: AsyncExitStack) -> None:

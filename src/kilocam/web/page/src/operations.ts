@@ -1,6 +1,8 @@
 // Inputs, outputs and routes of the API. `python -m tools.clients` writes this file.
 export type SessionOut = { tenant: string; role: string; subject: string; name: string; user: string; all_cameras: boolean; operated: Array<string>; live_only: boolean; timezone: string; version: string; };
 export type SignedIn = { signed_in: boolean; };
+export type HttpsOut = { url: string; fingerprint: string; listen: string; problem: string; may_change: boolean; is_in_settings: boolean; };
+export type LinkOut = { link: string; expires: string; };
 export type Grant = { role?: "operator" | "viewer"; groups?: Array<string>; cameras?: Array<string>; };
 export type PasskeyOut = { id: string; name: string; };
 export type UserOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; };
@@ -137,7 +139,6 @@ export type ProgressOut = { unchecked: number; whole: boolean; without_picture: 
 export type SimilarList = { items: Array<SimilarOut>; next_cursor?: null; progress?: ProgressOut | null; };
 export type SightingOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; reason: "start" | "plate" | "appearance"; likeness: number | null; };
 export type RouteOut = { items: Array<SightingOut>; next_cursor?: null; from: string; to: string; progress: ProgressOut; };
-export type LinkOut = { link: string; expires: string; };
 export type FetchOut = { id: string; camera: string; start: string; end: string; state: string; come: number; size: number; problem: string; };
 export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
 export type CameraStreamsOut = { items: Array<CameraStreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; };
@@ -157,6 +158,10 @@ export type Operations = {
   who_am_i: [{ }, SessionOut];
   sign_in: [{ link?: string; token?: string; }, SignedIn];
   sign_out: [{ }, null];
+  get_https: [{ }, HttpsOut];
+  set_https: [{ listen: string; }, HttpsOut];
+  get_certificate: [{ }, Blob];
+  create_link: [{ }, LinkOut];
   get_account: [{ }, UserOut];
   change_password: [{ current_password: string; password: string; }, null];
   set_code_key: [{ current_password: string; key: string; code?: string; }, UserOut];
@@ -272,7 +277,6 @@ export type Operations = {
   list_similar_events: [{ id: string; camera?: string; from?: string | null; to?: string | null; limit?: number; wait?: number; }, SimilarList];
   get_route: [{ id: string; camera?: string; from?: string | null; to?: string | null; wait?: number; }, RouteOut];
   search_by_picture: [{ camera?: string; class?: string; from?: string | null; to?: string | null; box?: string; limit?: number; body: Blob; }, SimilarList];
-  create_link: [{ }, LinkOut];
   fetch_footage: [{ id: string; from: string; to: string; }, FetchOut];
   get_fetch: [{ id: string; }, FetchOut];
   get_streams: [{ id: string; }, CameraStreamsOut];
@@ -301,6 +305,10 @@ export const ROUTES = {
   who_am_i: ["GET", "/v1/session"],
   sign_in: ["POST", "/v1/session"],
   sign_out: ["DELETE", "/v1/session"],
+  get_https: ["GET", "/v1/https"],
+  set_https: ["PUT", "/v1/https"],
+  get_certificate: ["GET", "/v1/https/kilocam.crt"],
+  create_link: ["POST", "/v1/session/links"],
   get_account: ["GET", "/v1/account"],
   change_password: ["PUT", "/v1/account/password"],
   set_code_key: ["PUT", "/v1/account/codes"],
@@ -416,7 +424,6 @@ export const ROUTES = {
   list_similar_events: ["GET", "/v1/events/{id}/similar"],
   get_route: ["GET", "/v1/events/{id}/route"],
   search_by_picture: ["POST", "/v1/search/picture"],
-  create_link: ["POST", "/v1/session/links"],
   fetch_footage: ["POST", "/v1/cameras/{id}/fetch"],
   get_fetch: ["GET", "/v1/fetches/{id}"],
   get_streams: ["GET", "/v1/cameras/{id}/streams"],

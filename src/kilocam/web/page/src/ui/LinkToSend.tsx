@@ -1,7 +1,13 @@
 // A link that is shown once: to copy, or to scan with a phone.
 import { useRef, useState } from "preact/hooks";
 import { renderSVG } from "uqr";
+import { api } from "../api";
 import { t } from "../i18n";
+import { useLoad } from "./useLoad";
+
+/** Whether the address of this page is of no use on another device. */
+export const isLocalPage = ["localhost", "127.0.0.1", "[::1]"].includes(location.hostname);
+const PRIVATE_NETWORK = /^https?:\/\/(10|192\.168|172\.(1[6-9]|2\d|3[01]))\.\d/;
 
 export const QrCode = ({ text }: { text: string }) => (
   <img
@@ -12,7 +18,8 @@ export const QrCode = ({ text }: { text: string }) => (
 );
 
 export function LinkToSend({ path, note }: { path: string; note: string }) {
-  const url = location.origin + path;
+  const secure = useLoad(async () => isLocalPage && (await api("get_https", {})).url).data;
+  const url = (secure || location.origin) + path;
   const input = useRef<HTMLInputElement>(null);
   const [copied, setCopied] = useState(false);
   const copy = () => {
@@ -29,8 +36,11 @@ export function LinkToSend({ path, note }: { path: string; note: string }) {
         </button>
       </div>
       <QrCode text={url} />
-      {["localhost", "127.0.0.1"].includes(location.hostname) && (
-        <small>{t("This address works only on this machine. See “Remote access” in the manual.")}</small>
+      {isLocalPage && !secure && (
+        <small>{t("This address works only on this machine. Turn HTTPS on under Settings, Phone.")}</small>
+      )}
+      {PRIVATE_NETWORK.test(url) && (
+        <small>{t("This address works only on your network. See “Remote access” in the manual.")}</small>
       )}
     </div>
   );

@@ -1,0 +1,1 @@
+"""Built-in HTTPS: a second port of the API server, and its certificates."""

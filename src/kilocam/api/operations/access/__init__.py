@@ -1,0 +1,1 @@
+"""Operations that let further browsers in: sign-in links and HTTPS."""
