@@ -14,21 +14,30 @@ type Live = {
   near?: boolean; // by WebRTC, where that plays
   sound?: boolean;
   small?: boolean; // the sub stream will do
+  mainStream?: boolean; // in full size, also with the data saver or a chosen sub stream
   onPlaying?: (playing: boolean) => void;
 };
 
-export function LiveVideo({ id, near = false, sound = false, small = false, onPlaying }: Live) {
+function streamUrl(usual: string, small: boolean, mainStream = false): string {
+  const url = new URL(usual);
+  if (small) url.searchParams.set("stream", "auto");
+  if (mainStream) for (const name of ["stream", "quality"]) url.searchParams.delete(name);
+  return url.href;
+}
+
+export function LiveVideo({ id, near = false, sound = false, small = false, mainStream, onPlaying }: Live) {
   const video = useRef<HTMLVideoElement>(null);
   const [trouble, setTrouble] = useState(t("Connecting…"));
   const [nearer, setNearer] = useState(near && !WebrtcPlayer.blocked);
   const possible = nearer || MsePlayer.possible;
+  const url = nearer ? whepUrl(id) : streamUrl(liveUrl(id, sound), small, mainStream);
   useEffect(() => {
     if (!possible) return;
     const player = nearer
-      ? new WebrtcPlayer(video.current!, whepUrl(id), setTrouble, () => setNearer(false))
-      : new MsePlayer(video.current!, liveUrl(id, sound) + (small ? "&stream=auto" : ""), setTrouble);
+      ? new WebrtcPlayer(video.current!, url, setTrouble, () => setNearer(false))
+      : new MsePlayer(video.current!, url, setTrouble);
     return () => player.close();
-  }, [id, nearer]);
+  }, [url.replace(/sound=\w+/, "")]);
   useEffect(() => {
     onPlaying?.(!trouble);
     return () => onPlaying?.(false);
