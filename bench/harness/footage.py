@@ -83,6 +83,8 @@ class FootageSpec:
     key_interval_s: float = 2
     b_frames: int = 0
     loop_s: int = 10
+    film: MediaFile | None = None
+    """In place of the numbered pictures; `fps` has to be that of the film."""
     sound: bool = False
     sound_s: tuple[float, float] = (0, 1e9)
     """When there was any."""
@@ -176,6 +178,8 @@ def _open_loop(spec: PatternSpec) -> MediaFile:
 
 def loop_of(spec: FootageSpec, change: Change | None = None) -> MediaFile:
     """The encoded loop behind some footage."""
+    if spec.film:
+        return spec.film
     width, height = (change.width, change.height) if change else (spec.width, spec.height)
     return (_loop if spec.idr else _open_loop)(
         PatternSpec(

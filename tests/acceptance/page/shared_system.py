@@ -50,15 +50,12 @@ class StoredHour:
 
 
 @dataclass(frozen=True)
-class RunningSystem:
-    """Everything that runs, and the truth about what the cameras show."""
+class RunningServer:
+    """A Kilocam, and ways into its database."""
 
     url: str
     link: str
     data: Path
-    ledger: Ledger
-    hour: StoredHour
-    timezone: str
 
     @property
     def token(self) -> str:
@@ -119,6 +116,15 @@ class RunningSystem:
                 if error.code != 503 or time.monotonic() > deadline:
                     raise
                 time.sleep(0.1)
+
+
+@dataclass(frozen=True)
+class RunningSystem(RunningServer):
+    """The shared Kilocam, and the truth about what its cameras show."""
+
+    ledger: Ledger
+    hour: StoredHour
+    timezone: str
 
 
 @contextmanager
