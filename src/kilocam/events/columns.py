@@ -21,10 +21,11 @@ def load_event_queries(
     package: str = "kilocam.events", file: str = "queries.sql"
 ) -> Mapping[str, str]:
     """Like `load_queries`, with the fragments of `columns.sql`."""
-    return load_queries(package, file, _fragments)
+    return load_queries(package, file, event_fragments)
 
 
-def _fragments() -> dict[str, str]:
+def event_fragments() -> dict[str, str]:
+    """The fragments of `columns.sql` by name."""
     fragments = load_queries("kilocam.events", "columns.sql")
     repeated = {
         name: _for_each_attribute(name, sql) if _PLACEHOLDER.search(sql) else sql

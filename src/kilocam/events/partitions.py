@@ -9,7 +9,7 @@ import logging
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from datetime import UTC, date, datetime, timedelta
-from functools import lru_cache
+from functools import lru_cache, partial
 
 from kilocam.core import parse_timed_id
 from kilocam.core.ids import MAX_BEFORE_ID_US
@@ -20,6 +20,7 @@ from kilocam.database import (
     SchemaLocation,
     StatementTimeout,
     TenantDatabase,
+    delete_in_batches,
 )
 from kilocam.events.columns import load_event_queries
 
@@ -126,7 +127,7 @@ async def create_requested_partitions(
 
 
 async def drop_partitions(control: ControlDatabase, before_us: int) -> list[str]:
-    """Drop partitions that end before a time, and return their table names.
+    """Drop partitions that end before a time, with the marks of their events; return their names.
 
     A table is dropped only if it can be locked at once. Waiting for a `pg_dump` would block all
     readers and writers of events.
@@ -152,6 +153,12 @@ async def drop_partitions(control: ControlDatabase, before_us: int) -> list[str]
             dropped.append(name)
     if busy is not None:
         raise busy
+    for location in await control.schema_locations():
+        await delete_in_batches(
+            partial(control.all_tenants, location),
+            _SQL["drop_old_marks"],
+            before_us // DAY_US * DAY_US,
+        )
     return dropped
 
 

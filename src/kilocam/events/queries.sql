@@ -120,14 +120,14 @@ from made order by id;
 -- Deletes events that are about to be rebuilt; they began since a time, or at any time.
 delete from event
 where tenant = $1 and id = any($2::text[]::uuid[]) and start >= coalesce($3, '-infinity'::timestamptz)
-returning {{event_content}};
+returning {{event_content}}, arrived;
 
 -- name: rebuild_events
 -- Rebuilds events from their contributions: label, attributes and stillness from the last one, the
--- picture and the text from the best one, zones from rule hits. Captions are passed in. All
--- contributions are after a time, or at any time.
+-- picture and the text from the best one, zones from rule hits. Captions and the arrival are passed
+-- in. All contributions are after a time, or at any time.
 insert into event (tenant, id, start, ends, camera, class, still, score, box, best, {{attributes}},
-  text, description, described_by, words, zones)
+  text, description, described_by, words, zones, arrived)
 select tenant, event, min(first), max(last), camera, (array_agg(label order by start desc))[1],
   (array_agg(still order by start desc))[1], max(score),
   (array_agg(box order by quality desc, score desc, best))[1],
@@ -135,16 +135,18 @@ select tenant, event, min(first), max(last), camera, (array_agg(label order by s
   {{newest_attributes}},
   (array_agg(text order by score desc, best))[1], coalesce(said, ''), coalesce(by, ''),
   concat_ws(' ', {{newest_attribute_words}}, (array_agg(label order by start desc))[1], camera,
-    nullif((array_agg(text order by score desc, best))[1], ''), said),
+    nullif((array_agg(text order by score desc, best))[1], ''), nullif(said, '')),
   array(select distinct h.rule from rule_hit h
     where h.tenant = $1 and h.event = contribution.event and h.kind = 'zone'
-      and h.at >= coalesce($6, '-infinity'::timestamptz) order by h.rule)
+      and h.at >= coalesce($6, '-infinity'::timestamptz) order by h.rule),
+  coalesce(arrived, pg_current_xact_id()::text::bigint + changes_ahead())
 from contribution
-  left join unnest($3::text[]::uuid[], $4::text[], $5::text[]) as told (id, said, by) on id = event
+  left join unnest($3::text[]::uuid[], $4::text[], $5::text[], $7::bigint[])
+    as told (id, said, by, arrived) on id = event
 where tenant = $1 and event = any($2::text[]::uuid[])
   and start >= coalesce($6, '-infinity'::timestamptz)
-group by tenant, event, camera, said, by
-returning {{event_content}};
+group by tenant, event, camera, said, by, arrived
+returning {{event_content}}, arrived;
 
 -- name: add_to_outbox
 -- Adds messages to the outbox, which the control process publishes.
@@ -540,6 +542,11 @@ from (select) one left join retention_clock on true;
 -- Deletes up to $2 alerts of all tenants from before a time in microseconds.
 delete from alert where ctid = any(array(
   select ctid from alert where at < to_timestamp($1::bigint / 1e6) limit $2));
+
+-- name: drop_old_marks
+-- Deletes up to $2 marks of all tenants for events before a time.
+delete from seen_mark where ctid = any(array(
+  select ctid from seen_mark where ends <= $1 limit $2));
 
 -- name: remember_clock
 -- Saves the time that `clock_memory` returns.

@@ -19,7 +19,8 @@ def _known_zones() -> frozenset[str]:
     return frozenset(available_timezones() - {"localtime", "Factory"})
 
 
-def _check_zone(name: str) -> str:
+def check_zone_name(name: str) -> str:
+    """Return an IANA name or an empty text; raises `ValueError` for others."""
     if name and name not in _known_zones():
         raise ValueError("this time zone does not exist: write an IANA name such as Europe/Berlin")
     return name
@@ -35,7 +36,7 @@ class TypedTimes(ApiModel):
             description="Time zone of the times in the text, such as Europe/Berlin. Default: that "
             "of the cameras.",
         ),
-        AfterValidator(_check_zone),
+        AfterValidator(check_zone_name),
     ] = ""
 
     def zone(self, tenant: str, zone_of: ZoneOf | None) -> tzinfo | None:

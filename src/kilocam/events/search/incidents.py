@@ -1,15 +1,21 @@
-"""Groups search results into incidents: events of one camera less than a minute apart."""
+"""Incidents, for search and Review: events of one camera less than a minute apart."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import groupby
+from typing import TypeVar
 
 from kilocam.events.types import Event, SearchMatch
 
-_QUIET_US = 60_000_000
-_LONGEST_US = 600_000_000
-"""An incident ends after this time even if events go on. An event that lasts longer, such as a
-parked car, counts only at the moment of its best picture."""
+_Item = TypeVar("_Item")
+
+QUIET_US = 60_000_000
+STEP_US = 600_000_000
+"""Activity that has lasted this long is cut at each multiple of it on the clock. So the bounds of
+an incident depend only on the events nearby. An event that lasts longer, such as a parked car,
+counts only at one moment."""
+CONTEXT_US = 2 * STEP_US + QUIET_US
+"""Events within this time around the start of a step decide the incidents that end in the step."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -44,26 +50,31 @@ def group_incidents(found: Sequence[SearchMatch]) -> tuple[Incident, ...]:
             events=tuple(group), best=min(group, key=lambda each: (-score[each.id], rank[each.id]))
         )
         for _, camera_events in groupby(events, key=lambda each: each.camera)
-        for group in _split_events(camera_events)
+        for group in split_incidents(camera_events, _span)
     ]
     return tuple(sorted(incidents, key=lambda each: min(rank[event.id] for event in each.events)))
 
 
-def _split_events(events: Iterable[Event]) -> list[list[Event]]:
-    """Split events of one camera, in order of time, where a minute passes without one."""
-    groups: list[list[Event]] = []
-    begun_us = quiet_us = 0
-    for event in events:
-        start_us, end_us = _span(event)
-        if not groups or start_us > quiet_us + _QUIET_US or start_us > begun_us + _LONGEST_US:
+def split_incidents(
+    items: Iterable[_Item], span_of: Callable[[_Item], tuple[int, int]]
+) -> list[list[_Item]]:
+    """Split what one camera saw, in order of time, where a minute passes without anything."""
+    groups: list[list[_Item]] = []
+    begun_us = quiet_us = last_us = 0
+    for item in items:
+        start_us, end_us = span_of(item)
+        step_us = start_us // STEP_US * STEP_US
+        if not groups or start_us > quiet_us + QUIET_US:
             groups.append([])
-            begun_us = quiet_us = start_us
-        groups[-1].append(event)
-        quiet_us = max(quiet_us, end_us)
+            begun_us = start_us
+        elif last_us < step_us and begun_us <= step_us - STEP_US:
+            groups.append([])
+        groups[-1].append(item)
+        quiet_us, last_us = max(quiet_us, end_us), start_us
     return groups
 
 
 def _span(event: Event) -> tuple[int, int]:
-    if event.end_us - event.start_us > _LONGEST_US:
+    if event.end_us - event.start_us > STEP_US:
         return event.best_us, event.best_us
     return event.start_us, event.end_us

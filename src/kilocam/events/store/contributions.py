@@ -127,9 +127,11 @@ async def _rebuild_events(
     """Rebuild events from their contributions; `before` are their deleted rows."""
     if not events:
         return []
-    described = [row for row in before if row["description"]]
-    captions = ([row[name] for row in described] for name in ("id", "description", "described_by"))
-    after = await transaction.fetch(_SQL["rebuild_events"], tenant, events, *captions, since_us)
+    captions = ([row[name] for row in before] for name in ("id", "description", "described_by"))
+    arrivals = [row["arrived"] for row in before]
+    after = await transaction.fetch(
+        _SQL["rebuild_events"], tenant, events, *captions, since_us, arrivals
+    )
     left = {row["id"] for row in after}
     if gone := [row for row in before if row["id"] not in left]:
         await _withdraw(transaction, tenant, gone)

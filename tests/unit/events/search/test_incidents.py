@@ -41,7 +41,7 @@ def test_a_minute_without_events_separates_incidents() -> None:
 
 def test_incident_has_a_maximum_length() -> None:
     made = group_incidents(_found(*((n * 3, n * 3 + 3, "gate") for n in range(8))))
-    assert _numbers(made) == [[0, 1, 2, 3], [4, 5, 6, 7]]
+    assert _numbers(made) == [[0, 1, 2, 3], [4, 5, 6], [7]]
 
 
 def test_parked_car_does_not_join_incidents() -> None:

@@ -1,0 +1,1 @@
+"""Operations of Review: incidents, their marks and their pictures."""

@@ -1,0 +1,77 @@
+"""What the digests of some days say about a list of incidents."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from datetime import date, tzinfo
+
+from kilocam.api.catalogue import Caller
+from kilocam.api.operations.digest import DigestOperations
+from kilocam.api.operations.review.schemas import BlindTimeOut
+from kilocam.core import format_time, now_us
+from kilocam.core.cache import Cache
+from kilocam.events import Digest
+from kilocam.events.errors import DayNotStored, InvalidEventRequest
+from kilocam.events.review.ranges import CameraRange
+
+_MIN_SKIPPED = 0.1
+"""With fewer missed windows, an object is still found in the next one."""
+_MIN_COSTLY_EVENTS = 20_000
+_COSTLY_CACHE_US = 600_000_000
+_MAX_CACHED = 20
+
+
+class ReviewDigests:
+    """Digests for the cameras of a caller. Those of busy days are cached for ten minutes."""
+
+    def __init__(self, digests: DigestOperations) -> None:
+        self._digests = digests
+        self._cache = Cache[tuple[str, tzinfo, date, tuple[str, ...]], Digest](_MAX_CACHED)
+
+    async def load(self, caller: Caller, zone: tzinfo, days: Iterable[date]) -> list[Digest]:
+        """The digests of those days that have begun and are stored."""
+        found = []
+        for day in days:
+            key = caller.tenant, zone, day, caller.narrow(())
+            with suppress(DayNotStored, InvalidEventRequest):
+                if (digest := self._cache.get(key)) is None:
+                    digest = await self._digests.load(*key)
+                    if sum(count for _, count in digest.classes) >= _MIN_COSTLY_EVENTS:
+                        self._cache.put(key, digest, lifetime_us=_COSTLY_CACHE_US)
+                found.append(digest)
+        return found
+
+
+def find_blind_times(
+    digests: Sequence[Digest], faults: Sequence[tuple[str, CameraRange]], cameras: frozenset[str]
+) -> list[BlindTimeOut]:
+    """Faults, and what analysis lacks for other reasons; the longest first."""
+    by_camera: dict[str, list[CameraRange]] = {}
+    for _, fault in faults:
+        by_camera.setdefault(fault.camera, []).append(fault)
+    found = [(cause, time, 1.0) for cause, time in faults] + [
+        (cause, time, share)
+        for digest in digests
+        for cause, time, share in _unanalysed(digest)
+        if time.camera in cameras
+        and not any(
+            fault.from_us <= time.from_us and time.to_us <= fault.to_us
+            for fault in by_camera.get(time.camera, ())
+        )
+    ]
+    return [
+        BlindTimeOut(
+            camera=time.camera, start=format_time(time.from_us), end=format_time(time.to_us),
+            cause=cause, share=round(share, 2),
+        )
+        for cause, time, share in sorted(found, key=lambda e: (e[1].from_us - e[1].to_us) * e[2])
+    ]  # fmt: skip
+
+
+def _unanalysed(digest: Digest) -> Iterator[tuple[str, CameraRange, float]]:
+    for each in digest.accounts:
+        for gap in each.gaps:
+            yield "no_windows", CameraRange(each.camera, gap.start_us, gap.end_us), 1
+        share = each.missed_windows / max(1, each.missed_windows + each.looked)
+        if share >= _MIN_SKIPPED:
+            until_us = min(digest.to_us, now_us())
+            yield "skipped", CameraRange(each.camera, digest.from_us, until_us), share

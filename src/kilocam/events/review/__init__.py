@@ -1,0 +1,1 @@
+"""Review: incidents of a time, and which of them the team has seen."""

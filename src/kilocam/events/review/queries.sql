@@ -1,0 +1,109 @@
+-- name: newest_steps
+-- The steps of $13 microseconds that hold the newest $12 events of some cameras before a position.
+-- No event changed before it arrived, so the index of changes finds few late ones among many.
+select camera, min(start) as first_us, max(start) as last_us, count(*) as events from (
+  select camera, start from event e
+  where {{selected}} and e.changed >= $7
+    and case when cardinality($9::text[]) = 1 then camera = $9[1] else camera = any($9) end
+    and start <= $10 and (start <> $10 or camera collate "C" < $11)
+  order by start desc, camera collate "C" desc limit $12
+) newest
+group by camera, date_bin($13::bigint * interval '1 microsecond', start, 'epoch');
+
+-- name: minutes
+-- Events that begin in one minute of the clock are always in one incident, so they come as one row.
+select camera, seen_by is not null as is_seen, min(start) as start_us, max(start) as last_us,
+  max(over) as end_us, array_agg(distinct class) as labels
+from {{in_ranges}}
+where not $13 or seen_by is null
+group by camera, is_seen, date_bin('1 minute', start, 'epoch') order by camera, is_seen, start_us;
+
+-- name: tallies
+-- For each range and class of the seen or unseen ($13) events: their number, the most at one time,
+-- and the best. A camera's own detections (see `core.ids`) may show the same objects again.
+with found as materialized (
+  select number, id, class, start, ends, zones, seen_by, substr(id::text, 15, 9) as source,
+    case when (box->>2)::float8 >= 1 and (box->>3)::float8 >= 1 then 0
+      else 4 * (over = ends)::int + 2 * (class = 'person')::int + (not still)::int
+        + score * score * sqrt(abs((box->>3)::float8)) end as rank
+  from {{in_ranges}} where (seen_by is not null) = ($13::bool[])[number]
+), peaks as (
+  select number, class, max(present) as at_once from (
+    select number, class,
+      sum(step) over (partition by number, class, source = '8b1c-a5e8' order by at, step) as present
+    from found, lateral (values (start, 1), (greatest(ends, start + interval '1 microsecond'), -1)) edge (at, step)
+  ) running group by number, class
+), zoned as (
+  select number, array_agg(distinct zone) as zones from found, unnest(zones) zone group by number
+), best as (
+  select distinct on (number, class) number, class, id, start, rank, seen_by,
+    count(*) over (partition by number, class) as events
+  from found order by number, class, rank desc, id
+)
+select number, rank, seen_by, events, at_once, coalesce(zoned.zones, '{}') as all_zones, shown.*
+from best join peaks using (number, class) left join zoned using (number)
+  cross join lateral (
+    select {{event_columns}} from event
+    where tenant = $1 and event.id = best.id and event.start = best.start
+      and event.start >= $2 and event.start < $3 limit 1
+  ) shown;
+
+-- name: events_of_ranges
+-- A page of the seen or unseen ($13) events, in order of time.
+select {{event_columns}} from {{in_ranges}}
+where (seen_by is not null) = $13 order by start, e.id offset $14 limit $15;
+
+-- name: stored_classes
+-- The classes of a time, with one step in the index for each.
+with recursive found as (
+  select '' as class
+  union all
+  select (select min(e.class) from event e
+    where tenant = $1 and e.class > found.class and start >= $2 and start < $3)
+  from found where class is not null
+)
+select class from found where class <> '';
+
+-- name: whole_marks
+-- The newest marks of whole lists that overlap a time and hold for all of some zones.
+select start as start_us, ends as end_us, classes, as_of, array_agg(camera) as cameras from (
+  select start, ends, classes, camera, max(as_of) as as_of from seen_mark
+  where tenant = $1 and whole and ends > $2 and start < $3 and (zones is null or zones @> $4::text[])
+  group by start, ends, classes, camera
+) newest
+group by start, ends, classes, as_of order by as_of desc;
+
+-- name: unseen_marks
+-- The ranges of some cameras that were marked as unseen.
+select distinct camera, start as start_us, ends as end_us from seen_mark
+where tenant = $1 and not seen and ends > $2 and start < $3 and camera = any($4);
+
+-- name: put_marks
+-- Adds one mark for each range.
+insert into seen_mark (tenant, id, camera, start, ends, classes, zones, as_of, seen, whole, actor)
+select $1, $2::text::uuid, camera, start, max(ends), $6::text[], $7::text[], $8::bigint, $9::bool,
+  $10::bool, $11::text
+from unnest($3::text[], $4::timestamptz[], $5::timestamptz[]) each (camera, start, ends)
+group by camera, start;
+
+-- name: put_event_marks
+-- Adds one mark for each event.
+insert into seen_mark (tenant, id, camera, start, ends, event, as_of, seen, whole, actor)
+select tenant, $5::text::uuid, camera, start, start + interval '1 microsecond', id,
+  pg_current_xact_id()::text::bigint + changes_ahead(), $6::bool, false, $7::text
+from event e where {{named}};
+
+-- name: seen_events
+-- Who has seen each of some events.
+select id::text as id, {{seen_by}} as seen_by from event e where {{named}};
+
+-- name: drop_marks
+-- Takes back one request of an actor.
+delete from seen_mark where tenant = $1 and id = $2::text::uuid and actor = $3;
+
+-- name: faults
+-- The longest faults of some cameras within a time. Those that still last end now.
+select camera, class as label, greatest(start, $2) as start_us, until as end_us
+from event, lateral (select least(case when still then now() else ends end, $3::timestamptz) as until) shown
+where tenant = $1 and class = any($5::text[]) and start < $3 and until > $2 and camera = any($4)
+order by until - greatest(start, $2) desc, camera limit $6;
