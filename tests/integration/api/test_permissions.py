@@ -55,6 +55,9 @@ TABLE = [
     (GATE_OPERATORS, OPERATORS, """get_controls move_camera stop_camera go_home list_presets
         save_preset go_to_preset remove_preset"""),
     (GATE_OPERATORS, None, "list_cases"),
+    (PEOPLE, VIEWERS, """list_incidents count_incidents list_incident_events list_incident_days
+        get_review_notes mark_seen get_crop"""),
+    (PEOPLE, None, "undo_mark mark_events_seen list_seen_events"),
     (PEOPLE, None, "get_timezone get_privacy list_zones"),
     (VIEWERS, None, """show_digest list_models plan_operation list_operations get_operation
         follow_operation"""),
@@ -71,6 +74,7 @@ TABLE = [
 ]  # fmt: skip
 EXPECTED = {name: (gate, yard) for gate, yard, names in TABLE for name in names.split()}
 VALUES = {
+    "incident": "gate.1.1",
     **SPAN, "name": str(uuid.UUID(int=2)), "role": "viewer", "url": "rtsp://127.0.0.1:9/",
     "query": "person", "plan": {"intent": "alert", "classes": ["person"]},
     "question": "was anybody here?", "classes": ["person"], "kind": "zone", "mode": "home",
@@ -89,6 +93,8 @@ def build_request(operation, camera, event, case):
     path = operation.path.replace(":text", "")
     ids = {"cameras": camera, "events": event, "cases": case["id"]}
     known = VALUES | {"id": ids.get(path.split("/")[2], str(uuid.uuid4()))}
+    if operation.name == "get_crop":
+        known["at"] = SPAN["from"]
     fields = {field.alias or name: field for name, field in operation.takes.model_fields.items()}
     schema = {} if operation.accepts else properties_of(operation.takes)
     values = {

@@ -45,6 +45,8 @@ from kilocam.api.operations.plate_lists import PlateListOperations
 from kilocam.api.operations.privacy import PrivacyOperations
 from kilocam.api.operations.retention import RetentionOperations
 from kilocam.api.operations.retention_preview import RetentionPreview
+from kilocam.api.operations.review.crops import CropOperations
+from kilocam.api.operations.review.incidents import IncidentOperations
 from kilocam.api.operations.rules import RuleOperations
 from kilocam.api.operations.searches.alerts_in_words import AlertPlanOperations
 from kilocam.api.operations.searches.by_words import SearchOperations
@@ -76,6 +78,7 @@ from kilocam.events import (
 )
 from kilocam.events.alerts.check_queue import CheckQueue
 from kilocam.events.alerts.checker import AlertChecker, EventJudge
+from kilocam.events.review.service import ReviewService
 from kilocam.evidence import ClipFiles
 from kilocam.fleet import (
     AddressCipher,
@@ -385,6 +388,8 @@ async def _operations(
         AnalysisOperations(events, cameras, backfills),
         BackfillOperations(backfills, cameras),
         digests,
+        IncidentOperations(ReviewService(database), fleet, cameras, stores.users, digests),
+        CropOperations(stores.playback, cameras),
         RuleOperations(fleet, hits, cameras),
         TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
         PrivacyOperations(fleet),
