@@ -19,6 +19,10 @@ class NetworkGuard(Protocol):
         """Raise `AddressClosed` if a host has no open address now."""
         ...
 
+    async def service_address(self, tenant: str, host: str) -> str:
+        """An open address of a receiver; raises `AddressClosed`, or `OSError` without any."""
+        ...
+
     def limit(self, tenant: str, *, restricted: bool) -> AbstractContextManager[None]:
         """If `restricted`, apply the tenant's rule to the connections made inside."""
         ...

@@ -208,9 +208,7 @@ class Startup:
             if "recorder" in self._roles and installation.settings.storage.cold
             else [],
             # Outputs come last, because no other process needs them.
-            [_streams("streams-0", "streams", config)]
-            if "streams" in self._roles and installation.settings.stream
-            else [],
+            [_outputs(installation, config)] if "streams" in self._roles else [],
             [_streams("edge-0", "edge", config)]
             if "edge" in self._roles and installation.settings.edge.centre
             else [],
@@ -372,6 +370,14 @@ def _onvif(installation: Installation, config: dict[str, object]) -> RoleChild:
     """Starts with the first camera of this machine that has `onvif_url`."""
     is_needed = OnvifDemand(installation.data.assignments).has_appeared
     return replace(_role("onvif-0", "onvif", config), limits=ChildTimeouts(), is_needed=is_needed)
+
+
+def _outputs(installation: Installation, config: dict[str, object]) -> RoleChild:
+    """A single machine starts it with its first output."""
+    child = _streams("streams-0", "streams", config)
+    if installation.settings.stream or installation.is_shared:
+        return child
+    return replace(child, is_needed=installation.data.outputs_marker.exists)
 
 
 def _streams(name: str, role: str, config: dict[str, object]) -> RoleChild:

@@ -67,6 +67,11 @@ class DataDir:
         return self.root / "assignments"
 
     @property
+    def outputs_marker(self) -> Path:
+        """Exists once the database has an output; a single machine then starts their process."""
+        return self.run / "outputs-wanted"
+
+    @property
     def keys(self) -> Path:
         """Signing and encryption keys, unless `security.key_file` names another file."""
         return self.root / "keys.json"

@@ -43,6 +43,8 @@ def _problem(url: str, *, local: bool) -> str:
     scheme = url_scheme(url)
     if scheme in LOCAL_SCHEMES:
         return "" if local else "is on the recorder's machine: declare it in the configuration file"
+    if "://" not in url and scheme not in {*REMOTE_SCHEMES, SITE_SCHEME}:
+        return "is not rtsp:// with the path of a stream"
     if scheme not in {*REMOTE_SCHEMES, SITE_SCHEME}:
         return f"is not rtsp:// (nor of {', '.join(sorted(REMOTE_SCHEMES - {'rtsp'}))})"
     if is_ambiguous_url(url):

@@ -1,10 +1,12 @@
 """The time zone that a tenant has chosen. Without one, that of the settings file applies."""
 
+from contextlib import suppress
 from datetime import tzinfo
 
 from kilocam.core import ConfigError
 from kilocam.core.units import find_timezone
 from kilocam.fleet.documents import Document, DocumentStore
+from kilocam.fleet.errors import FleetNotFound
 
 
 class ChosenTimeZone(Document):
@@ -15,6 +17,8 @@ class ChosenTimeZone(Document):
     id: str = "zone"
     name: str = ""
     """An IANA name; empty: none is chosen."""
+    is_provisional: bool = False
+    """It was chosen while the settings file named no zone."""
 
     def zone_or(self, default: tzinfo) -> tzinfo:
         """The zone; `default` if none is chosen, or if this machine does not know it."""
@@ -27,3 +31,10 @@ class ChosenTimeZone(Document):
 async def load_time_zone(documents: DocumentStore, tenant: str, default: tzinfo) -> tzinfo:
     """The time zone of a tenant, from the database."""
     return (await documents.get_or(tenant, ChosenTimeZone())).zone_or(default)
+
+
+async def drop_provisional_zone(documents: DocumentStore, tenant: str) -> None:
+    """Let a zone that is new in the settings file win over the tenant's earlier choice."""
+    with suppress(FleetNotFound):  # the tenant does not exist yet
+        if (await documents.get_or(tenant, ChosenTimeZone())).is_provisional:
+            await documents.put(tenant, ChosenTimeZone())

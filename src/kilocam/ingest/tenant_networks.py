@@ -83,6 +83,15 @@ class TenantNetworks:
         if addresses and not any(map(rule.allows, addresses)):
             rule.check(addresses[0])
 
+    async def service_address(self, tenant: str, host: str) -> str:
+        """An address of a host that `service_rule` allows; raises `OSError` if there is none."""
+        rule, addresses = await self.service_rule(tenant), await self._addresses(host)
+        if not addresses:
+            raise socket.gaierror("its name cannot be resolved")
+        address = next(filter(rule.allows, addresses), addresses[0])
+        rule.check(address)
+        return address
+
     async def rule(self, tenant: str) -> NetworkRule:
         """The present rule for the cameras of a further tenant."""
         await self._update(tenant)

@@ -12,7 +12,7 @@ from pathlib import Path
 from kilocam.core.data_dir import DataDir
 from kilocam.core.machine.limits import MachineLimits, machine_limits
 from kilocam.core.machine.resources import machine_cores, machine_memory
-from kilocam.core.settings import Settings
+from kilocam.core.settings import Settings, StorageSettings
 from kilocam.database import ADMIN, DatabaseSecrets, MigrationPackage, Shard, last_migrations
 from kilocam.engines.postgres import EmbeddedPostgres
 from kilocam.fleet import FootageKeys, Keyring, KeyUse
@@ -53,7 +53,10 @@ class Installation:
         # The limits of a container can change, but all processes must count with the same.
         found = {"cores": self.limits.cores, "memory": self.limits.memory_bytes}
         machine = self.settings.machine.model_copy(update=found)
-        settings = self.settings.model_copy(update={"machine": machine}).model_dump_json()
+        # Keys of `storage` that are not set stay so, because the web UI may choose them.
+        unset = StorageSettings.model_fields.keys() - self.settings.storage.model_fields_set
+        whole = self.settings.model_copy(update={"machine": machine})
+        settings = whole.model_dump_json(exclude={"storage": unset})
         tracing = self.settings.tracing
         values: dict[str, object] = {"data": str(self.data.root), "settings": settings}
         if tracing.endpoint:  # for `supervisor/trace_setup.py`, which knows no settings

@@ -25,6 +25,7 @@ from kilocam.footage_server.network.frames import PREFIX, Frame, read_frame
 from kilocam.footage_server.protocol import decode_line
 from kilocam.installation.installation import Installation
 from kilocam.record import FootageImporter, FormatError
+from kilocam.retention.rule_file import RetentionRuleFile
 
 _TIMEOUT_S = 120.0
 """The last part waits for the import of its whole upload."""
@@ -127,7 +128,8 @@ class UploadReceiver:
 
 def upload_receiver(installation: Installation) -> UploadReceiver:
     """Imports into the log of this machine."""
-    data, keep_us = installation.data, installation.settings.storage.keep
+    data = installation.data
+    keep_us = RetentionRuleFile(data, installation.settings).default_keep_us
     return UploadReceiver(
         FootageImporter(
             data.footage_transfers, installation.footage[0], keep_us, installation.record_cipher

@@ -1,15 +1,17 @@
 """Stores the cursors, states and dead letters of outputs, as rows of the tenant."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Literal
 
 from kilocam.core import now_us
 from kilocam.core.settings import StreamSettings
 from kilocam.database import TenantDatabase, map_database_errors
 from kilocam.database.named_queries import load_queries
+from kilocam.fleet import DocumentStore
 from kilocam.outputs.errors import CursorConflict, OutputNotFound, OutputStatusUnavailable
 from kilocam.outputs.interfaces import OutgoingEvent
+from kilocam.outputs.stored_outputs import CURSOR_MARK, StoredOutput
 
 _SQL = load_queries("kilocam.outputs")
 OutputState = Literal["ok", "idle", "failing", "stopped"]
@@ -130,7 +132,7 @@ class OutputStatusReader:
         self._known_since_us = now_us()
 
     async def statuses(self, tenant: str) -> tuple[OutputStatus, ...]:
-        """The status of every output that is configured, or has ever begun.
+        """The status of every stored output, and of those that are or were in a settings file.
 
         Raises:
             OutputNotFound: the tenant does not exist.
@@ -142,7 +144,18 @@ class OutputStatusReader:
             name: OutputStatus(name=name, delivered=0, letters=0, updated_us=self._known_since_us)
             for name in (cursor_name(each) for each in self._configured if each.tenant == tenant)
         } | {row["name"]: OutputStatus(**row) for row in rows}
-        return tuple(found[name] for name in sorted(found))
+        for name, output in (await self._stored(tenant)).items():
+            is_starting = now_us() - output.changed_us < _STOPPED_AFTER_S * 1e6
+            new = OutputStatus(name=name, delivered=0, letters=0, updated_us=output.changed_us)
+            status = found.get(output.cursor_name, new)
+            state = "idle" if is_starting and status.state == "stopped" else status.state
+            found[name] = replace(status, name=name, state=state)
+        return tuple(found[name] for name in sorted(found) if CURSOR_MARK not in name)
+
+    async def _stored(self, tenant: str) -> dict[str, StoredOutput]:
+        in_file = {each.name for each in self._configured if each.tenant == tenant}
+        stored = await DocumentStore(self._database).list(tenant, StoredOutput)
+        return {each.status_name: each for each in stored if each.id not in in_file}
 
     async def dead_letters(
         self, tenant: str, stream: str, limit: int = 100
@@ -152,15 +165,26 @@ class OutputStatusReader:
         Raises:
             OutputNotFound: the output has not begun.
         """
+        stored = (await self._stored(tenant)).get(stream)
+        cursor = stored.cursor_name if stored else stream
         with map_database_errors(OutputNotFound, OutputNotFound, OutputStatusUnavailable):
             async with self._database.for_tenant(tenant) as transaction:
-                known = await transaction.fetchrow(_SQL["place"], tenant, stream)
-                rows = await transaction.fetch(_SQL["letters"], tenant, stream, limit)
+                known = await transaction.fetchrow(_SQL["place"], tenant, cursor)
+                rows = await transaction.fetch(_SQL["letters"], tenant, cursor, limit)
         if known is None:
             raise OutputNotFound(
                 f"stream {stream!r} has not begun: GET /v1/streams shows its state"
             )
         return tuple(OutputDeadLetter(**row) for row in rows)
+
+
+async def drop_dead_letters(database: TenantDatabase, tenant: str, output: StoredOutput) -> None:
+    """Delete the dead letters of a removed output."""
+    count, ending = 1, CURSOR_MARK + output.serial
+    with map_database_errors(OutputNotFound, OutputNotFound, OutputStatusUnavailable):
+        while count:
+            async with database.for_tenant(tenant) as transaction:
+                count = await transaction.execute(_SQL["drop_letters"], tenant, ending)
 
 
 def make_dead_letter(item: OutgoingEvent, why: str, at_us: int) -> OutputDeadLetter:

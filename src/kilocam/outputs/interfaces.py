@@ -1,6 +1,6 @@
 """Data types of outputs, and protocols for their source and receivers."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol, Self
 
@@ -107,3 +107,7 @@ class ConfiguredOutput(Output, Protocol):
             OutputUnavailable: the receiver cannot be reached, or refuses the login.
         """
         ...
+
+
+OpenAddress = Callable[[str], Awaitable[str]]
+"""Gives the numeric address of a host that a tenant may connect to; raises `OutputUnavailable`."""

@@ -13,10 +13,11 @@ import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from itertools import product
-from typing import Self
+from typing import Any, Self
 from urllib.parse import urlsplit
 
 import aiomqtt
+from typing_extensions import override
 
 from kilocam.core import Clock
 from kilocam.core.settings import StreamSettings
@@ -30,7 +31,7 @@ from kilocam.outputs.home_assistant import (
     sensor_config,
     state_topic,
 )
-from kilocam.outputs.interfaces import OutgoingEvent
+from kilocam.outputs.interfaces import OpenAddress, OutgoingEvent
 
 ACKNOWLEDGED_S = 20.0
 REMOVED_EVERY_US = 30_000_000
@@ -41,6 +42,23 @@ Cameras = Callable[[], Awaitable[Collection[str]]]
 """The tenant's cameras."""
 
 
+class _BrokerTls(ssl.SSLContext):
+    """Checks the certificate against `host`, also if the client was given a numeric address."""
+
+    host = ""
+
+    @override
+    def wrap_socket(self, *args: Any, **options: Any) -> ssl.SSLSocket:  # passed on as they are
+        return super().wrap_socket(*args, **options | {"server_hostname": self.host})
+
+
+def _broker_tls(host: str) -> ssl.SSLContext:
+    context = _BrokerTls(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_default_certs()
+    context.host = host
+    return context
+
+
 class MqttOutput:
     """Delivers to an MQTT broker.
 
@@ -49,6 +67,7 @@ class MqttOutput:
         clock: decides which events are recent.
         cameras: the existing cameras; sensors of others are removed. None: no sensor is removed.
         acknowledged_s: time limit for the broker's answers.
+        open_address: keeps the connection within a tenant's networks.
     """
 
     max_batch = 100
@@ -61,12 +80,14 @@ class MqttOutput:
         cameras: Cameras | None = None,
         *,
         acknowledged_s: float = ACKNOWLEDGED_S,
+        open_address: OpenAddress | None = None,
     ) -> None:
         parts = urlsplit(stream.url)
         self._stream = stream
+        self._open_address = open_address
         self._host = parts.hostname or ""
         self._port = parts.port or _PORTS[parts.scheme]
-        self._tls = ssl.create_default_context() if parts.scheme == "mqtts" else None
+        self._tls = _broker_tls(self._host) if parts.scheme == "mqtts" else None
         self._shown = f"MQTT broker at {parts.netloc}"
         self._status = f"kilocam/{stream.tenant}/{stream.name}/status"
         self._clock = clock
@@ -102,7 +123,7 @@ class MqttOutput:
 
     async def probe(self) -> str:
         """Log in under another id: a broker disconnects the running client with the same one."""
-        async with self._acknowledged(), self._new_client(f"-{secrets.token_hex(2)}"):
+        async with self._acknowledged(), await self._new_client(f"-{secrets.token_hex(2)}"):
             return f"{self._shown} accepts this client"
 
     async def idle(self) -> None:
@@ -184,9 +205,11 @@ class MqttOutput:
         self._configured -= removed
         self._compared_us = now_us
 
-    def _new_client(self, suffix: str = "", will: aiomqtt.Will | None = None) -> aiomqtt.Client:
+    async def _new_client(
+        self, suffix: str = "", will: aiomqtt.Will | None = None
+    ) -> aiomqtt.Client:
         return aiomqtt.Client(
-            self._host,
+            await self._open_address(self._host) if self._open_address else self._host,
             self._port,
             username=self._stream.user or None,
             password=self._stream.secret or None,
@@ -199,7 +222,9 @@ class MqttOutput:
         if self._watching is not None and self._watching.done():
             await self._leave()
         if self._client is None:
-            client = self._new_client(will=aiomqtt.Will(self._status, "offline", 1, retain=True))
+            client = await self._new_client(
+                will=aiomqtt.Will(self._status, "offline", 1, retain=True)
+            )
             # A whole batch is sent at once; the library would log a warning each time.
             client.pending_calls_threshold = sys.maxsize
             await self._connection.enter_async_context(client)

@@ -8,7 +8,7 @@ from urllib.parse import SplitResult, urlsplit
 
 from kilocam.core import Clock, ConfigError
 from kilocam.core.settings import HOST_FORM, StreamSettings
-from kilocam.outputs.interfaces import ConfiguredOutput
+from kilocam.outputs.interfaces import ConfiguredOutput, OpenAddress
 
 _NEEDS = {
     "kafka": ("confluent_kafka", "confluent-kafka"),
@@ -17,6 +17,8 @@ _NEEDS = {
     "parquet": ("pyarrow", "pyarrow"),
 }
 """Module and package of each kind; all but httpx2 are optional extras."""
+RESTRICTABLE_KINDS = ("webhook", "mqtt")
+"""They can keep to a tenant's networks. A Kafka broker sends its clients to further addresses."""
 _TOPIC = re.compile(r"[A-Za-z0-9._-]{1,249}")
 _BROKER = re.compile(r"([\w.-]+|\[[0-9A-Fa-f:.]+\]):\d{1,5}")
 
@@ -43,10 +45,11 @@ def create_output(
     stream: StreamSettings,
     clock: Clock,
     cameras: Callable[[], Awaitable[Collection[str]]] | None = None,
+    open_address: OpenAddress | None = None,
 ) -> ConfiguredOutput:
     """Create an output whose settings passed `check_outputs`.
 
-    `cameras` returns the cameras of its tenant.
+    `cameras` returns the cameras of its tenant. `open_address` is for `RESTRICTABLE_KINDS`.
     """
     match stream.kind:
         case "kafka":
@@ -56,11 +59,11 @@ def create_output(
         case "webhook":
             from kilocam.outputs.webhook import WebhookOutput
 
-            return WebhookOutput(stream, clock)
+            return WebhookOutput(stream, clock, open_address=open_address)
         case "mqtt":
             from kilocam.outputs.mqtt import MqttOutput
 
-            return MqttOutput(stream, clock, cameras)
+            return MqttOutput(stream, clock, cameras, open_address=open_address)
         case "parquet":
             from kilocam.outputs.parquet import ParquetOutput
 

@@ -46,3 +46,13 @@ from stream_place where tenant = $1 order by stream;
 -- The newest dead letters of an output.
 select place, event, camera, why, body, at as at_us from stream_letter
 where tenant = $1 and stream = $2 order by at desc, place desc limit $3;
+
+-- name: drop_letters
+-- Deletes a part of the dead letters of a removed output; $2 is the end of its cursors' names.
+delete from stream_letter where tenant = $1 and (stream, place) in (
+  select stream, place from stream_letter where tenant = $1 and stream like '%' || $2 limit 2000);
+
+-- name: stored_outputs
+-- The outputs of all tenants that were set through the API.
+select tenant, data from document
+where kind = $1 and tenant not in (select tenant from kilocam.erased_tenant);

@@ -26,7 +26,7 @@ import httpx2
 from kilocam.core import Clock, parse_retry_after
 from kilocam.core.settings import StreamSettings
 from kilocam.outputs.errors import OutputRefused, OutputUnavailable
-from kilocam.outputs.interfaces import SCHEMA, VERSION, OutgoingEvent
+from kilocam.outputs.interfaces import SCHEMA, VERSION, OpenAddress, OutgoingEvent
 
 CONNECT_S, ANSWER_S = 10.0, 30.0
 PERMANENT_STATUSES = frozenset((400, 413, 415, 422))
@@ -41,7 +41,15 @@ class WebhookOutput:
     max_batch = 100
     poll_s = 1.0
 
-    def __init__(self, stream: StreamSettings, clock: Clock, *, answer_s: float = ANSWER_S) -> None:
+    def __init__(
+        self,
+        stream: StreamSettings,
+        clock: Clock,
+        *,
+        answer_s: float = ANSWER_S,
+        open_address: OpenAddress | None = None,
+    ) -> None:
+        self._open_address = open_address
         self._name = stream.name
         self._url = stream.url
         self._shown = f"webhook at {urlsplit(stream.url).netloc}"
@@ -92,9 +100,16 @@ class WebhookOutput:
             "Kilocam-Stream": self._name,
             "Kilocam-Signature": f"t={moment},v1={signature(self._secret, moment, body)}",
         }
+        url, extensions = httpx2.URL(self._url), {}
+        if self._open_address:  # a second lookup could give another address than the checked one
+            host = url.raw_host.decode()
+            headers["Host"], extensions["sni_hostname"] = url.netloc.decode(), host
+            url = url.copy_with(host=await self._open_address(host))
         async with (
             map_http_errors(self._shown, self._answer_s),
-            self._client.stream("POST", self._url, content=body, headers=headers) as answer,
+            self._client.stream(
+                "POST", url, content=body, headers=headers, extensions=extensions
+            ) as answer,
         ):
             status, wait = answer.status_code, answer.headers.get("retry-after", "")
         if status in PERMANENT_STATUSES:

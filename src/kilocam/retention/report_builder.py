@@ -9,10 +9,11 @@ from pydantic import BaseModel
 from kilocam.core import CameraKey
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import StorageSettings
-from kilocam.core.types.retention_rule import RetentionRule
+from kilocam.core.types.sub_streams import camera_of, is_sub_stream
 from kilocam.core.units import HOUR_US
-from kilocam.record import RetentionPolicy, StorageUsage
-from kilocam.retention.forecast import RetentionForecast, forecast_retention
+from kilocam.record import StorageUsage
+from kilocam.retention.rule_file import MachineRules
+from kilocam.retention.rule_store import CameraRetention, RetentionValues, size_in_settings
 from kilocam.retention.storage_reports import StorageReport
 
 _MIN_MEASURED_S = 600
@@ -57,59 +58,55 @@ class StorageReporter:
     def report(
         self,
         usage: StorageUsage,
-        policy: RetentionPolicy,
+        rules: MachineRules,
         bitrates: Mapping[CameraKey, int],
         thinning: ThinningStatus,
         now_us: int,
     ) -> StorageReport:
         """The report for the rate on the disks, which `bitrates` divide among the rules."""
-        rates = Counter[RetentionRule]()
+        rates = Counter[CameraRetention]()
         for key, bitrate in bitrates.items():
-            if bitrate and (rule := policy.current_rule(key)):
-                rates[rule] += bitrate
+            if bitrate and (source := rules.sources.get(camera_of(key))):
+                rates[_without_thinning(source) if is_sub_stream(key) else source] += bitrate
         total = rates.total()
         bytes_per_s = usage.bytes_per_s or total / 8
-        capacity = min(self._storage.max_size, usage.used_bytes + usage.free_bytes)
-        scaled = {rule: bytes_per_s * rate / total for rule, rate in rates.items()}
-        forecast = forecast_retention(scaled, capacity, thinning.shares)
-        return StorageReport(
+        report = StorageReport(
             id=f"{self._machine}/{self._recorder}",
             machine=self._machine,
             at_us=now_us,
             used_bytes=usage.used_bytes,
-            capacity_bytes=capacity,
+            capacity_bytes=0,
             bytes_per_s=bytes_per_s,
-            needed_bytes=forecast.needed_bytes if forecast else 0,
-            promised_us=forecast.promised_us if forecast else 0,
-            fits_us=forecast.fits_us if forecast else None,
             has_store=bool(self._storage.cold),
             oldest_us=usage.oldest_us,
             longest_keep_us=usage.longest_keep_us,
-            warning=self._warning(usage, forecast, capacity, now_us),
-            thinning_problem=thinning.problem if policy.thins else "",
-        )
+            thinning_problem=thinning.problem if rules.policy.thins else "",
+            room_bytes=max(1, usage.used_bytes + usage.free_bytes),
+            size_in_settings=size_in_settings(self._storage),
+            rates=tuple((source, bytes_per_s * rate / total) for source, rate in rates.items()),
+            shares=thinning.shares,
+        ).under(rules.default, rules.max_size)
+        return report.replace(warning=self._warning(usage, report))
 
-    def _warning(
-        self, usage: StorageUsage, forecast: RetentionForecast | None, capacity: int, now_us: int
-    ) -> str:
-        early = usage.early
-        is_deleting = now_us - early.last_us < HOUR_US and (
-            forecast is None or early.age_us < forecast.promised_us
+    def _warning(self, usage: StorageUsage, forecast: StorageReport) -> str:
+        early, capacity = usage.early, forecast.capacity_bytes
+        is_deleting = forecast.at_us - early.last_us < HOUR_US and (
+            forecast.fits_us is None or early.age_us < forecast.promised_us
         )
         if is_deleting and self._storage.cold:
             return (
                 f"the disk is full, so footage was deleted after {_days(early.age_us)} without a "
                 "copy in the object store; repair the store, or add disk space"
             )
-        is_limited = capacity == self._storage.max_size
-        remedy = "raise storage.max_size" if is_limited else "add disk space"
+        limit = "storage.max_size" if forecast.size_in_settings else "the size limit"
+        remedy = f"raise {limit}" if capacity < forecast.room_bytes else "add disk space"
         remedy += ", or shorten the retention rules"
         if is_deleting:
             return (
                 f"footage is deleted for space after {_days(early.age_us)}, which is earlier than "
                 f"its rule says; {remedy}"
             )
-        if forecast is None or self._storage.cold:
+        if forecast.fits_us is None or self._storage.cold:
             return ""
         is_certain = usage.used_bytes >= min(
             _NEARLY_FULL * capacity, _MIN_MEASURED_S * usage.bytes_per_s or capacity
@@ -123,6 +120,11 @@ class StorageReporter:
             f"for up to {_days(forecast.promised_us)}, which needs "
             f"{forecast.needed_bytes / 1e9:,.1f} GB; {remedy}"
         )
+
+
+def _without_thinning(source: CameraRetention) -> CameraRetention:
+    own = RetentionValues(keep_us=source.own.keep_us, events_us=0, key_frames_us=0)
+    return CameraRetention(own=own, groups=source.groups)
 
 
 def _days(duration_us: int) -> str:

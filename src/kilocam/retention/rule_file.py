@@ -7,7 +7,8 @@ shares its database with others.
 
 import asyncio
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import replace
+from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 
 from kilocam.core import CameraKey, ConfigError
@@ -23,7 +24,6 @@ from kilocam.retention.rule_store import (
     RetentionRuleReader,
     RetentionRuleSet,
     RetentionValues,
-    default_rule,
 )
 
 
@@ -32,13 +32,24 @@ def rules_file(data: DataDir) -> Path:
     return data.assignments / "retention.rules"
 
 
-def load_policy(
-    data: DataDir, settings: Settings, assigned: Mapping[CameraKey, int] | None = None
-) -> RetentionPolicy | None:
-    """The rule of each camera; None if the rules are not known yet, and nothing may be deleted.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MachineRules:
+    """The rules as one machine follows them."""
 
-    `assigned` has the `keep` of the cameras in a recorder's assignment. On a single machine that is
-    enough until the file exists, as it does before any other rule can be set.
+    default: RetentionRule
+    max_size: int
+    sources: Mapping[CameraKey, CameraRetention]
+    """What decides the rule of each camera, beside the default."""
+    policy: RetentionPolicy
+
+
+def load_rules(
+    data: DataDir, settings: Settings, assigned: Mapping[CameraKey, int] | None = None
+) -> MachineRules | None:
+    """The rules; None if they are not known yet, and nothing may be deleted.
+
+    `assigned` has the `keep` of the cameras in a recorder's assignment. That is enough for a
+    machine that has never had a database, in which longer rules could be.
 
     Raises:
         ConfigError: the file is damaged.
@@ -48,7 +59,7 @@ def load_policy(
     try:
         rules = RetentionRuleSet.model_validate_json(file.read_bytes())
     except FileNotFoundError:
-        if assigned is None or settings.is_shared:
+        if assigned is None or settings.database.url or data.postgres.exists():
             return None
         rules = RetentionRuleSet()
     except ValueError:
@@ -56,61 +67,77 @@ def load_policy(
             f"retention rules {file} are damaged, so no footage is deleted by age; restart "
             "Kilocam, which writes them again"
         ) from None
-    return resolve_policy(settings, rules, assigned or {})
+    return resolve_rules(settings, rules, assigned or {})
 
 
-def resolve_policy(
+def resolve_rules(
     settings: Settings, rules: RetentionRuleSet, assigned: Mapping[CameraKey, int]
-) -> RetentionPolicy:
+) -> MachineRules:
     """Complete the stored rules.
 
     A single machine takes its settings file as it is now, which the database may not know yet.
     Several machines all follow the settings file of the control process.
     """
-    default = default_rule(settings.storage)
-    if settings.is_shared and rules.default is not None:
-        default = rules.default.over(RetentionRule(keep_us=0))
-    cameras = {key: replace(default, keep_us=keep_us) for key, keep_us in assigned.items()}
-    stored: dict[CameraKey, CameraRetention] = {}
-    for retention, keys in rules.cameras:
-        stored |= dict.fromkeys(keys, retention)
-        cameras |= dict.fromkeys(keys, retention.rule(default))
+    if not settings.is_shared or rules.default is None:
+        rules = rules.with_file(settings.storage)
+    default = rules.rule
+    sources = {key: retention for retention, keys in rules.cameras for key in keys}
     for camera in settings.camera:
         key = CameraKey(camera.tenant, camera.id)
-        if key not in stored or not settings.is_shared:
-            groups = stored[key].groups if key in stored else ()
-            own = RetentionValues.of_settings(camera)
-            cameras[key] = CameraRetention(own=own, groups=groups).rule(default)
-    return RetentionPolicy(cameras)
+        if key not in sources or not settings.is_shared:
+            groups = sources[key].groups if key in sources else ()
+            sources[key] = CameraRetention(own=RetentionValues.of_settings(camera), groups=groups)
+    # A camera that was just added or removed. Its assignment does not know a chosen default.
+    for key in assigned.keys() - sources.keys():
+        keep_us = max(assigned[key], default.keep_us if rules.chosen.keep_us else 0)
+        sources[key] = CameraRetention(own=RetentionValues(keep_us=keep_us))
+    resolved = {each: each.rule(default) for each in set(sources.values())}
+    return MachineRules(
+        default=default,
+        max_size=rules.max_size(settings.storage),
+        sources=sources,
+        policy=RetentionPolicy({key: resolved[each] for key, each in sources.items()}),
+    )
 
 
 class RetentionRuleFile:
-    """Reads the file again only after it has changed."""
+    """Reads the file again only after it has changed; its methods block."""
 
     def __init__(self, data: DataDir, settings: Settings) -> None:
         self._data = data
         self._settings = settings
         self._read_for: object = ()
-        self._policy: RetentionPolicy | None = None
+        self._rules: MachineRules | None = None
 
-    def policy(self, assigned: Mapping[CameraKey, int] | None = None) -> RetentionPolicy | None:
-        """See `load_policy`; the same object while nothing has changed."""
+    def rules(self, assigned: Mapping[CameraKey, int] | None = None) -> MachineRules | None:
+        """See `load_rules`; the same object while nothing has changed."""
         try:
             status = rules_file(self._data).stat()
             state = status.st_mtime_ns, status.st_ino
         except FileNotFoundError:
             state = 0, 0
         if (state, assigned) != self._read_for:
-            self._policy = load_policy(self._data, self._settings, assigned)
+            self._rules = load_rules(self._data, self._settings, assigned)
             self._read_for = state, assigned
-        return self._policy
+        return self._rules
+
+    def policy(self, assigned: Mapping[CameraKey, int] | None = None) -> RetentionPolicy | None:
+        """The rule of each camera, if the rules are known."""
+        rules = self.rules(assigned)
+        return rules.policy if rules else None
+
+    def default_keep_us(self) -> int:
+        """The default `keep`; that of the settings until the rules have been read."""
+        with suppress(ConfigError, OSError):  # the recorder reports it
+            self.rules()
+        return self._rules.default.keep_us if self._rules else self._settings.storage.keep
 
 
 class RetentionRuleCopy:
     """Keeps the file equal to the database; methods raise `DatabaseError` and `OSError`."""
 
     def __init__(self, data: DataDir, settings: Settings, control: ControlDatabase) -> None:
-        self.longest_us = default_rule(settings.storage).longest_us
+        self.longest_us = RetentionRuleSet().with_file(settings.storage).rule.longest_us
         """The longest retention of any camera, or of the default."""
         self.cameras: Mapping[CameraKey, RetentionRule] = {}
         """The rule of each camera; empty until the rules are read."""
@@ -136,8 +163,8 @@ class RetentionRuleCopy:
         rules = await self._reader.read()
         if rules is self._written or rules.default is None:
             return
-        policy = resolve_policy(self._settings, rules, {})
-        default = default_rule(self._settings.storage)
+        found = resolve_rules(self._settings, rules, {})
+        policy, default = found.policy, found.default
         self.longest_us = max(rule.longest_us for rule in (default, *policy.cameras.values()))
         self.cameras = policy.cameras
         if rules != self._written:

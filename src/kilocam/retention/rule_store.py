@@ -1,6 +1,7 @@
 """Retention rules of cameras and groups, and which rule a camera follows.
 
-A camera's own values come first, then the longest rule of its groups, then the settings file. The
+A camera's own values come first, then the longest rule of its groups, then the default. That
+has the values of the settings file, and for the rest those that were chosen in the web UI. The
 camera's own `keep` is part of the camera; all other values are documents.
 """
 
@@ -24,6 +25,16 @@ from kilocam.fleet.errors import FleetNotFound
 _SQL = load_queries("kilocam.retention")
 DEFAULT_RULE_ID = "default"
 """The rule of the settings file, in the system tenant."""
+CHOSEN_RULE_ID = "chosen"
+"""The default that was chosen through the API, in the system tenant."""
+RULE_FIELDS = {
+    "keep": "keep_us",
+    "keep_events": "events_us",
+    "keep_key_frames": "key_frames_us",
+    "before_event": "before_us",
+    "after_event": "after_us",
+}
+"""The name of each value in the settings and the API, and in `RetentionValues`."""
 
 
 class RetentionValues(BaseModel):
@@ -58,11 +69,6 @@ class RetentionValues(BaseModel):
         return replace(base, **self.given)
 
 
-def default_rule(storage: StorageSettings) -> RetentionRule:
-    """The rule of the settings file."""
-    return RetentionValues.of_settings(storage).over(RetentionRule(keep_us=storage.keep))
-
-
 class StoredRetentionRule(Document):
     """The values of `camera/ID` or `group/NAME`."""
 
@@ -72,6 +78,72 @@ class StoredRetentionRule(Document):
     values: RetentionValues = RetentionValues()
     declared: bool = False
     """A copy of the settings file, for machines that have another one."""
+    in_settings: tuple[str, ...] = ()
+    """Of `DEFAULT_RULE_ID`: the keys that the file sets."""
+    max_size: int | None = None
+    """Of `CHOSEN_RULE_ID`: the limit for each machine whose file has none."""
+
+
+class StorageDefaults(BaseModel):
+    """The default rule and the size limit, with their sources."""
+
+    model_config = ConfigDict(frozen=True)
+
+    default: RetentionValues | None = None
+    """Of the settings file of the control process; None until that has stored it."""
+    in_settings: tuple[str, ...] = ()
+    """The keys that this file sets; the other values of `default` are built in."""
+    chosen: RetentionValues = RetentionValues()
+    chosen_size: int | None = None
+
+    @classmethod
+    def of_documents(cls, documents: Iterable[StoredRetentionRule]) -> Self:
+        """From the rules of the system tenant."""
+        by_id = {each.id: each for each in documents}
+        file, chosen = by_id.get(DEFAULT_RULE_ID), by_id.get(CHOSEN_RULE_ID, StoredRetentionRule())
+        return cls(
+            default=file.values if file else None,
+            in_settings=file.in_settings if file else (),
+            chosen=chosen.values,
+            chosen_size=chosen.max_size,
+        )
+
+    def with_file(self, storage: StorageSettings) -> Self:
+        """The same choices under another settings file."""
+        file = {"default": RetentionValues.of_settings(storage), "in_settings": _set_keys(storage)}
+        return self.model_copy(update=file)
+
+    @property
+    def rule(self) -> RetentionRule:
+        """The rule of cameras without another one; it needs `default`."""
+        assert self.default is not None
+        overruled = dict.fromkeys(RULE_FIELDS[key] for key in self.in_settings)
+        chosen = self.chosen.model_copy(update=overruled)
+        return chosen.over(self.default.over(RetentionRule(keep_us=0)))
+
+    def max_size(self, storage: StorageSettings) -> int:
+        """The limit of the machine with these settings."""
+        return size_in_settings(storage) or self.chosen_size or storage.max_size
+
+
+def size_in_settings(storage: StorageSettings) -> int | None:
+    """`storage.max_size`, if the file or the environment sets it."""
+    return storage.max_size if "max_size" in storage.model_fields_set else None
+
+
+def _set_keys(storage: StorageSettings) -> tuple[str, ...]:
+    return tuple(key for key in RULE_FIELDS if key in storage.model_fields_set)
+
+
+async def load_defaults(documents: DocumentStore, storage: StorageSettings) -> StorageDefaults:
+    """From the database, as the settings file of the control process may differ from `storage`."""
+    found = StorageDefaults.of_documents(await documents.list(SYSTEM, StoredRetentionRule))
+    return found if found.default else found.with_file(storage)
+
+
+async def load_default_keep_us(documents: DocumentStore, storage: StorageSettings) -> int:
+    """How long all footage stays by default."""
+    return (await load_defaults(documents, storage)).rule.keep_us
 
 
 class CameraRetention(BaseModel):
@@ -104,13 +176,9 @@ class CameraRetention(BaseModel):
         return self.own.over(longest_rule(of_groups) if of_groups else default)
 
 
-class RetentionRuleSet(BaseModel):
+class RetentionRuleSet(StorageDefaults):
     """The retention of all cameras of the installation; cameras that are alike are listed once."""
 
-    model_config = ConfigDict(frozen=True)
-
-    default: RetentionValues | None = None
-    """Of the settings file of the control process; None until that has stored it."""
     cameras: tuple[tuple[CameraRetention, tuple[CameraKey, ...]], ...] = ()
 
 
@@ -156,7 +224,8 @@ class RetentionRuleReader:
                 for row in await transaction.fetch(_SQL["rules"], StoredRetentionRule.KIND):
                     stored[row["tenant"], row["id"]] = StoredRetentionRule(**row["data"])
         for (tenant, id_), values in wanted.items():
-            rule = StoredRetentionRule(id=id_, values=values, declared=True)
+            keys = _set_keys(settings.storage) if id_ == DEFAULT_RULE_ID else ()
+            rule = StoredRetentionRule(id=id_, values=values, declared=True, in_settings=keys)
             if values.given and rule != stored.get((tenant, id_)):
                 with suppress(FleetNotFound):  # the tenant was erased
                     await documents.put(tenant, rule)
@@ -185,7 +254,8 @@ def _rule_set(rows: Sequence[Row]) -> RetentionRuleSet:
             groups = row["groups"] or ()
             retention = CameraRetention.of_camera(camera, row["keep_us"], groups, stored[tenant])
             alike[retention].append(CameraKey(tenant, camera))
+    of_system = (StoredRetentionRule(**row["rule"]) for row in rows if row["tenant"] == SYSTEM)
     return RetentionRuleSet(
-        default=stored[SYSTEM].get(DEFAULT_RULE_ID),
+        **dict(StorageDefaults.of_documents(of_system)),
         cameras=tuple((retention, tuple(keys)) for retention, keys in alike.items()),
     )

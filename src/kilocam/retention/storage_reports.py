@@ -1,9 +1,18 @@
 """What recorders report about their disks."""
 
+from collections import defaultdict
+from dataclasses import asdict
+from typing import Self
+
+from pydantic import Field
+
+from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.database import SYSTEM, ControlDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.reports import Report, ReportReader
+from kilocam.retention.forecast import forecast_retention
+from kilocam.retention.rule_store import CameraRetention
 from kilocam.retention.store_reports import StoreReport
 
 _SQL = load_queries("kilocam.fleet")
@@ -30,6 +39,24 @@ class StorageReport(Report):
     warning: str = ""
     """Why footage goes, or will go, earlier than promised."""
     thinning_problem: str = ""
+    room_bytes: int = 0
+    """The capacity without a size limit; 0 from earlier releases."""
+    size_in_settings: int | None = None
+    rates: tuple[tuple[CameraRetention, float], ...] = ()
+    """Bytes a second of the cameras that are alike."""
+    shares: dict[int, float] = Field(default_factory=dict)
+    """See `forecast_retention`."""
+
+    def under(self, default: RetentionRule, max_size: int) -> Self:
+        """The report with the forecast for a default rule and a size limit."""
+        if not self.room_bytes:
+            return self
+        capacity = min(self.size_in_settings or max_size, self.room_bytes)
+        rates = defaultdict[RetentionRule, float](float)
+        for source, rate in self.rates:
+            rates[source.rule(default)] += rate
+        forecast = forecast_retention(rates, capacity, self.shares)
+        return self.replace(capacity_bytes=capacity, **(asdict(forecast) if forecast else {}))
 
 
 class FootageAge(Document):

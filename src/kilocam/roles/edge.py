@@ -39,6 +39,7 @@ from kilocam.outputs import ChangeSource, Delivery, OutgoingBatch, OutgoingEvent
 from kilocam.outputs.errors import OutputRefused
 from kilocam.outputs.sources import EventChangeSource
 from kilocam.record import Archive, coverage_records
+from kilocam.retention.rule_file import RetentionRuleFile
 from kilocam.sites.central_client import CentralClient
 from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput, FootageUpload, SiteSync
 from kilocam.supervisor.role_process import RoleProcess
@@ -115,7 +116,7 @@ class LocalSiteStatus:
         self._machine = UUID(machine)
         self._cameras = CameraStatusReader(installation.data.run, watch_machines(installation))
         self._tenant = installation.settings.edge.tenant
-        self._keep_us = installation.settings.storage.keep
+        self._keep_us = RetentionRuleFile(installation.data, installation.settings).default_keep_us
         self._database = database
         self._rules = CameraRuleStore(database)
         self._archive = archive
@@ -181,7 +182,7 @@ class LocalSiteStatus:
         try:
             return int(json.loads(self._progress_file.read_text()))
         except (OSError, ValueError, TypeError):
-            return now_us() - self._keep_us
+            return now_us() - self._keep_us()
 
 
 async def main(child: RoleProcess) -> None:

@@ -1,57 +1,138 @@
-"""The role `streams`: sends events to the configured outputs.
+"""The role `streams`: sends events to the outputs of the settings file and of the database.
 
 Each output has its own task, so a receiver that hangs delays only its own output. Events have the
 same format as in the API. The role needs only the database.
 """
 
 import asyncio
+import logging
 import random
 from collections.abc import Collection
 from functools import partial
 
-from kilocam.core import Clock, SystemClock
+from kilocam.core import Clock, RetryDelay, SystemClock
+from kilocam.core.background import in_background
 from kilocam.core.languages import use_language
 from kilocam.core.settings import StreamSettings
-from kilocam.database import TenantDatabase
+from kilocam.database import ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.database.exclusive_work import run_exclusively
 from kilocam.events import (
     EventQueries,
     SavedSearchStore,
 )
-from kilocam.fleet import Fleet
+from kilocam.fleet import AddressCipher, Fleet
 from kilocam.fleet.plates.lists import PlateDirectory
-from kilocam.installation.installation import Installation
+from kilocam.ingest.tenant_networks import TenantNetworks
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.outputs import (
     ChangeSource,
     Delivery,
     OutputCursorStore,
     OutputStateWriter,
+    OutputUnavailable,
+    check_outputs,
     create_output,
     cursor_name,
 )
 from kilocam.outputs.sources import AlertSource, EventChangeSource
+from kilocam.outputs.stored_outputs import StoredOutput, load_stored_outputs
 from kilocam.supervisor.role_process import RoleProcess
 
 _REPORT_S = 1.0
+_FOLLOW_S = 2.0
+_log = logging.getLogger(__name__)
 
 
 async def main(child: RoleProcess) -> None:
     """Send events until the process must stop."""
     installation = Installation.from_json(child.config)
-    clock = SystemClock()
-    async with TenantDatabase(installation.shards, installation.database_secrets) as database:
-        events, fleet = EventQueries(database), Fleet(database, installation.keyring)
-        outputs = [
-            _delivery(each, database, events, fleet, clock) for each in installation.settings.stream
-        ]
-        _register_metrics(child, outputs, clock)
-        running = map(partial(run_output, installation), installation.settings.stream, outputs)
-        states = [
-            OutputStateWriter(output, _cursors(database, each), clock).run()
-            for each, output in zip(installation.settings.stream, outputs, strict=True)
-        ]
+    clock, shards, secrets = SystemClock(), installation.shards, installation.database_secrets
+    limits = PoolLimits(connections=1)
+    async with (
+        TenantDatabase(shards, secrets) as database,
+        ControlDatabase(shards, secrets, MIGRATION_PACKAGES, limits=limits) as control,
+    ):
+        runner = OutputRunner(installation, database, clock)
+        _register_metrics(child, runner.outputs, clock)
         with use_language(installation.settings.site.language):  # of titles
-            await child.until_stopped(*running, *states, _report(child, outputs, clock))
+            await child.until_stopped(runner.run(control), _report(child, runner.outputs, clock))
+
+
+class OutputRunner:
+    """Starts and stops outputs as they change; `outputs` has the running ones."""
+
+    def __init__(self, installation: Installation, database: TenantDatabase, clock: Clock) -> None:
+        self.outputs: list[Delivery] = []
+        self._installation = installation
+        self._database = database
+        self._clock = clock
+        self._events = EventQueries(database)
+        self._fleet = Fleet(database, installation.keyring)
+        allowed = installation.settings.security.tenant_networks
+        self._networks = TenantNetworks(allowed, self._fleet.camera_hosts)
+        self._tasks: dict[tuple[str, StoredOutput], asyncio.Task[None]] = {}
+
+    async def run(self, control: ControlDatabase, follow_s: float = _FOLLOW_S) -> None:
+        """Send until cancelled."""
+        async with asyncio.TaskGroup() as group:
+            for stream in self._installation.settings.stream:
+                group.create_task(self._send(stream))
+            retry = RetryDelay(_log, "reading the outputs", first_s=1, longest_s=15)
+            await retry.repeat(partial(self._follow, control, group), every_s=follow_s)
+
+    async def _follow(self, control: ControlDatabase, group: asyncio.TaskGroup) -> None:
+        in_file = {(each.tenant, each.name) for each in self._installation.settings.stream}
+        stored = await load_stored_outputs(control)
+        wanted = {(tenant, each) for tenant, each in stored if (tenant, each.id) not in in_file}
+        for key in self._tasks.keys() - wanted:
+            task = self._tasks.pop(key)
+            task.cancel()
+            await asyncio.wait([task], timeout=_FOLLOW_S)
+        for tenant, output in wanted - self._tasks.keys():
+            # A missing key or package stops only this output.
+            retry = RetryDelay(_log, f"output {tenant}/{output.id}", first_s=1, longest_s=60)
+            sending = retry.repeat(partial(self._send_stored, tenant, output), every_s=_FOLLOW_S)
+            self._tasks[tenant, output] = group.create_task(sending)
+
+    async def _send_stored(self, tenant: str, output: StoredOutput) -> None:
+        cipher = AddressCipher(self._installation.keyring)
+        stream = output.settings(tenant, cipher, self._installation.data)
+        check_outputs([stream])
+        await self._send(stream, output)
+
+    async def _send(self, stream: StreamSettings, stored: StoredOutput | None = None) -> None:
+        tenant, clock = stream.tenant, self._clock
+        cursor = stored.cursor_name if stored else cursor_name(stream)
+        cursors = OutputCursorStore(self._database, tenant, cursor)
+        guard = partial(self._open_address, tenant) if stored and stored.restricted else None
+        output = Delivery(
+            f"{tenant}/{stream.name}" if stored else stream.name,  # two tenants may choose one name
+            self._source(stream),
+            cursors,
+            create_output(stream, clock, partial(_cameras, self._fleet, tenant), guard),
+            begins=stream.begins,
+            clock=clock,
+            rng=random.Random(),  # noqa: S311 - jitter for retries
+        )
+        self.outputs.append(output)
+        try:
+            async with in_background(OutputStateWriter(output, cursors, clock).run()):
+                await run_output(self._installation, stream, output)
+        finally:
+            self.outputs.remove(output)
+
+    def _source(self, stream: StreamSettings) -> ChangeSource:
+        plates = PlateDirectory(self._fleet.documents).load
+        if stream.alerts:
+            searches = SavedSearchStore(self._database, self._events)
+            return AlertSource(searches, stream.tenant, stream.classes, plates=plates)
+        return EventChangeSource(self._events, stream.tenant, stream.classes, plates=plates)
+
+    async def _open_address(self, tenant: str, host: str) -> str:
+        try:
+            return await self._networks.service_address(tenant, host)
+        except OSError as error:
+            raise OutputUnavailable(f"{host}: {error}") from None
 
 
 async def run_output(installation: Installation, stream: StreamSettings, output: Delivery) -> None:
@@ -61,33 +142,6 @@ async def run_output(installation: Installation, stream: StreamSettings, output:
         return
     url, name = installation.database_url, f"output {stream.tenant}/{stream.name}"
     await output.run(partial(run_exclusively, url, installation.database_secrets, name))
-
-
-def _delivery(
-    stream: StreamSettings,
-    database: TenantDatabase,
-    events: EventQueries,
-    fleet: Fleet,
-    clock: Clock,
-) -> Delivery:
-    plates = PlateDirectory(fleet.documents).load
-    source: ChangeSource = EventChangeSource(events, stream.tenant, stream.classes, plates=plates)
-    if stream.alerts:
-        searches = SavedSearchStore(database, events)
-        source = AlertSource(searches, stream.tenant, stream.classes, plates=plates)
-    return Delivery(
-        stream.name,
-        source,
-        _cursors(database, stream),
-        create_output(stream, clock, partial(_cameras, fleet, stream.tenant)),
-        begins=stream.begins,
-        clock=clock,
-        rng=random.Random(),  # noqa: S311 - jitter for retries
-    )
-
-
-def _cursors(database: TenantDatabase, stream: StreamSettings) -> OutputCursorStore:
-    return OutputCursorStore(database, stream.tenant, cursor_name(stream))
 
 
 async def _cameras(fleet: Fleet, tenant: str) -> Collection[str]:
@@ -141,7 +195,7 @@ async def _report(child: RoleProcess, outputs: list[Delivery], clock: Clock) -> 
         child.report(
             "; ".join(state),
             ready=True,
-            behind_s=round(max(_behind_s(each, clock) for each in outputs), 1),
+            behind_s=round(max((_behind_s(each, clock) for each in outputs), default=0.0), 1),
             dead_letters=letters,
         )
         await asyncio.sleep(_REPORT_S)

@@ -38,7 +38,7 @@ from kilocam.supervisor.logging_setup import set_up_logging
 _NICE = 10
 _THIN_EVERY_S = 5.0
 _FETCH_EVERY_S = 2.0
-_REPORT_EVERY_S = 15.0
+_REPORT_EVERY_S = 5.0
 _MEASURED_BYTES = 1 << 30
 """A measured share counts about as much as this many bytes of the footage thinned after it."""
 _LIMITS = PoolLimits(connections=2)

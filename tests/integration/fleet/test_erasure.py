@@ -20,7 +20,7 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.keys.key_exchange import KeyExchange
-from kilocam.retention.rule_store import RetentionRuleReader, default_rule
+from kilocam.retention.rule_store import RetentionRuleReader, StorageDefaults
 
 pytestmark = pytest.mark.asyncio
 DOOR = CameraInput(id="door", url="rtsp://10.0.0.1/door")
@@ -151,4 +151,6 @@ async def test_footage_of_an_erased_tenant_expires_at_once(env: FleetFixture) ->
         await reader.declare(Fleet(database, env.keyring).documents, settings)
     [(retention, cameras)] = (await reader.read()).cameras
     assert cameras == (("acme", "door"),)
-    assert retention.rule(default_rule(settings.storage)).longest_us == 1_000_000
+    assert (
+        retention.rule(StorageDefaults().with_file(settings.storage).rule).longest_us == 1_000_000
+    )

@@ -32,7 +32,8 @@ from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.notifications.rules import RuleConditions
 from kilocam.retention.event_expiry import EventRetention
 from kilocam.retention.event_times import DatabaseEventTimes
-from kilocam.retention.rule_file import RetentionRuleCopy, load_policy
+from kilocam.retention.rule_file import RetentionRuleCopy, load_rules, rules_file
+from kilocam.retention.rule_store import CameraRetention, RetentionValues
 from kilocam.retention.storage_reports import (
     StorageReport,
     forget_reports,
@@ -80,12 +81,12 @@ async def test_rules_reach_a_machine_with_another_settings_file(parts: Parts, tm
         return await api.admin().patch("/v1/retention/rules", json=given)
 
     other = machine(tmp_path / "other", machine={"name": "b"}, **SHARED)
-    assert load_policy(other.data, other.settings, {GATE: DAY}) is None
+    assert load_rules(other.data, other.settings, {GATE: DAY}) is None
     copy = RetentionRuleCopy(other.data, other.settings, control)
 
     async def rules() -> dict[CameraKey, RetentionRule]:
         await copy.refresh()
-        return dict(load_policy(other.data, other.settings).cameras)
+        return dict(load_rules(other.data, other.settings).policy.cameras)
 
     plain = RetentionRule(keep_us=5 * DAY)
     assert await rules() == {GATE: plain, YARD: plain, TILL: replace(plain, key_frames_us=90 * DAY)}
@@ -130,6 +131,62 @@ async def test_rules_reach_a_machine_with_another_settings_file(parts: Parts, tm
         api.stores.fleet.documents
     )
     assert (await rules())[TILL] == RetentionRule(keep_us=7 * DAY)
+
+
+async def test_chosen_default_applies_where_no_settings_file_has_a_value(parts: Parts, tmp_path):
+    api, control = parts
+    path, admin = "/v1/retention/default", api.admin()
+    assert refused_field(await admin.patch(path, json={"keep": "30d"})) == "keep"
+    assert refused_field(await admin.patch(path, json={"max_bytes": 0})) == "max_bytes"
+    assert (await api.admin("other").patch(path, json={"keep_events": "1d"})).status_code == 403
+    shown = ok(await admin.patch(path, json={"keep_events": "60d", "max_bytes": 10**13}))
+    assert (shown["in_settings"], shown["rule"]["keep"]) == (["keep"], "5d")
+
+    main = Installation.from_json(machine(tmp_path / "main").to_json())  # as its children have it
+    copy = RetentionRuleCopy(main.data, main.settings, control)
+    await copy.declare(api.stores.fleet.documents)
+    ok(await admin.patch(path, json={"keep": "30d"}))
+    await copy.refresh()
+    assert ok(await admin.get("/v1/storage"))["keep"] == "30d"
+    chosen = RetentionRule(keep_us=30 * DAY, events_us=60 * DAY)
+    removed = CameraKey("default", "removed")
+    assigned = {GATE: 7 * DAY, removed: 7 * DAY}
+    rules = load_rules(main.data, main.settings, assigned)
+    assert (rules.policy.cameras[GATE], rules.policy.cameras[removed]) == (chosen, chosen)
+    assert rules.max_size == 10**13
+
+    file = {"keep": "7d", "max_size": "500GB"}  # the built-in values win too, once they are written
+    edited = Installation.from_json(machine(tmp_path / "main", storage=file).to_json())
+    rules = load_rules(edited.data, edited.settings)
+    assert (rules.default, rules.max_size) == (replace(chosen, keep_us=7 * DAY), 500 * 10**9)
+    other = machine(tmp_path / "other", storage=file, **SHARED)
+    await RetentionRuleCopy(other.data, other.settings, control).refresh()
+    rules = load_rules(other.data, other.settings)
+    assert (rules.default, rules.max_size) == (chosen, 500 * 10**9)
+
+    main.data.postgres.mkdir()
+    rules_file(main.data).unlink()
+    assert load_rules(main.data, main.settings, assigned) is None
+
+
+async def test_forecast_follows_a_default_before_any_recorder_does(parts: Parts) -> None:
+    api, _ = parts
+    path, gb = "/v1/retention/default", 10**9
+    one_day = CameraRetention(own=RetentionValues(keep_us=DAY, key_frames_us=0))
+    report = StorageReport(
+        at_us=now_us(), machine="", used_bytes=5 * gb, capacity_bytes=9 * gb, room_bytes=9 * gb,
+        bytes_per_s=2 * gb / 86_400,
+        rates=[(CameraRetention(), gb / 86_400), (one_day, gb / 86_400)],
+    )  # fmt: skip
+    StorageReport.file(api.installation.data.run, "r").write_text(report.model_dump_json())
+    planned = ok(await api.admin().get(f"{path}/forecast?keep_key_frames=15d"))
+    assert planned["needed_bytes"] == (1 + 5 + 3) * gb
+    smaller = {"max_bytes": 3 * gb}
+    assert ok(await api.admin().post(f"{path}/preview", json=smaller))["over_limit_bytes"] == 2 * gb
+    ok(await api.admin().patch(path, json=smaller))
+    assert ok(await api.admin().get(f"{path}/forecast"))["days_that_fit"] == 2
+    guest = ok(await api.admin("other").get(f"{path}/forecast?max_bytes={gb}"))
+    assert (guest["days_that_fit"], guest["capacity_bytes"]) == (2, 0)
 
 
 async def test_events_are_known_only_where_analysis_has_been(parts: Parts) -> None:

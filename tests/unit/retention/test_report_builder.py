@@ -10,11 +10,12 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
 from kilocam.core.types.retention_rule import FOR_EVER_US, FootageParts, RetentionRule
 from kilocam.installation.installation import Installation
-from kilocam.record import RetentionPolicy, StorageUsage
+from kilocam.record import StorageUsage
 from kilocam.record.maintain.storage_usage import EarlyDeletions
 from kilocam.retention.forecast import forecast_retention
 from kilocam.retention.report_builder import StorageReporter, ThinningStatus
-from kilocam.retention.rule_file import load_policy, rules_file
+from kilocam.retention.rule_file import load_rules, resolve_rules, rules_file
+from kilocam.retention.rule_store import RetentionRuleSet
 
 DAY_S = 86_400
 DAY = DAY_S * 1_000_000
@@ -30,9 +31,10 @@ USAGE = StorageUsage(
 @pytest.fixture
 def report(tmp_path):
     def report(usage=USAGE, rule=WEEK, **storage):
-        reporter = StorageReporter(Settings(storage=storage).storage, "", "r")
-        policy = RetentionPolicy({GATE: rule})
-        return reporter.report(usage, policy, {GATE: 1, YARD: 0}, ThinningStatus(), START_US)
+        settings = Settings(storage=storage)
+        reporter = StorageReporter(settings.storage, "", "r")
+        rules = resolve_rules(settings, RetentionRuleSet(), {GATE: rule.keep_us})
+        return reporter.report(usage, rules, {GATE: 1, YARD: 0}, ThinningStatus(), START_US)
 
     return report
 
@@ -73,11 +75,11 @@ def test_settings_file_applies_without_the_database(tmp_path):
     data = DataDir(tmp_path)
     data.open()
     installation = Installation.from_json(Installation(data, settings).to_json())
-    assert load_policy(installation.data, installation.settings) is None
-    assert load_policy(installation.data, installation.settings, {YARD: 2 * DAY}).cameras == {
+    assert load_rules(installation.data, installation.settings) is None
+    assert load_rules(installation.data, installation.settings, {YARD: 2 * DAY}).policy.cameras == {
         GATE: RetentionRule(keep_us=DAY, events_us=30 * DAY),
         YARD: RetentionRule(keep_us=2 * DAY, events_us=30 * DAY, key_frames_us=9 * DAY),
     }
     rules_file(installation.data).write_text("{")
     with pytest.raises(ConfigError, match="damaged"):
-        load_policy(installation.data, installation.settings, {})
+        load_rules(installation.data, installation.settings, {})

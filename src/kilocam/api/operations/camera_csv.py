@@ -140,6 +140,7 @@ class CameraCsvOperations:
         for id_, stored in existing.items():
             ids_by_name[(stored["name"] or id_).casefold()].append(id_)
         first_lines: dict[str, int] = {}
+        address_lines: dict[str, int] = {}
         results, requests = {}, {}
         for line, cells in rows.items():
             id_, name = cells.get("id", "").lower(), cells.get("name", "")
@@ -151,6 +152,13 @@ class CameraCsvOperations:
                     )
                 request = _request(id_, cells, existing.get(id_))
                 result, problem = await self._expected_result(tenant, request), ""
+                if (
+                    request.url
+                    and (same := address_lines.setdefault(request.full_url(), line)) != line
+                ):
+                    raise InvalidFleetRequest(
+                        f"line {same} has the same address: correct or remove one"
+                    )
                 if result != "unchanged":
                     requests[line] = request
             except _ROW_ERRORS as error:

@@ -18,8 +18,17 @@ from kilocam.core import format_duration, redact_camera_url
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.sub_streams import StreamFit
-from kilocam.fleet import Assignment, CameraChange, Fleet, FleetConflict, Role, check_camera_url
+from kilocam.fleet import (
+    Assignment,
+    CameraChange,
+    Fleet,
+    FleetConflict,
+    FleetUnavailable,
+    Role,
+    check_camera_url,
+)
 from kilocam.fleet.camera_logins import address_with_login
+from kilocam.retention.rule_store import StorageDefaults, load_defaults
 
 _MAX_PROBES = 4
 
@@ -155,6 +164,7 @@ class CameraSetupOperations:
         self._fleet = fleet
         self._prober = prober
         self._storage = storage
+        self._defaults = StorageDefaults().with_file(storage)
         self._folders = folders
         self._probing = asyncio.Semaphore(_MAX_PROBES)
 
@@ -250,9 +260,11 @@ class CameraSetupOperations:
 
     async def storage(self, caller: Caller, _given: Nothing) -> StorageOut:
         """Settings and free space."""
+        with suppress(FleetUnavailable):  # then the last known ones
+            self._defaults = await load_defaults(self._fleet.documents, self._storage)
         return StorageOut(
-            keep=format_duration(self._storage.keep),
-            max_bytes=self._storage.max_size if caller.is_owner else 0,
+            keep=format_duration(self._defaults.rule.keep_us),
+            max_bytes=self._defaults.max_size(self._storage) if caller.is_owner else 0,
             free_bytes=await asyncio.to_thread(self._free_bytes) if caller.is_owner else 0,
         )
 

@@ -106,7 +106,7 @@ class OutputOperations:
         """The outputs of the tenant."""
         del given
         found = await self._statuses.statuses(caller.tenant)
-        return StreamList(items=[_stream(each) for each in found])
+        return StreamList(items=[stream_out(each) for each in found])
 
     async def letters(self, caller: Caller, given: ListLetters) -> LetterList:
         """The dead letters of an output."""
@@ -114,7 +114,8 @@ class OutputOperations:
         return LetterList(items=[_letter(each) for each in found])
 
 
-def _stream(status: OutputStatus) -> StreamOut:
+def stream_out(status: OutputStatus) -> StreamOut:
+    """A status as the API gives it."""
     return StreamOut(
         name=status.name,
         delivered=status.delivered,

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Annotated
 
 from pydantic import Field
+from typing_extensions import override
 
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.input_checks import parse_duration_field
@@ -13,7 +14,6 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.retention_rule import FOR_EVER_US, RetentionRule, check_margin
 from kilocam.core.units import DAY_US
 from kilocam.fleet import (
-    SYSTEM,
     CameraChange,
     CameraDetails,
     Fleet,
@@ -24,22 +24,15 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.reports import ReportReader
 from kilocam.retention.rule_store import (
-    DEFAULT_RULE_ID,
+    RULE_FIELDS,
     CameraRetention,
     RetentionValues,
     StoredRetentionRule,
-    default_rule,
+    load_defaults,
 )
 from kilocam.retention.storage_reports import StorageReport
 from kilocam.retention.store_reports import StoreReport, store_problems, store_summary
 
-_FIELDS = {
-    "keep": "keep_us",
-    "keep_events": "events_us",
-    "keep_key_frames": "key_frames_us",
-    "before_event": "before_us",
-    "after_event": "after_us",
-}
 _Duration = Annotated[str | None, Field(max_length=30)]
 
 
@@ -56,6 +49,13 @@ class RetentionDurations(ApiModel):
     before_event: Annotated[_Duration, Field(description="Stays with each event.")] = None
     after_event: Annotated[_Duration, Field(description="Stays with each event.")] = None
 
+    def changed_values(self) -> dict[str, int | None]:
+        """The checked values that were given, by their names in `RetentionValues`."""
+        return {
+            RULE_FIELDS[name]: _parse(name, getattr(self, name))
+            for name in self.model_fields_set & RULE_FIELDS.keys()
+        }
+
 
 class ChangeRetention(RetentionDurations):
     """A camera or a group, and the values that change; all others stay."""
@@ -63,14 +63,11 @@ class ChangeRetention(RetentionDurations):
     camera: Annotated[str, Field(max_length=100)] = ""
     group: OptionalName = ""
 
+    @override
     def changed_values(self) -> dict[str, int | None]:
-        """The checked values, by their names in `RetentionValues`."""
         if bool(self.camera) == bool(self.group):
             raise InvalidField("camera", "a rule is for a camera or for a group: name one of them")
-        return {
-            _FIELDS[name]: _parse(name, getattr(self, name))
-            for name in self.model_fields_set & _FIELDS.keys()
-        }
+        return super().changed_values()
 
 
 class RetentionRuleOut(ApiModel):
@@ -94,7 +91,7 @@ class DiskForecastOut(ApiModel):
     """The space for the footage of all tenants. Further tenants get 0 for all but the days."""
 
     used_bytes: int
-    capacity_bytes: Annotated[int, Field(description="`storage.max_size`, or less on small disks.")]
+    capacity_bytes: Annotated[int, Field(description="The size limit, or less on small disks.")]
     bytes_per_day: int
     needed_bytes: Annotated[int, Field(description="What the rules need at this rate.")]
     promised_days: Annotated[float, Field(description="The longest rule of a recorded camera.")]
@@ -161,8 +158,11 @@ class RetentionOperations:
         ))  # fmt: skip
 
     async def forecast(self, caller: Caller, _given: Nothing) -> RetentionOut:
-        """The reports of the recorders. Machines and the store are no concern of other tenants."""
-        reports = await self._reports.current()
+        """The reports of the recorders."""
+        return await self.summarise(caller, await self._reports.current())
+
+    async def summarise(self, caller: Caller, reports: Sequence[StorageReport]) -> RetentionOut:
+        """The sum of reports. Machines and the store are no concern of other tenants."""
         is_owner = caller.is_owner
         names = sorted({each.machine for each in reports} - {""}) if is_owner else []
         machines = [
@@ -197,7 +197,7 @@ class RetentionOperations:
             )
             if found != CameraRetention() and not camera.url.startswith(f"{SITE_SCHEME}:"):
                 items.append(_rule_out(found.own, found.rule(default), camera=camera.id))
-        return RetentionRuleList(default=_durations(default), items=items)
+        return RetentionRuleList(default=format_durations(default), items=items)
 
     async def change(self, caller: Caller, given: ChangeRetention) -> RetentionRuleOut:
         """Store the values; the recorders follow within seconds."""
@@ -262,10 +262,8 @@ class RetentionOperations:
         return {each.id: each.values for each in rules}
 
     async def default_rule(self) -> RetentionRule:
-        """That of the control process, whose settings file may differ from this one."""
-        own = default_rule(self._storage)
-        stored = await self._fleet.documents.list(SYSTEM, StoredRetentionRule, [DEFAULT_RULE_ID])
-        return stored[0].values.over(RetentionRule(keep_us=own.keep_us)) if stored else own
+        """The rule of cameras without another one."""
+        return (await load_defaults(self._fleet.documents, self._storage)).rule
 
 
 def _parse(name: str, text: str | None) -> int | None:
@@ -280,8 +278,9 @@ def _parse(name: str, text: str | None) -> int | None:
         raise InvalidField(name, str(error)) from None
 
 
-def _durations(values: RetentionValues | RetentionRule) -> RetentionDurations:
-    found = {name: getattr(values, stored) for name, stored in _FIELDS.items()}
+def format_durations(values: RetentionValues | RetentionRule) -> RetentionDurations:
+    """The values as the API writes them."""
+    found = {name: getattr(values, stored) for name, stored in RULE_FIELDS.items()}
     texts = {
         name: format_duration(us) if us else "0s" for name, us in found.items() if us is not None
     }
@@ -291,7 +290,9 @@ def _durations(values: RetentionValues | RetentionRule) -> RetentionDurations:
 def _rule_out(
     own: RetentionValues, rule: RetentionRule, *, camera: str = "", group: str = ""
 ) -> RetentionRuleOut:
-    return RetentionRuleOut(camera=camera, group=group, own=_durations(own), rule=_durations(rule))
+    return RetentionRuleOut(
+        camera=camera, group=group, own=format_durations(own), rule=format_durations(rule)
+    )
 
 
 def _forecast(reports: Sequence[StorageReport], *, with_names: bool = False) -> DiskForecastOut:

@@ -12,7 +12,7 @@ from kilocam.api.operations.cameras import CameraStatusSource
 from kilocam.api.operations.retention import ChangeRetention, RetentionOperations
 from kilocam.core import SITE_SCHEME, CameraKey, Gap, Span, now_us
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.retention_rule import LostAges, lost_ages
+from kilocam.core.types.retention_rule import LostAges, RetentionRule, lost_ages
 from kilocam.core.units import format_size
 from kilocam.fleet import CameraDetails, Fleet, Role, Tags
 from kilocam.playback.errors import PlaybackError
@@ -76,10 +76,10 @@ class RetentionPreview:
         return sum_losses((await self.losses(caller.tenant, given.changes)).values())
 
     async def losses(
-        self, tenant: str, changes: Sequence[PlannedChange]
+        self, tenant: str, changes: Sequence[PlannedChange], default: RetentionRule | None = None
     ) -> dict[str, FootageLossOut]:
-        """The loss of each camera that has one."""
-        lost = await self._lost_ages(tenant, changes)
+        """The loss of each camera that has one; `default` is a new default rule."""
+        lost = await self._lost_ages(tenant, changes, default)
         figures, measured = await self._states.figures(), {}
         with suppress(TimeoutError):
             async with asyncio.timeout(_MEASURE_S):
@@ -95,7 +95,7 @@ class RetentionPreview:
         return {camera: loss for camera, loss in losses.items() if loss.cameras}
 
     async def _lost_ages(
-        self, tenant: str, changes: Sequence[PlannedChange]
+        self, tenant: str, changes: Sequence[PlannedChange], new_default: RetentionRule | None
     ) -> dict[CameraKey, list[LostAges]]:
         default = await self._retention.default_rule()
         stored = await self._retention.stored_rules(tenant)
@@ -112,7 +112,7 @@ class RetentionPreview:
             new = CameraRetention.of_camera(
                 id_, new_keeps[id_], new_groups.get(id_, ()), new_stored
             )
-            stages = lost_ages(old.rule(default), new.rule(default))
+            stages = lost_ages(old.rule(default), new.rule(new_default or default))
             if stages and not camera.url.startswith(f"{SITE_SCHEME}:"):
                 lost[camera.key] = stages
         return lost

@@ -6,7 +6,7 @@ a router. The token of a site allows these operations only, and its name is the 
 
 import asyncio
 import logging
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from errno import ENOSPC
 from typing import Annotated, Any, Protocol
@@ -263,7 +263,7 @@ class SiteOperations:
         event_store: SiteEventStore,
         receiver: FootageReceiver,
         states: SiteCameraStatuses,
-        keep_us: int,
+        keep_us: int | Callable[[], Awaitable[int]],
         *,
         peers: ApiPeers | None = None,
     ) -> None:
@@ -350,10 +350,11 @@ class SiteOperations:
         """Store events of a site; search, rules and outputs include them."""
         await self._sharing.admit(_turn(caller, given))
         names = await self._sites.camera_names(caller.tenant, _site(caller))
+        is_storable = await self._storable_times()
         storable = [
             _site_event(names.local_id(event.camera), event)
             for event in given.events
-            if all(self._is_storable(at_us) for at_us, *_ in event.sights)
+            if all(is_storable(at_us) for at_us, *_ in event.sights)
         ]
         if len(storable) < len(given.events):
             _log.info(
@@ -367,22 +368,24 @@ class SiteOperations:
         """Store the numbers of analysed windows."""
         await self._sharing.admit(_turn(caller, given))
         names = await self._sites.camera_names(caller.tenant, _site(caller))
+        is_storable = await self._storable_times()
         await self._events.save_window_counts(caller.tenant, [
             HourlyWindowCount(
                 camera=names.local_id(hour.camera), hour_us=hour.hour_us, outcome=hour.outcome,
                 windows=hour.windows, last_us=hour.last_us,
             )
             for hour in given.hours
-            if self._is_storable(hour.hour_us)
+            if is_storable(hour.hour_us)
         ])  # fmt: skip
         return Nothing()
 
-    def _is_storable(self, at_us: int) -> bool:
-        """Whether a time is within the retention and not in the future.
+    async def _storable_times(self) -> Callable[[int], bool]:
+        """Tells whether a time is within the retention and not in the future.
 
         Other entries are ignored. If they were refused, the site could not send any later ones.
         """
-        return -self._keep_us <= at_us - now_us() <= MAX_CLOCK_AHEAD_US
+        keep_us = await self._keep_us() if callable(self._keep_us) else self._keep_us
+        return lambda at_us: -keep_us <= at_us - now_us() <= MAX_CLOCK_AHEAD_US
 
     async def bring(self, caller: Caller, given: PartIn) -> PartOut:
         """Store a part of a file; the answer says where to continue."""

@@ -69,7 +69,7 @@ class TimeZoneOperations:
             find_timezone(given.timezone)
         except ConfigError as error:
             raise InvalidField("timezone", str(error)) from None
-        chosen = ChosenTimeZone(name=given.timezone)
+        chosen = ChosenTimeZone(name=given.timezone, is_provisional=not self._is_in_settings)
         await self._fleet.ensure_tenant(caller.tenant, actor=caller.actor)
         await self._fleet.documents.put(caller.tenant, chosen)
         await self._users.refresh(caller.tenant)

@@ -34,6 +34,7 @@ class SignInOptions(ApiModel):
     """The ways to sign in."""
 
     has_users: bool
+    has_tenants: Annotated[bool, Field(description="Whether a further tenant has users.")]
     oidc: Annotated[bool, Field(description=f"Whether browsers can sign in at {_OIDC}.")]
     challenge: Annotated[str, Field(description="For one use of a passkey, as UTF-8.")]
 
@@ -102,6 +103,7 @@ class UserSignInRoutes:
         response.headers["Cache-Control"] = "no-store"
         return SignInOptions(
             has_users=bool(self.users.tenants()),
+            has_tenants=any(each != DEFAULT_TENANT for each in self.users.tenants()),
             oidc=self.oidc is not None,
             challenge=self.passkeys.challenge(),
         )

@@ -30,7 +30,7 @@ def _store_url(text: str) -> str:
 
 
 class StorageSettings(Section):
-    """Where footage is stored, and how much of it."""
+    """Where footage is stored, and how much of it. A key that is set here wins over the web UI."""
 
     path: str | list[str] = ""
     """Folder for footage. Several folders share the cameras; if a disk fails, the next one takes

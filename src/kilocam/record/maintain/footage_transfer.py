@@ -80,19 +80,23 @@ class FootageImporter:
     Args:
         folder: directory for incomplete uploads.
         path: storage path of the log.
-        keep_us: retention of the imported footage.
+        keep_us: retention of the imported footage, or a function that gives the present one.
         cipher: encrypts the imported footage. Incomplete uploads are then encrypted with keys in
             memory, so they begin again after a restart.
     """
 
     def __init__(
-        self, folder: Path, path: Path, keep_us: int, cipher: RecordCipher = NO_KEYS
+        self,
+        folder: Path,
+        path: Path,
+        keep_us: int | Callable[[], int],
+        cipher: RecordCipher = NO_KEYS,
     ) -> None:
         self._cipher = cipher
         self._scratch_keys: dict[Path, ScratchKey] = {}
         self._folder = folder
         self._path = path
-        self._keep_s = keep_us // 1_000_000
+        self._keep_us = keep_us if callable(keep_us) else lambda: keep_us
         self._imported: dict[Path, Path | None] = {}
         """The last complete uploads, with the files made of them."""
 
@@ -138,7 +142,7 @@ class FootageImporter:
                 upload,
                 self._path,
                 camera_mapping,
-                self._keep_s,
+                self._keep_us() // 1_000_000,
                 now_us(),
                 cipher=self._cipher,
                 key=key,

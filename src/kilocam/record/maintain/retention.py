@@ -68,6 +68,8 @@ class Retention:
         self._retention_clock = RetentionClock(clock)
         self._policy: RetentionPolicy | None = None
         self._early = EarlyDeletions()
+        self.max_size = options.max_size
+        """Any thread may change it."""
         self.usage: StorageUsage | None = None
         """For any thread; None while another recorder deletes."""
         self._has_warned = False
@@ -272,7 +274,7 @@ class Retention:
         deleted: list[Path] = []
         while True:
             working = [storage for storage in storages if not storage.error]
-            if sum(storage.files.total for storage in working) <= self._options.max_size:
+            if sum(storage.files.total for storage in working) <= self.max_size:
                 return deleted
             oldest_files = [
                 (oldest.last_us, number, oldest)

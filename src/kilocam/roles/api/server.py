@@ -15,6 +15,7 @@ from kilocam.evidence import BucketClips, ClipCopies, ClipFiles, ClipStore, Data
 from kilocam.installation.archives import watch_machines
 from kilocam.installation.installation import Installation
 from kilocam.record import FootageImporter
+from kilocam.retention.rule_file import RetentionRuleFile
 
 _STORE_TIMEOUT_S = 20.0
 _COPY_EVERY_S = 3600.0
@@ -73,7 +74,8 @@ def site_footage_receiver(installation: Installation) -> FootageReceiver:
         from kilocam.installation.site_uploads import LocalUploadForwarder
 
         return LocalUploadForwarder(installation.data.upload_socket)
-    data, keep_us = installation.data, installation.settings.storage.keep
+    data = installation.data
+    keep_us = RetentionRuleFile(data, installation.settings).default_keep_us
     return FootageImporter(
         data.footage_transfers, installation.footage[0], keep_us, installation.record_cipher
     )

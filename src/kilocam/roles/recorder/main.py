@@ -6,6 +6,7 @@ server gives other processes the footage that is not complete on disk yet (`foot
 
 import asyncio
 import logging
+import sys
 from contextlib import AsyncExitStack
 from importlib import import_module
 from pathlib import Path
@@ -23,6 +24,7 @@ from kilocam.installation.corrected_clock import ClockCorrection, CorrectedClock
 from kilocam.installation.installation import Installation
 from kilocam.installation.message_schemas import create_bus
 from kilocam.record import Archive, BootTimeClock, DiskIdentities, LogOptions, LogWriter
+from kilocam.retention.rule_store import size_in_settings
 from kilocam.roles.recorder.camera_status_writer import WRITE_EVERY_S, CameraStatusWriter
 from kilocam.roles.recorder.metrics import show_recorder_metrics
 from kilocam.roles.recorder.recorded_cameras import RecordedCameras
@@ -55,7 +57,8 @@ async def main(child: RoleProcess) -> None:
             log_name,
             LogOptions(
                 keep_us=storage.keep,
-                max_size=storage.max_size,
+                # No limit until the rules are read, which may have a higher one than the default.
+                max_size=size_in_settings(storage) or sys.maxsize,
                 pause_bytes=installation.limits.write_buffer_bytes(len(installation.footage)),
                 has_store=bool(storage.cold),
                 cipher=cipher,

@@ -21,9 +21,9 @@ from kilocam.core.types.sub_streams import camera_of, is_sub_stream
 from kilocam.ingest import CameraStatus
 from kilocam.installation.assignment_file import AssignedCamera
 from kilocam.installation.installation import Installation
-from kilocam.record import LogWriter, RetentionPolicy, StorageUsage
+from kilocam.record import LogWriter, StorageUsage
 from kilocam.retention.report_builder import StorageReporter, ThinningStatus, read_thinning_status
-from kilocam.retention.rule_file import RetentionRuleFile
+from kilocam.retention.rule_file import MachineRules, RetentionRuleFile
 from kilocam.retention.storage_reports import StorageReport
 from kilocam.supervisor.role_process import RoleProcess
 
@@ -54,14 +54,14 @@ class RecorderRetention:
         self._assigned: Mapping[CameraKey, int] | None = None
         self._recorded_sub_streams: set[CameraKey] = set()
         """Cameras whose sub stream stays as long as their main stream."""
-        self._policy: RetentionPolicy | None = None
+        self._followed: MachineRules | None = None
         machine = installation.machine_name if installation.is_shared else ""
         self._reporter = StorageReporter(installation.settings.storage, machine, name)
         self._file = StorageReport.file(installation.data.run, name)
-        self._reported_for: tuple[StorageUsage | None, RetentionPolicy | None] = None, None
+        self._reported_for: tuple[StorageUsage | None, MachineRules | None] = None, None
         self._report: StorageReport | None = None
         self._thinning = ThinningStatus()
-        self._warned_s = -math.inf
+        self._warned_s = self._reported_s = -math.inf
 
     def set_sub_streams(self, cameras: Sequence[AssignedCamera]) -> None:
         """Take which sub streams are recorded, and which are only analysed."""
@@ -76,7 +76,7 @@ class RecorderRetention:
         self._assigned = keeps
         with suppress(KilocamError, OSError):  # `run` reports it
             await self._follow_rules()
-        if self._policy is None:
+        if self._followed is None:
             for key, keep_us in keeps.items():
                 self._writer.set_keep(key, keep_us)  # for the names of new files only
 
@@ -123,7 +123,7 @@ class RecorderRetention:
         """Work until cancelled."""
         steps = [
             ("reading retention rules", self._follow_rules, _FOLLOW_EVERY_S),
-            ("reporting disk space", self._write_report, _REPORT_EVERY_S),
+            ("reporting disk space", self._write_report, _FOLLOW_EVERY_S),
         ]
         if self._name == self._installation.recorder_names[0]:
             steps.append(("thinning footage", self._run_process, _FOLLOW_EVERY_S))
@@ -136,28 +136,32 @@ class RecorderRetention:
         async with self._following:
             if self._assigned is None:
                 return
-            policy = await asyncio.to_thread(self._rules.policy, self._assigned)
-            if policy is not None and policy is not self._policy:
-                self._policy = policy
-                self._writer.set_keeps({k: rule.longest_us for k, rule in policy.cameras.items()})
+            rules = await asyncio.to_thread(self._rules.rules, self._assigned)
+            if rules is not None and rules is not self._followed:
+                self._followed, self._reported_s = rules, -math.inf
+                self._writer.set_keeps({k: e.longest_us for k, e in rules.policy.cameras.items()})
+                self._writer.retention.max_size = rules.max_size
 
     async def _write_report(self) -> None:
-        usage, policy = self._writer.retention.usage, self._policy
-        if usage is None or policy is None:
+        if time.monotonic() - self._reported_s < _REPORT_EVERY_S:
+            return
+        self._reported_s = time.monotonic()
+        usage, rules = self._writer.retention.usage, self._followed
+        if usage is None or rules is None:
             if self._report is not None:
                 self._report = None
                 await asyncio.to_thread(self._file.unlink, missing_ok=True)
             return
         is_measured = usage.bytes_per_s and self._report and self._report.fits_us is not None
-        if is_measured and (usage, policy) == self._reported_for:
+        if is_measured and (usage, rules) == self._reported_for:
             return
-        self._reported_for = usage, policy
+        self._reported_for = usage, rules
         self._thinning = (
             await asyncio.to_thread(read_thinning_status, self._installation.data)
-            if policy.thins
+            if rules.policy.thins
             else ThinningStatus()
         )
-        report = self._reporter.report(usage, policy, self._bitrates(), self._thinning, now_us())
+        report = self._reporter.report(usage, rules, self._bitrates(), self._thinning, now_us())
         self._report = report
         if report.warning and time.monotonic() - self._warned_s > _WARN_EVERY_S:
             self._warned_s = time.monotonic()
@@ -181,7 +185,7 @@ class RecorderRetention:
 
     @property
     def _needs_process(self) -> bool:
-        return self._installation.is_shared or bool(self._policy and self._policy.thins)
+        return self._installation.is_shared or bool(self._followed and self._followed.policy.thins)
 
     async def _run_process(self) -> None:
         """Run the process `retention` as long as it is needed."""

@@ -1,0 +1,125 @@
+"""Outputs that are set through the API, from the request to the receiver."""
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+import pytest_asyncio
+from bench.harness.postgres import Installation as Database
+from tests.fakes.llm_server import answers, model_server
+from tests.fakes.whole_api import GATE, VAULT, ok, open_api, refused_field
+from tests.integration.outputs.conftest import until
+
+from kilocam.core import SystemClock
+from kilocam.core.background import in_background
+from kilocam.core.data_dir import DataDir
+from kilocam.core.settings import Settings
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
+from kilocam.outputs.stored_outputs import load_stored_outputs
+from kilocam.roles.outputs import OutputRunner
+
+pytestmark = pytest.mark.asyncio
+SECRET = "nobody-may-see-this"
+PATH = "/v1/outputs"
+
+
+@pytest_asyncio.fixture
+async def parts(postgres, tmp_path):
+    database = Database(postgres, MIGRATION_PACKAGES)
+    await database.prepare(partitions=True)
+    data = DataDir(tmp_path)
+    data.open()
+    settings = Settings(
+        analysis={"likeness": ""},
+        stream=[{"name": "lake", "kind": "parquet", "path": str(tmp_path / "lake")}],
+        security={"tenant_networks": {VAULT.tenant: ["127.0.0.1"]}},
+    )
+    async with (
+        open_api(Installation(data, settings), database.database()) as api,
+        database.control() as control,
+        model_server() as server,
+    ):
+        server.will(answers(b"", 200))
+        url = f"http://localhost:{server.port}/{SECRET}"
+        hook = {"name": "hook", "kind": "webhook", "url": url, "secret": SECRET, "since": "all"}
+        yield api, control, server, hook
+
+
+def runner_of(api, **settings) -> OutputRunner:
+    installation = replace(api.installation, settings=Settings(**settings))
+    return OutputRunner(installation, api.stores.database, SystemClock())
+
+
+async def wait_for_state(client, state: str) -> dict:
+    async with asyncio.timeout(60):
+        while (found := ok(await client.get(PATH))["items"][0])["status"]["state"] != state:
+            await asyncio.sleep(0.05)
+    return found
+
+
+async def test_running_process_follows_changes_and_no_secret_comes_back(parts, caplog):
+    api, control, server, hook = parts
+    admin, runner = api.admin(), runner_of(api)
+    async with in_background(runner.run(control, 0.05)):
+        ok(await admin.post(PATH, json=hook))
+        first = await api.see(GATE)
+        shown = await wait_for_state(admin, "ok")
+        seen = shown, await load_stored_outputs(control), await api.audit(), caplog.text
+        assert SECRET not in repr(seen)
+        assert ok(await admin.get("/v1/streams/hook/letters"))["items"] == []
+        assert refused_field(await admin.post(PATH, json=hook)) == "name"
+        moved = {"kind": "webhook", "url": hook["url"] + "/new"}
+        assert refused_field(await admin.put(f"{PATH}/hook", json=moved)) == "secret"
+
+        [before] = runner.outputs
+        ok(await admin.put(f"{PATH}/hook", json={"kind": "webhook", "classes": ["car"]}))
+        await until(lambda: before not in runner.outputs)
+        await api.see(GATE, 5)
+        car = await api.see(GATE, 10, "car")
+        await until(lambda: len(server.asked) == 2)
+        assert [each["id"] for sent in server.asked for each in sent.body["items"]] == [first, car]
+        assert server.asked[1].path == f"/{SECRET}"
+
+        ok(await admin.delete(f"{PATH}/hook"))
+        await until(lambda: not runner.outputs)
+        assert [each["name"] for each in ok(await admin.get(PATH))["items"]] == ["lake"]
+
+        files = {"name": "files", "kind": "parquet"}
+        for field, given in [
+            ("name", files | {"name": "lake"}),
+            ("name", files | {"name": "../up"}),
+            ("path", files | {"path": str(api.installation.data.footage)}),
+            ("every", files | {"every": "1ms"}),
+            ("url", files | {"kind": "mqtt", "url": "localhost"}),
+            ("secret", hook | {"secret": "short"}),
+        ]:
+            assert refused_field(await admin.post(PATH, json=given)) == field
+        assert refused_field(await admin.delete(f"{PATH}/lake")) == "name"
+        ok(await admin.post(PATH, json=files))
+        await until(lambda: any(api.installation.data.root.glob("outputs/files/*/*/*.parquet")))
+
+
+async def test_further_tenant_stays_within_its_networks(parts):
+    api, control, server, hook = parts
+    guest = api.admin(VAULT.tenant)
+    assert refused_field(await api.admin("third").post(PATH, json=hook)) == "url"
+    for kind in ("kafka", "parquet"):
+        assert refused_field(await guest.post(PATH, json=hook | {"kind": kind})) == "kind"
+    broker = {"name": "broker", "kind": "mqtt", "url": f"mqtt://localhost:{server.port}"}
+    ok(await guest.post(PATH, json=hook))
+    ok(await guest.post(PATH, json=broker))
+    event = await api.see(VAULT)
+    assert [each["name"] for each in ok(await api.admin().get(PATH))["items"]] == ["lake"]
+
+    closed = runner_of(api)  # the operator has taken the network away since
+    async with in_background(closed.run(control)):
+        await until(lambda: sum("not open" in each.last_error for each in closed.outputs) == 2)
+    assert not server.asked
+
+    ok(await guest.delete(f"{PATH}/broker"))
+    async with in_background(
+        runner_of(api, security=api.installation.settings.security).run(control)
+    ):
+        await until(lambda: bool(server.asked))
+    assert server.asked[0].headers["host"] == f"localhost:{server.port}"
+    assert [each["id"] for each in server.asked[0].body["items"]] == [event]
