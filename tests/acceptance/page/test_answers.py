@@ -47,7 +47,7 @@ def see_at(system: RunningSystem, label: str, *seconds: int) -> None:
 
 def test_chips_are_changed_added_and_removed_by_keys(page: Page, system: RunningSystem) -> None:
     see_at(system, "person", 2010, 2110)
-    page.goto(f"{system.url}/#/events")
+    page.goto(f"{system.url}/#/search")
     cards = page.get_by_test_id("event")
     ask(page, "how many people today")
     expect(cards).to_have_count(2)
@@ -88,7 +88,7 @@ def test_summary_begins_at_the_end_of_the_last_visit(phone: Page, system: Runnin
     # In the site's zone, later tests would get this summary's digest from the server's cache.
     phone.add_init_script("localStorage.clock = 'browser'")
     phone.clock.set_fixed_time(left_s)
-    phone.goto(f"{system.url}/#/events")
+    phone.goto(f"{system.url}/#/search")
     phone.get_by_role("searchbox").click()
     phone.clock.set_system_time(time.time())
     sent = ask(phone, "what happened since I was away")
@@ -105,7 +105,7 @@ def test_summary_begins_at_the_end_of_the_last_visit(phone: Page, system: Runnin
 
 def test_spanish_sentence_becomes_an_alert(new_page: NewPage, system: RunningSystem) -> None:
     page = new_page(locale="es-MX", **PHONE)
-    page.goto(f"{system.url}/#/events")
+    page.goto(f"{system.url}/#/search")
     assert ask(page, "穿红衣服的人")["language"] == "es"
     ask(page, "avísame cuando haya un perro en cam-0 después de las 22:00")
     expect(page.get_by_test_id("plan")).to_contain_text("Perros")
@@ -132,7 +132,7 @@ def test_model_is_added_and_checks_pictures(page: Page, system: RunningSystem) -
 
     page.route("**/v1/model-catalogue", lambda route: route.fulfill(json=catalogue))
     page.route("**/v1/model-catalogue/*", add)
-    page.goto(f"{system.url}/#/events")
+    page.goto(f"{system.url}/#/search")
     ask(page, "Tell me when a worker has no helmet at cam-0 after 10 pm")
     expect(button(page, "Create alert")).to_have_count(0)
     button(page, "Add smolvlm-256m").click()

@@ -2,13 +2,17 @@
 
 import base64
 import io
+import re
 from functools import partial
 
 import numpy as np
+import pytest
 from PIL import Image
 from playwright.sync_api import Page, Route, expect
 from tests.acceptance.page.screen import (
     WIDER,
+    NewPage,
+    eventually,
     hold_requests,
     one_event,
     settle,
@@ -66,16 +70,21 @@ def test_similar_events_are_shown_with_a_way_back(page: Page, system: RunningSys
         )  # fmt: skip
         system.write(partial(_keep, portrait))
     see(system, "motorcycle", start_us + 1_240_000_000)  # in a gap: how it looks is not known
-    page.goto(f"{system.url}/#/events")
+    page.goto(f"{system.url}/#/search?q=backpack")
     cards = page.get_by_test_id("event")
-    expect(cards.filter(has_text="motorcycle")).to_have_count(1)
-    cards.filter(has_text="backpack").get_by_role("button", name="Similar").click()
-    expect(page.get_by_test_id("like")).to_contain_text("Like backpack")
-    expect(cards).to_have_count(2)
-    assert cards.locator("b").all_inner_texts() == ["handbag", "suitcase"]
-    assert cards.locator(".likeness").all_inner_texts() == ["0.80", "0.60"]
-    page.get_by_role("button", name="Back").click()
-    cards.filter(has_text="motorcycle").get_by_role("button", name="Similar").click()
+    player = cards.locator("footer a")
+    expect(player).to_have_attribute("href", re.compile(r"#/camera/hour\?at=.*&q=backpack"))
+    cards.get_by_role("link", name="Similar").click()
+    expect(page.get_by_test_id("like").get_by_role("img", name="backpack")).to_be_visible()
+    expect(cards.locator("b")).to_have_text(["Handbag", "Suitcase"])
+    player.first.click()
+    expect(page.get_by_test_id("like")).to_have_count(0)
+    page.go_back()
+    expect(cards.locator(".likeness")).to_have_text(["0.80", "0.60"])
+    page.get_by_role("button", name="Back", exact=True).click()
+    expect(cards.locator("b")).to_have_text(["Backpack"])
+    page.get_by_role("searchbox").fill("motorcycle")
+    cards.filter(has_text="motorcycle").get_by_role("link", name="Similar").click()
     expect(page.get_by_role("alert")).to_contain_text("compare")
     expect(cards).to_have_count(0)
     page.get_by_role("searchbox").fill("suitcase")
@@ -104,7 +113,7 @@ def test_dropped_picture_finds_its_event(phone: Page, system: RunningSystem) -> 
             model=outcome.model, vector=outcome.vector,
         )))  # fmt: skip
         shown = shown or cut(taken, box)
-    phone.goto(f"{system.url}/")
+    phone.goto(f"{system.url}/#/search")
     with phone.expect_file_chooser() as chooser:
         phone.get_by_role("button", name="Search by a picture").press("Enter")
     chooser.value.set_files({"name": "kite.png", "mimeType": "image/png", "buffer": shown})
@@ -126,13 +135,16 @@ def test_dropped_picture_finds_its_event(phone: Page, system: RunningSystem) -> 
 
 def test_saved_search_alerts_about_new_events(page: Page, system: RunningSystem) -> None:
     start_us = system.hour.truth.spec.start_us
-    page.goto(f"{system.url}/#/events")
+    page.goto(f"{system.url}/#/search")
     page.get_by_role("searchbox").fill("giraffe")
     page.get_by_role("button", name="Alert me").click()
     alerts = page.get_by_test_id("alerts")
     expect(alerts).to_contain_text("giraffe")
     see(system, "giraffe", start_us + 84_000_000)
     expect(alerts.get_by_role("link", name="giraffe: giraffe at hour")).to_have_count(1)
+    page.get_by_role("searchbox").fill("")
+    alerts.get_by_role("link", name="giraffe", exact=True).click()
+    expect(page.get_by_test_id("event")).to_contain_text("giraffe")
     page.get_by_role("button", name="No more alerts of giraffe").click()
     expect(alerts.get_by_role("link")).to_have_count(0)
 
@@ -145,12 +157,12 @@ def test_answer_is_shown_beside_its_footage(page: Page, system: RunningSystem) -
     field.press("Enter")
     answer = page.get_by_test_id("answer")
     expect(answer).to_contain_text("The last bear")
-    answer.get_by_text("What it rests on").click()
+    answer.get_by_text("How this was found").click()
     expect(answer.get_by_text("Checked: ")).to_be_visible()
     expect(answer.get_by_text("read: wanted: last")).to_be_visible()
     cards = page.get_by_test_id("event")
     expect(cards).to_have_count(1)
-    expect(cards.locator("b")).to_have_text("bear")
+    expect(cards.locator("b")).to_have_text("Bear")
     field.fill("what is the meaning of life?")
     page.get_by_role("button", name="Ask").click()
     expect(answer).to_contain_text("understand")
@@ -162,7 +174,7 @@ def test_answer_is_shown_beside_its_footage(page: Page, system: RunningSystem) -
 
 def test_search_works_while_a_clip_plays(page: Page, system: RunningSystem) -> None:
     see(system, "horse", system.hour.truth.spec.start_us + 165_000_000)
-    page.goto(f"{system.url}/#/events")
+    page.goto(f"{system.url}/#/search?q=horse")
     play = page.get_by_role("button", name="Play horse")
     expect(play).to_be_visible()
     held = hold_requests(page, "**/v1/search")
@@ -174,17 +186,39 @@ def test_search_works_while_a_clip_plays(page: Page, system: RunningSystem) -> N
     expect(page.get_by_text("Nothing was found.")).to_be_visible()
 
 
-def test_late_event_list_does_not_replace_search_results(page: Page, system: RunningSystem) -> None:
+def test_late_results_do_not_replace_newer_ones(page: Page, system: RunningSystem) -> None:
     see(system, "cat", system.hour.truth.spec.start_us + 240_000_000)
-    held = hold_requests(page, "**/v1/events?*")
-    page.goto(f"{system.url}/#/events")
-    page.get_by_role("searchbox").fill("dog at the hour")
+    held = hold_requests(page, "**/v1/search")
+    page.goto(f"{system.url}/#/search?q=cat")
+    eventually(page, lambda: held)
+    page.get_by_role("searchbox").fill("dog at cam-3")
+    eventually(page, lambda: len(held) == 2)
+    held[1].continue_()
     expect(page.get_by_text("Nothing was found.")).to_be_visible()
-    assert held
-    for route in held:
-        route.fulfill(response=route.fetch())
+    held[0].continue_()
     settle(page)
     expect(page.get_by_test_id("event")).to_have_count(0)
+
+
+@pytest.mark.parametrize("language", ["en", "de", "es"])
+def test_examples_name_own_cameras_and_are_understood(
+    new_page: NewPage, system: RunningSystem, language: str
+) -> None:
+    page = new_page(locale=language)
+    page.goto(f"{system.url}/#/search")
+    examples = page.get_by_test_id("examples").get_by_role("link")
+    expect(examples).to_have_count(4)
+    # In the site's zone, later tests would get the summary's digest from the server's cache.
+    asked = {"language": language, "timezone": "Asia/Kathmandu"}
+    plans = [
+        page.request.post(f"{system.url}/v1/ask", data=asked | {"question": each}).json()["plan"]
+        for each in examples.all_inner_texts()
+    ]
+    assert [(plan["intent"], plan["cameras"]) for plan in plans] == [
+        ("find", ["cam-0"]), ("count", ["cam-1"]), ("last", []), ("summary", []),
+    ]  # fmt: skip
+    examples.first.click()
+    expect(page.get_by_test_id("plan")).to_contain_text("cam-0")
 
 
 def test_description_is_asked_again_until_all_events_are_checked(
@@ -200,7 +234,7 @@ def test_description_is_asked_again_until_all_events_are_checked(
         note = "No good match so far." if unchecked else "No good match."
         route.fulfill(json=route.fetch().json() | {"pictures": pictures, "note": note})
 
-    phone.goto(f"{system.url}/#/events")
+    phone.goto(f"{system.url}/#/search")
     phone.get_by_role("searchbox").fill("forklift")
     expect(phone.get_by_role("link", name="Add a model to search by description")).to_be_visible()
     phone.route("**/v1/search", answer)
@@ -218,10 +252,10 @@ def test_route_is_shown_until_it_is_switched_off(page: Page, system: RunningSyst
         see(system, "dog", system.hour.truth.spec.start_us + second * 1_000_000)
 
     def show_route() -> None:
-        page.goto(f"{system.url}/#/events")
+        page.goto(f"{system.url}/#/search")
         page.get_by_role("searchbox").fill("dog")
         expect(page.get_by_test_id("event")).to_have_count(2)
-        page.get_by_role("button", name="Route").first.click()
+        page.get_by_role("link", name="Follow").first.click()
 
     def switch(*, on: bool) -> None:
         page.goto(f"{system.url}/#/settings/privacy")
@@ -236,5 +270,5 @@ def test_route_is_shown_until_it_is_switched_off(page: Page, system: RunningSyst
     finally:
         switch(on=True)
     show_route()  # the events get their embeddings now
-    expect(page.get_by_test_id("like")).to_contain_text("Route of dog")
-    expect(page.get_by_test_id("event").last).to_contain_text("The chosen event")
+    expect(page.get_by_test_id("like")).to_contain_text("Route: Dog")
+    expect(page.get_by_test_id("sighting").last).to_contain_text("The chosen event")

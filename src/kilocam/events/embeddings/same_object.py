@@ -37,6 +37,8 @@ class SameObjects:
     likely: float
     """From this similarity on, an event probably shows the same object."""
     progress: EmbeddingProgress = EmbeddingProgress()  # noqa: RUF009 - it is frozen
+    problem: str = ""
+    """Why the unchecked events stay so; empty while they are being checked."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -88,7 +90,8 @@ class SameObjectSearch:
         progress = order.progress
         if order.has_progress:
             found, _ = await self._compare(tenant, examples, (large, small), wanted, limit)
-        return replace(found, progress=progress)
+        problem = self._missing.problem(best) if progress.unchecked else ""
+        return replace(found, progress=progress, problem=problem)
 
     async def _examples(self, tenant: str, event: Event) -> dict[str, StoredVector]:
         """The embeddings of the event by model; missing ones are made now."""

@@ -104,6 +104,8 @@ class ResultOut(PlateOut):
 
     score: float
     kind: Annotated[str, Field(description="`event`, `text`, `speech` or `sound`.")]
+    label: Annotated[str, Field(alias="class")]
+    colours: Annotated[list[str], Field(description="As in the event.")]
     camera: str
     start: str
     end: str
@@ -356,6 +358,8 @@ def _result(
         by_picture=by_picture,
         score=score,
         kind=event.label if event.label in TEXT_AND_AUDIO_CLASSES else "event",
+        label=event.label,
+        colours=list(event.colours),
         camera=event.camera,
         start=format_time(event.start_us),
         end=format_time(event.end_us),

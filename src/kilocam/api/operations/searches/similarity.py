@@ -61,6 +61,9 @@ MAX_UPLOAD_S = 30.0
 ROUTE_RANGE_US = 2 * HOUR_US
 """A route covers this time before and after an event, unless the request names a time."""
 MAX_SIGHTINGS = 100
+_ModelProblem = Annotated[
+    str, Field(description="Why pictures are not compared now; empty if they are.")
+]
 
 
 class SimilarTo(ApiModel):
@@ -133,6 +136,7 @@ class SimilarList(ApiModel):
     items: list[SimilarOut]
     next_cursor: None = None
     progress: ProgressOut | None = None
+    problem: _ModelProblem = ""
 
 
 class SightingOut(EventOut):
@@ -153,6 +157,7 @@ class RouteOut(ApiModel):
     start: Annotated[str, Field(alias="from")]
     end: Annotated[str, Field(alias="to")]
     progress: ProgressOut
+    problem: _ModelProblem = ""
 
 
 class SimilarityOperations:
@@ -214,7 +219,7 @@ class SimilarityOperations:
     async def similar(self, caller: Caller, given: SimilarTo) -> SimilarList:
         """The most similar events."""
         same = await self.find_similar(caller, given)
-        return _similar_list(same.found, progress_out(same.progress))
+        return _similar_list(same.found, progress_out(same.progress), same.problem)
 
     async def find_similar(self, caller: Caller, given: SimilarTo) -> SameObjects:
         """The same, as far as the caller may see them."""
@@ -234,10 +239,10 @@ class SimilarityOperations:
         same_plate = await self._find_same_plate(caller, event, wanted)
         try:
             same = await self._find_same(caller, event, wanted, MAX_SIGHTINGS, given.wait)
-        except (NoEmbedding, NoVectorSupport):
+        except (NoEmbedding, NoVectorSupport) as error:
             if not event.plate:
                 raise
-            same = SameObjects(found=(), likely=1.0)
+            same = SameObjects(found=(), likely=1.0, problem=str(error))
         sightings = choose_sightings(event, same.found, same.likely, same_plate)
         caller.audit("get_route", event.camera, f"id={event.id}", repeats=True)
         return sightings, RouteOut(
@@ -245,6 +250,7 @@ class SimilarityOperations:
             start=format_time(from_us),
             end=format_time(to_us),
             progress=progress_out(same.progress),
+            problem=same.problem,
         )
 
     async def _find_same_plate(
@@ -333,10 +339,11 @@ def _sighting(sighting: Sighting) -> SightingOut:
 
 
 def _similar_list(
-    found: Sequence[SimilarEvent], progress: ProgressOut | None = None
+    found: Sequence[SimilarEvent], progress: ProgressOut | None = None, problem: str = ""
 ) -> SimilarList:
     return SimilarList(
         progress=progress,
+        problem=problem,
         items=[
             SimilarOut(**event_out(each.event).model_dump(), likeness=round(each.likeness, 3))
             for each in found

@@ -16,7 +16,7 @@ export function AlertProposal({ plan, onCreated }: { plan: Plan; onCreated: () =
     return <p class="dim">{t("Only an operator of all cameras can create this alert.")}</p>;
   const create = async ({ text }: Values) => {
     const { rule } = await api("create_alert", { name: text("name"), plan, timezone: shownZone() });
-    setResult(rule ? t("New matches come to your Inbox.") : t("Matches appear here. For notifications, sign in as a person."));
+    setResult(rule ? t("You get a message for each new match.") : t("Matches appear here. For messages, sign in as a person."));
     onCreated();
   };
   return (

@@ -5,7 +5,7 @@ import { snapshotUrl } from "../api";
 import { AlertProposal } from "./AlertProposal";
 import { Card } from "../events/EventCard";
 import { Trouble } from "../ui/Form";
-import { formatMoment } from "../format";
+import { formatWhen } from "../format";
 import { MissingModel } from "./MissingModel";
 import { AskOut, CurrentPictureOut, Plan, StepOut } from "../operations";
 import { PlanChips } from "./PlanChips";
@@ -31,7 +31,7 @@ export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, ask
   // The text of a summary consists of its sections, and of notes around them.
   const text = sections.reduce((rest, section) => rest.replace(section.text, ""), reply?.answer ?? "").trim();
   const wall = (shown: Card[], place: string) =>
-    !!shown.length && <div class="wall">{shown.map((card) => showCard(card, place))}</div>;
+    !!shown.length && <div class="event-cards">{shown.map((card) => showCard(card, place))}</div>;
   return (
     <div class="answer-view">
       <section class="answer" data-testid="answer" aria-busy={isBusy}>
@@ -50,7 +50,7 @@ export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, ask
         {!trouble && <Evidence {...{ steps, reply }} />}
       </section>
       {!!pictures.length && (
-        <div class="wall clips">
+        <div class="current-pictures">
           {pictures.map((picture) => (
             <CurrentPicture key={picture.camera} {...picture} />
           ))}
@@ -86,7 +86,7 @@ function Evidence({ steps, reply }: { steps: StepOut[]; reply?: AskOut }) {
   return (
     <details>
       <summary>
-        {t("What it rests on")}
+        {t("How this was found")}
         {reply && reply.answered_by !== "built-in" && t("; answered by {0}", reply.answered_by)}
       </summary>
       {reply && <p lang={reply.language}>{reply.coverage}</p>}
@@ -108,13 +108,13 @@ function CurrentPicture({ camera, at }: CurrentPictureOut) {
   // Browsers reuse a picture that the page has had under the same address.
   const url = `${snapshotUrl(camera, at ? Date.parse(at) : null, PICTURE_WIDTH)}&again=${shownAt}`;
   return (
-    <a class="tile" href={`#/camera/${camera}`} data-testid="current-picture">
+    <a class="card" href={`#/camera/${camera}`} data-testid="current-picture">
       <div class="picture">
         {isMissing ? <span class="veil">{t("No picture")}</span> : <img src={url} alt="" loading="lazy" onError={() => setMissing(true)} />}
       </div>
       <footer>
         <b>{name}</b>
-        <small>{at ? formatMoment(Date.parse(at)) : t("The newest picture")}</small>
+        <small>{at ? formatWhen(Date.parse(at)) : t("The newest picture")}</small>
       </footer>
     </a>
   );

@@ -1,12 +1,15 @@
 // Saved searches, and what they found last, as it comes.
+import { BellPlus, X } from "lucide-preact";
 import { useCallback, useEffect, useState } from "preact/hooks";
 import { Alert, alerts, api, followAlerts, removeSearch, savedSearches, saveSearch, searchName } from "../api";
 import { announce } from "../ui/Dialog";
+import { IconButton } from "../ui/IconButton";
 import { newId } from "../ui/Form";
 import { withoutPlace } from "./EventCard";
 import { NotChecked } from "./PictureMatches";
 import { describeAlert } from "../ask/planParts";
-import { formatMoment, shownZone, zoneLabel } from "../format";
+import { encodePlan } from "../ask/useAnswer";
+import { formatWhen, shownZone, zoneLabel } from "../format";
 import { SavedOut } from "../operations";
 import { isOperator, useCameraName, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
@@ -30,7 +33,7 @@ export function AlertList({ query }: { query: string }) {
         setSaved(searches.items);
         setFound(last.items.reverse());
       })
-      .catch(() => undefined); // the list of events tells what is wrong
+      .catch(() => undefined); // a search tells what is wrong
   }, []);
   useEffect(look, [look]);
   useEffect(() => (saved.length ? followAlerts(look) : undefined), [!saved.length, look]);
@@ -49,17 +52,17 @@ export function AlertList({ query }: { query: string }) {
   const alertMe = async () => {
     const note = isSaved ? "" : (await saveSearch(query)).note; // what the alert does not check
     const tell = (text: string) => announce([text, note].filter(Boolean).join(" "));
-    if (!session.user) return tell(t("Matches appear here. For notifications, sign in as a person."));
+    if (!session.user) return tell(t("Matches appear here. For messages, sign in as a person."));
     if (lacksRule)
       await api("put_notification_rule", { id: newId(), name, trigger: "search", search: name, language });
-    tell(t("New matches come to your Inbox."));
+    tell(t("You get a message for each new match."));
   };
   /** The user's own rules go with the search; those of others then say that it is gone. */
   const remove = async (search: string) => {
     const own = rulesOf(search).filter(({ user }) => user === session.user);
     const names = rulesOf(search).map((rule) => rule.name);
     const isPlain = own.length === names.length && own.every((rule) => !rule.service_names.length);
-    if (!isPlain && !confirm(t("This ends the notification rules {0}. Remove it?", names.join(", ")))) return;
+    if (!isPlain && !confirm(t("This ends the alerts {0}. Remove it?", names.join(", ")))) return;
     await removeSearch(search);
     // The server has removed the rules that it made itself.
     const left = own.length ? (await api("list_notification_rules", {})).items : [];
@@ -69,21 +72,20 @@ export function AlertList({ query }: { query: string }) {
   return (
     <div class="bar alerts" data-testid="alerts">
       {query && (isSaved ? lacksRule : isOperator(session) && (!!rules.data || !session.user)) && (
-        <button class="similar" onClick={() => change(alertMe())}>
-          {t("Alert me")}
-        </button>
+        <IconButton class="chip" icon={BellPlus} label={t("Alert me")} showLabel onClick={() => change(alertMe())} />
       )}
-      {!!saved.length && <span class="dim">{t("Alerts of")}</span>}
-      {saved.map(({ name, ...conditions }) => (
-        <span key={name}>
-          {name} <Conditions name={name} {...conditions} />{" "}
-          <button
-            class="similar operators"
-            aria-label={t("No more alerts of {0}", name)}
-            onClick={() => change(remove(name))}
-          >
-            ×
-          </button>
+      {!!saved.length && <span class="dim">{t("Saved searches")}</span>}
+      {saved.map((search) => (
+        <span key={search.name} class="chip">
+          <a href={addressOf(search)}>
+            {search.name} <Conditions {...search} />
+          </a>
+          <IconButton
+            class="operators"
+            icon={X}
+            label={t("No more alerts of {0}", search.name)}
+            onClick={() => change(remove(search.name))}
+          />
         </span>
       ))}
       {trouble && (
@@ -94,16 +96,23 @@ export function AlertList({ query }: { query: string }) {
       {found.slice(0, opened ? undefined : 1).map(({ id, search, event, not_checked }) => (
         <a key={id} class="unmatched" href={`#/camera/${event.camera}?at=${event.start}`}>
           {search}: {t("{0} at {1}", withoutPlace(event, nameOf), nameOf(event.camera))},{" "}
-          {formatMoment(Date.parse(event.start))} {not_checked && <NotChecked />}
+          {formatWhen(Date.parse(event.start))} {not_checked && <NotChecked />}
         </a>
       ))}
       {found.length > 1 && (
-        <button class="similar" aria-expanded={opened} onClick={() => setOpened(!opened)}>
-          {t("Earlier alerts")}
+        <button class="chip" aria-expanded={opened} onClick={() => setOpened(!opened)}>
+          {t("Earlier matches")}
         </button>
       )}
     </div>
   );
+}
+
+/** By its conditions, where possible: the `query` of an alert that was made from a plan is only its name. */
+function addressOf({ name, query, classes, cameras, zones, words, min_seconds }: SavedOut): string {
+  if (!classes?.length) return `#/search?q=${encodeURIComponent(query)}`;
+  const plan = encodePlan({ intent: "find", classes, cameras, zones, words, min_seconds });
+  return `#/search?ask=${encodeURIComponent(name)}&plan=${encodeURIComponent(plan)}`;
 }
 
 /** What an alert waits for, unless its name says so. */

@@ -1,51 +1,49 @@
-// An event as a tile: its picture, which plays in place, and what was read, said or told of it.
+// An event as a card: its picture, which plays in place, and its text, transcript or caption.
+import { Bookmark, Check, Images, Route } from "lucide-preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { Box, EventFields, withQuality } from "../api";
+import { EventFields, withQuality } from "../api";
+import { EventPicture } from "./EventPicture";
+import { IconButton } from "../ui/IconButton";
+import { PlateFields, PlateLabel } from "./PlateLabel";
 import { avoidH265, withH265 } from "../h265";
-import { formatMoment } from "../format";
+import { classFamily, classIcon, className } from "../ui/classes";
+import { formatWhen } from "../format";
 import { keepFootage } from "../evidence/KeepFootage";
 import { operates, useCameraName, useShared } from "../session";
 import { t } from "../i18n";
-import { PlateFields, PlateLabel } from "./PlateLabel";
+import "./search.css";
 
-const RETRY_MS = [1000, 5000, 30_000]; // a picture may fail because the server is busy or restarts
+/** The server's names of colours are also those of CSS. */
+const COLOURS: Record<string, string> = {
+  black: t("Black"),
+  grey: t("Grey"),
+  white: t("White"),
+  red: t("Red"),
+  orange: t("Orange"),
+  brown: t("Brown"),
+  yellow: t("Yellow"),
+  green: t("Green"),
+  blue: t("Blue"),
+  purple: t("Purple"),
+  pink: t("Pink"),
+};
 
-export type Card = {
+type Shown = EventFields & PlateFields & { colours?: string[] };
+export type Card = Shown & {
   id: string;
-  camera: string;
-  title: string;
-  start: string;
-  box: Box | null; // what was said has no place in the picture
-  quote: string;
-  isForeignSpeech: boolean;
-  description: string;
-  author: string; // the model that wrote it
-  byCamera: boolean; // the camera's own detection
-  plate: PlateFields;
-  picture: string;
-  clip: string;
   likeness: number | null; // to the one that was asked about
   remark?: string; // why it is shown
   beside: Card[]; // others that were found of the same incident
 };
 
-export const card = (id: string, shown: EventFields & PlateFields, likeness: number | null = null): Card => ({
-  id,
-  camera: shown.camera,
-  title: shown.title,
-  start: shown.start,
-  box: shown.box[2] < 1 || shown.box[3] < 1 ? shown.box : null,
-  quote: shown.text[0] ?? "",
-  isForeignSpeech: (shown.class ?? shown.kind) === "speech" && !shown.text.length,
-  description: shown.description,
-  author: shown.described_by,
-  byCamera: shown.source === "camera",
-  plate: { plate: shown.plate, known_plates: shown.known_plates, plate_match: shown.plate_match },
-  picture: shown.snapshot_url,
-  clip: shown.clip_url,
-  likeness,
-  beside: [],
-});
+export function card(id: string, shown: Shown, likeness: number | null = null): Card {
+  return { ...shown, id, likeness, beside: [] };
+}
+
+export const eventIds = (card: Card): string[] => [card, ...card.beside].map(({ id }) => id);
+
+/** Speech, sounds and faults have no place in the picture. */
+const hasPlace = ({ box }: Card): boolean => box[2] < 1 || box[3] < 1;
 
 /** A title without its camera, which is named beside it. The server's titles end with a word such as
  * "at" or "bei", and its name or id. */
@@ -61,94 +59,30 @@ type Playable = {
   card: Card;
   playing: boolean;
   play: (id: string) => void;
-  findLike?: (card: Card) => void;
-  findRoute?: (card: Card) => void;
+  words?: string; // of the search; the player shows their hits in its timeline
   opened?: boolean; // the others of its incident are shown
-  reviewed?: boolean;
-  review?: (ids: string[], reviewed: boolean) => void;
   open?: (id: string) => void;
+  seen?: string[];
+  markSeen?: (ids: string[], seen: boolean) => void;
 };
 
-export function EventCard(props: Playable) {
-  const { card, playing, play, findLike, findRoute, opened, open, reviewed, review } = props;
-  const { session } = useShared();
-  const title = withoutPlace(card, useCameraName());
-  const isObject = !card.quote && !card.isForeignSpeech;
-  const keep = () => {
-    const span = new URL(card.clip, location.href).searchParams;
-    keepFootage({
-      cameras: [card.camera],
-      event: card.id,
-      from: Date.parse(span.get("from")!),
-      to: Date.parse(span.get("to")!),
-    });
-  };
-  const [come, setCome] = useState(false); // before, a box would be drawn on nothing
-  const [attempt, setAttempt] = useState(0); // at loading the picture
-  const request = `${attempt} ${card.picture}`;
-  const [failedRequest, setFailedRequest] = useState("");
-  const retry = () => {
-    setCome(false);
-    setFailedRequest(request);
-    if (attempt < RETRY_MS.length) setTimeout(() => setAttempt(attempt + 1), RETRY_MS[attempt]);
-  };
-  const video = useRef<HTMLVideoElement>(null);
-  useEffect(() => {
-    // With sound only because somebody asked for it; where it does not start, the controls do.
-    if (playing) void video.current?.play().catch(() => undefined);
-  }, [playing]);
+export function EventCard({ card, playing, play, words, opened, open, seen, markSeen }: Playable) {
+  const nameOf = useCameraName();
+  const [quote] = card.text;
+  // Only the server has names for faults.
+  const title = card.class && card.source !== "health" ? className(card.class) : withoutPlace(card, nameOf).split(/ ["(]/)[0]!;
+  const ids = opened ? [card.id] : eventIds(card);
+  const isSeen = ids.every((id) => seen?.includes(id));
   return (
-    <article class={reviewed && !playing ? "tile reviewed" : "tile"} data-testid="event">
+    <article class={`card event-card ${isSeen && !playing ? "seen" : ""}`} data-testid="event">
       <div class="picture">
         {playing ? (
-          <video
-            ref={video}
-            data-testid="clip"
-            src={withH265(withQuality(card.clip))}
-            muted={card.box !== null}
-            controls
-            playsInline
-            onEnded={() => play("")}
-            onError={() => {
-              avoidH265();
-              play("");
-            }}
-          />
+          <Clip card={card} stop={() => play("")} />
         ) : (
-          <button
-            class={come ? "frame" : "frame awaited"}
-            aria-label={t("Play {0}", title)}
-            onClick={() => play(card.id)}
-          >
-            {failedRequest === request ? (
-              <span class="veil">{t("No picture")}</span>
-            ) : (
-              <img
-                src={`${card.picture}&width=480`}
-                alt={title}
-                loading="lazy"
-                onLoad={() => setCome(true)}
-                onError={retry}
-              />
-            )}
-            {come && card.box && <span class="box" style={place(card.box)} />}
-            <span class="play" aria-hidden="true">
-              ▶
-            </span>
+          <button class="play-event" aria-label={t("Play {0}", title)} onClick={() => play(card.id)}>
+            <EventPicture event={card} />
           </button>
         )}
-      </div>
-      <b class="title">{card.quote ? title.split(/ ["(]/)[0] : title}</b>
-      <PlateLabel {...card.plate} />
-      {card.byCamera && <small class="title dim">{t("Detected by the camera")}</small>}
-      {card.isForeignSpeech && <small class="title dim">{t("No transcript. Play it to listen.")}</small>}
-      {card.remark && <small class="title dim">{card.remark}</small>}
-      {card.quote && <Text text={card.quote} author="" />}
-      {card.description && <Text text={card.description} author={card.author} />}
-      <footer>
-        <a href={`#/camera/${card.camera}?at=${card.start}`}>
-          {useCameraName()(card.camera)} · {formatMoment(Date.parse(card.start))}
-        </a>
         {card.likeness !== null && (
           <span class="likeness" title={t("1: the same picture, 0: as unlike as any two")}>
             {card.likeness.toFixed(2)}
@@ -156,7 +90,7 @@ export function EventCard(props: Playable) {
         )}
         {open && !!card.beside.length && (
           <button
-            class="similar"
+            class="chip"
             title={t("Found of the same incident")}
             aria-expanded={opened}
             onClick={() => open(opened ? "" : card.id)}
@@ -164,30 +98,78 @@ export function EventCard(props: Playable) {
             {opened ? t("Less") : t("{0} more", card.beside.length)}
           </button>
         )}
-        {findLike && isObject && (
-          <button class="similar" title={t("What looks like it")} onClick={() => findLike(card)}>
-            {t("Similar")}
-          </button>
-        )}
-      </footer>
-      <div class="bar actions">
-        {review && (
-          <button class="similar" aria-pressed={!!reviewed} onClick={() => review([card.id], !reviewed)}>
-            {t("Reviewed")}
-          </button>
-        )}
-        {operates(session, card.camera) && (
-          <button class="similar" onClick={keep}>
-            {t("Keep")}
-          </button>
-        )}
-        {findRoute && isObject && (
-          <button class="similar" title={t("Where it was before and after")} onClick={() => findRoute(card)}>
-            {t("Route")}
-          </button>
+      </div>
+      <Facts {...{ card, title, words }} />
+      {quote && <Text text={quote} author="" />}
+      {card.description && <Text text={card.description} author={card.described_by} />}
+      <div class="event-actions">
+        <Actions card={card} />
+        {markSeen && (
+          <IconButton icon={Check} label={t("Mark as seen")} pressed={isSeen} onClick={() => markSeen(ids, !isSeen)} />
         )}
       </div>
     </article>
+  );
+}
+
+function Facts({ card, title, words }: { card: Card; title: string; words?: string }) {
+  const { camera, start, class: label = "", colours = [] } = card;
+  const Icon = classIcon(label);
+  return (
+    <footer>
+      <a href={`#/camera/${camera}?at=${start}${words ? `&q=${encodeURIComponent(words)}` : ""}`}>
+        <strong>{formatWhen(Date.parse(start))}</strong> <span class="dim">· {useCameraName()(camera)}</span>
+      </a>
+      <div class="event-class">
+        <Icon aria-hidden="true" style={{ color: `var(--${classFamily(label)})` }} />
+        <b>{title}</b>
+        {colours.map((color) => (
+          <i key={color} role="img" title={COLOURS[color] ?? color} style={{ color }} />
+        ))}
+      </div>
+      <PlateLabel {...card} />
+      {card.source === "camera" && <small>{t("Detected by the camera")}</small>}
+      {label === "speech" && !card.text.length && <small>{t("No transcript. Play it to listen.")}</small>}
+      {card.remark && <small>{card.remark}</small>}
+    </footer>
+  );
+}
+
+function Actions({ card }: { card: Card }) {
+  const { session } = useShared();
+  const isObject = hasPlace(card) && !card.text.length;
+  const save = () => {
+    const span = new URL(card.clip_url, location.href).searchParams;
+    const [from, to] = [Date.parse(span.get("from")!), Date.parse(span.get("to")!)];
+    keepFootage({ cameras: [card.camera], event: card.id, from, to });
+  };
+  return (
+    <>
+      {isObject && <IconButton icon={Route} label={t("Follow")} href={`#/follow/${card.id}`} />}
+      {isObject && <IconButton icon={Images} label={t("Similar")} href={`#/search?like=${card.id}`} />}
+      {operates(session, card.camera) && <IconButton icon={Bookmark} label={t("Save a clip")} onClick={save} />}
+    </>
+  );
+}
+
+function Clip({ card, stop }: { card: Card; stop: () => void }) {
+  const video = useRef<HTMLVideoElement>(null);
+  // With sound only because somebody asked for it; where it does not start, the controls do.
+  useEffect(() => void video.current?.play().catch(() => undefined), []);
+  return (
+    <video
+      ref={video}
+      data-testid="clip"
+      src={withH265(withQuality(card.clip_url))}
+      muted={hasPlace(card)}
+      controls
+      playsInline
+      onEnded={stop}
+      onError={() => {
+        avoidH265();
+        stop();
+      }}
+    />
   );
 }
 
@@ -223,9 +205,4 @@ function Text({ text, author }: { text: string; author: string }) {
       )}
     </div>
   );
-}
-
-function place([x, y, width, height]: Box): Record<string, string> {
-  const share = (part: number) => `${100 * part}%`;
-  return { left: share(x), top: share(y), width: share(width), height: share(height) };
 }

@@ -1,4 +1,5 @@
 // A picture that is searched by: chosen, dropped or pasted.
+import { ImageUp } from "lucide-preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ApiError } from "../api";
 import { t } from "../i18n";
@@ -50,16 +51,12 @@ export function PictureChooser({ take }: { take: (file: File) => void }) {
     <>
       <button
         type="button"
-        class="choose"
+        class="icon"
         aria-label={t("Search by a picture")}
         title={t("Search by a picture; best one that a person or a thing fills")}
         onClick={() => chooser.current!.click()}
       >
-        <svg viewBox="0 0 24 24" aria-hidden="true">
-          <rect x="3" y="5" width="18" height="14" rx="2" />
-          <circle cx="8.5" cy="10" r="1.5" />
-          <path d="m4 18 6-5 3 2.5 3.5-4L21 16" />
-        </svg>
+        <ImageUp aria-hidden="true" />
       </button>
       <input
         ref={chooser}
@@ -83,5 +80,5 @@ export function Thumbnail({ picture }: { picture: Blob }) {
     setUrl(made);
     return () => URL.revokeObjectURL(made);
   }, [picture]);
-  return url ? <img class="thumbnail" src={url} alt="" /> : null;
+  return url ? <img src={url} alt="" /> : null;
 }

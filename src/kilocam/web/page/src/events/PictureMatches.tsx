@@ -4,13 +4,29 @@ import { EventCard, card } from "./EventCard";
 import { language, t } from "../i18n";
 import { useShared } from "../session";
 
-export function UncheckedEvents({ progress }: { progress?: Progress | null }) {
-  if (!progress?.unchecked) return null;
-  const count = progress.unchecked.toLocaleString(language) + (progress.whole ? "" : "+");
+export const CHECK_WAIT_S = 3; // while a model checks further events, a list is renewed so often
+export const CHECK_PAUSE_MS = 500;
+
+export const isIncomplete = (progress?: Progress | null): boolean =>
+  !!progress && (progress.unchecked > 0 || !progress.whole);
+
+/** The events that could not be compared, and why. */
+export function UncheckedEvents({ progress, problem }: { progress?: Progress | null; problem?: string }) {
+  if (!progress) return null;
+  const { unchecked, whole, without_picture: unreadable } = progress;
+  const notes = [
+    unchecked && t("Events not checked yet: {0}.", unchecked.toLocaleString(language) + (whole ? "" : "+")),
+    !unchecked && !whole && t("Older events may not be checked yet."),
+    problem
+      ? t("Pictures cannot be compared now: {0}", problem.replace(/\.?$/, "."))
+      : unchecked && t("The model had no time for them before. It checks them now, and matches appear here."),
+    unreadable && t("Events that cannot be checked, because their footage is missing: {0}.", unreadable),
+  ].filter(Boolean);
+  if (!notes.length) return null;
   return (
-    <span class="dim" role="status">
-      {t("Not checked yet: {0}", count)}
-    </span>
+    <p class="dim" role="status" data-testid="unchecked">
+      {notes.join(" ")}
+    </p>
   );
 }
 
@@ -29,7 +45,7 @@ export function ClosestEvents({ found, playing, play }: Closest) {
   return (
     <details class="closest" data-testid="closest">
       <summary>{t("Show the closest pictures anyway")}</summary>
-      <div class="wall">
+      <div class="event-cards">
         {found.map((each) => (
           <EventCard
             key={each.event_id}

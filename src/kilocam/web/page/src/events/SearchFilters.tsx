@@ -1,37 +1,42 @@
 // How a search was understood, and what it can be narrowed by.
-import { Answer, FilterChoice } from "../api";
-import { formatTimeSpan } from "../format";
+import { Cctv } from "lucide-preact";
+import { Answer } from "../api";
+import { classIcon, className } from "../ui/classes";
+import { formatPeriod } from "../format";
 import { useCameraName } from "../session";
-import { t } from "../i18n";
+import { language, t } from "../i18n";
 
-export const NO_FILTER: FilterChoice = { classes: [], cameras: [] };
-const MOST = 8;
+const MAX_CHIPS = 8; // of each kind
 
-type Narrowing = { answer: Answer; only: FilterChoice; choose: (only: FilterChoice) => void };
+type Filters = { class: string; camera: string };
+type Narrowing = { answer: Answer; only: Filters; choose: (change: Partial<Filters>) => void };
 
-export function SearchFilters({ answer, only, choose }: Narrowing) {
-  const { from, to, note, facets } = answer;
+export function SearchFilters({ answer: { from, to, note, facets }, only, choose }: Narrowing) {
   const nameOf = useCameraName();
   return (
     <>
-      {from && to && (
-        <p class="unmatched">{t("From {0}", formatTimeSpan(Date.parse(from), Date.parse(to)))}</p>
-      )}
+      {from && to && <p class="unmatched">{t("Searched: {0}", formatPeriod(Date.parse(from), Date.parse(to)))}</p>}
       {note && <p class="unmatched">{note}</p>}
-      {(["classes", "cameras"] as const).flatMap((kind) => {
-        const chosen = only[kind];
-        if (facets[kind].length < 2 && !chosen.length) return [];
-        return facets[kind].slice(0, MOST).map(({ value, events }) => (
-          <button
-            key={`${kind} ${value}`}
-            class="similar"
-            aria-pressed={chosen.includes(value)}
-            onClick={() => choose({ ...only, [kind]: chosen.includes(value) ? [] : [value] })}
-          >
-            {kind === "cameras" ? nameOf(value) : value} {events}
-            {!facets.whole && "+"}
-          </button>
-        ));
+      {(["class", "camera"] as const).flatMap((kind) => {
+        const [chosen, found] = [only[kind], kind === "class" ? facets.classes : facets.cameras];
+        if (found.length < 2 && !chosen) return [];
+        // A filter that finds nothing keeps its chip, which removes it.
+        const total = found.reduce((sum, { events }) => sum + events, 0);
+        return (chosen ? [{ value: chosen, events: total }] : found.slice(0, MAX_CHIPS)).map(({ value, events }) => {
+          const Icon = kind === "class" ? classIcon(value) : Cctv;
+          return (
+            <button
+              key={`${kind} ${value}`}
+              class="chip"
+              aria-pressed={!!chosen}
+              onClick={() => choose({ [kind]: chosen ? "" : value })}
+            >
+              <Icon aria-hidden="true" />
+              {kind === "class" ? className(value, 2) : nameOf(value)}{" "}
+              <small>({events.toLocaleString(language) + (facets.whole ? "" : "+")})</small>
+            </button>
+          );
+        });
       })}
     </>
   );

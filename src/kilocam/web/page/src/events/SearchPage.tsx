@@ -1,0 +1,156 @@
+// Search: what words find, what an answer cites, or what looks like an event or a picture.
+import { ArrowLeft, Route, SearchX } from "lucide-preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { api } from "../api";
+import { AlertList } from "./AlertList";
+import { AnalysisWarning } from "./AnalysisStatus";
+import { AnswerView } from "../ask/AnswerView";
+import { AskedEvent } from "./AskedEvent";
+import { Card, EventCard, eventIds } from "./EventCard";
+import { ClosestEvents, ModelHint, UncheckedEvents } from "./PictureMatches";
+import { EMPTY_INPUT, SearchInput } from "./SearchField";
+import { EmptyState } from "../ui/EmptyState";
+import { IconButton } from "../ui/IconButton";
+import { SearchExamples } from "./SearchExamples";
+import { SearchFilters } from "./SearchFilters";
+import { Thumbnail } from "./ImageSearch";
+import { Trouble } from "../ui/Form";
+import { restoreScroll, setQuery } from "../route";
+import { useAnswer } from "../ask/useAnswer";
+import { useLoad } from "../ui/useLoad";
+import { useResults } from "./useResults";
+import { useReviewed } from "./useReviewed";
+import { t } from "../i18n";
+
+/** What the address holds beside the words. `open` is the best event of an incident that is shown whole. */
+const NO_CHOICE = { like: "", class: "", camera: "", open: "" };
+type Choice = typeof NO_CHOICE;
+
+/** A new address brings its choices, and new words end them. */
+function useChoice(query: URLSearchParams, wanted: SearchInput): [Choice, (change: Partial<Choice>) => void] {
+  const read = () => Object.fromEntries(Object.keys(NO_CHOICE).map((name) => [name, query.get(name) ?? ""])) as Choice;
+  const [choice, setChoice] = useState(read);
+  const lastQuery = useRef<URLSearchParams>();
+  const choose = (change: Partial<Choice>) => {
+    setChoice({ ...choice, ...change });
+    setQuery(change);
+  };
+  useLayoutEffect(() => {
+    if (query === lastQuery.current) choose(NO_CHOICE);
+    else setChoice(read());
+    lastQuery.current = query;
+  }, [query, wanted]);
+  return [choice, choose];
+}
+
+type Given = { query: URLSearchParams; wanted: SearchInput; want: (wanted: SearchInput) => void };
+
+export function SearchPage({ query, wanted, want }: Given) {
+  const [choice, choose] = useChoice(query, wanted);
+  const [newAlerts, setNewAlerts] = useState(0);
+  const { asked, picture } = wanted;
+  const words = wanted.words.trim();
+  const isEmpty = !choice.like && !picture && !words;
+  const isFiltered = !!(choice.class || choice.camera);
+  const answer = useAnswer(wanted);
+  const { reply } = answer;
+  // An answer cites only a few events, or fails. The search knows neither changed chips nor checked pictures.
+  const isPlainFind = reply?.plan?.intent === "find" && reply.answered_by === "built-in";
+  const alsoSearches = asked && !wanted.plan && (isPlainFind || !!answer.trouble);
+  const searched = !asked || alsoSearches ? words : "";
+  const { list, trouble, playing, play, showMore } = useResults({ ...choice, picture, words: searched });
+  const isCited = (card: Card) => eventIds(card).every((id) => answer.cards.some((each) => each.id === id));
+  const cards = (list?.cards ?? [])
+    .filter((card) => isFiltered || !isCited(card))
+    .flatMap((card) => (card.id === choice.open ? [card, ...card.beside] : [card]));
+  const showsSearch = !asked || !!cards.length || isFiltered;
+  const closest = list?.answer?.pictures?.closest ?? [];
+  const [seen, markSeen] = useReviewed([...answer.cards, ...cards].flatMap(eventIds));
+  useLayoutEffect(restoreScroll, [!list && !reply]);
+
+  /** `place` tells apart the cards of an event that is shown twice. */
+  const showCard = (card: Card, place = "") => (
+    <EventCard
+      key={card.id}
+      {...{ card, seen, markSeen }}
+      words={searched}
+      playing={place + card.id === playing}
+      play={(id) => play(id && place + id)}
+      opened={card.id === choice.open}
+      open={(open) => choose({ open })}
+    />
+  );
+
+  return (
+    <div class="search-page">
+      {choice.like ? <LikeEvent key={choice.like} id={choice.like} /> : <h1 class="visually-hidden">{t("Search")}</h1>}
+      {picture && <LikePicture picture={picture} back={() => want(EMPTY_INPUT)} />}
+      {asked && (
+        <AnswerView
+          {...{ answer, showCard }}
+          askPlan={(plan) => want({ ...wanted, plan })}
+          onAlert={() => setNewAlerts(newAlerts + 1)}
+        />
+      )}
+      {alsoSearches && list?.answer && showsSearch && (
+        <h2 class="further">{t("More results of the search for “{0}”", words)}</h2>
+      )}
+      {list?.answer && showsSearch && (
+        <div class="bar">
+          <SearchFilters answer={list.answer} only={choice} choose={choose} />
+          {!asked && <ModelHint answer={list.answer} />}
+        </div>
+      )}
+      <UncheckedEvents progress={list?.progress} problem={list?.problem} />
+      {showsSearch && <Trouble text={trouble} />}
+      {isEmpty && <SearchExamples />}
+      {!choice.like && !picture && <AlertList key={newAlerts} query={list?.answer ? words : ""} />}
+      <AnalysisWarning />
+      {!isEmpty && !list && !trouble && !asked && <p class="note">{t("Loading…")}</p>}
+      {list && !asked && !cards.length && !closest.length && <NothingFound />}
+      <div class="event-cards" data-testid="event-list">
+        {cards.map((card) => showCard(card))}
+      </div>
+      <ClosestEvents found={closest} playing={playing} play={play} />
+      {list?.more && (
+        <p class="bar more">
+          <button onClick={showMore}>{list.more.label}</button>
+        </p>
+      )}
+    </div>
+  );
+}
+
+const NothingFound = () => (
+  <EmptyState icon={SearchX} title={t("Nothing was found.")}>
+    <a class="button" href="#/review">
+      {t("Look through all incidents")}
+    </a>
+  </EmptyState>
+);
+
+function LikeEvent({ id }: { id: string }) {
+  const { data: event } = useLoad(() => api("get_event", { id }));
+  if (!event) return null; // the list says what is wrong
+  return (
+    <AskedEvent event={event} title={t("Similar to this")}>
+      <IconButton class="main" icon={Route} label={t("Follow")} href={`#/follow/${event.id}`} showLabel />
+      <IconButton icon={ArrowLeft} label={t("Back")} onClick={() => history.back()} showLabel />
+    </AskedEvent>
+  );
+}
+
+const LikePicture = ({ picture, back }: { picture: Blob; back: () => void }) => (
+  <div class="asked-event" data-testid="like">
+    <div class="picture">
+      <Thumbnail picture={picture} />
+    </div>
+    <div>
+      <h2>{t("Like your picture, within a week")}</h2>
+      <p class="dim">{t("Cut it closely around one person or thing: what is beside it misleads.")}</p>
+      <div class="bar">
+        <IconButton icon={ArrowLeft} label={t("Back")} onClick={back} showLabel />
+      </div>
+    </div>
+  </div>
+);

@@ -1,0 +1,126 @@
+// The results of a search by words, by an event or by a picture, with their further pages.
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Answer, ApiError, Compared, FilterChoice, Progress, search, searchByPicture, similar } from "../api";
+import { CHECK_PAUSE_MS, CHECK_WAIT_S, isIncomplete } from "./PictureMatches";
+import { Card, card } from "./EventCard";
+import { prepareUpload } from "./ImageSearch";
+import { language, t } from "../i18n";
+
+const TYPING_MS = 300;
+const NO_FIELDS = ", or restrict it with 'from' and 'to'"; // the API's advice; here is one field
+
+type List = {
+  cards: Card[];
+  more?: { label: string; load: () => Promise<List>; instead?: boolean }; // what follows these
+  answer?: Answer;
+  progress?: Progress | null;
+  problem?: string; // why no further events are checked
+  renew?: () => Promise<List>; // a model is checking further events
+};
+
+async function searchList(
+  query: string,
+  only: FilterChoice,
+  signal?: AbortSignal,
+  cursor?: string,
+  wait = 0,
+): Promise<List> {
+  const answer = await search(query, only, signal, cursor, wait);
+  const { more: next, facets, items, pictures } = answer;
+  const isChecking = cursor === undefined && isIncomplete(pictures) && !pictures?.problem;
+  const renew = isChecking ? () => searchList(query, only, signal, undefined, CHECK_WAIT_S) : undefined;
+  const hits = items.map((hit) => card(hit.event_id, hit));
+  const more = next
+    ? { label: t("Show more"), load: () => searchList(query, only, undefined, next) }
+    : cursor === undefined && facets.events > items.length
+      ? {
+          label: t(
+            "Show all {0}{1}, newest first",
+            facets.events.toLocaleString(language),
+            facets.whole ? "" : "+",
+          ),
+          load: () => searchList(query, only, undefined, ""),
+          instead: true,
+        }
+      : undefined;
+  // One card would hide them all.
+  if (answer.incidents.length === 1) return { cards: hits, answer, more, renew };
+  const cards = answer.incidents.map(({ best_event_id: best, event_ids: ids }) => ({
+    ...hits.find(({ id }) => id === best)!,
+    beside: hits.filter(({ id }) => id !== best && ids.includes(id)),
+  }));
+  return { cards, answer, more, renew };
+}
+
+type Compare = (wait: number) => Promise<Compared & { problem?: string }>;
+
+async function similarList(compare: Compare, wait = 0): Promise<List> {
+  const { items, progress, problem } = await compare(wait);
+  const renew = isIncomplete(progress) && !problem ? () => similarList(compare, CHECK_WAIT_S) : undefined;
+  return { cards: items.map((each) => card(each.id, each, each.likeness)), progress, problem, renew };
+}
+
+type Wanted = { words: string; like: string; picture?: Blob; class: string; camera: string };
+
+function loadList({ words, like, picture, class: label, camera }: Wanted, signal: AbortSignal): Promise<List> {
+  if (like) return similarList((wait) => similar(encodeURIComponent(like), signal, wait));
+  if (picture) return similarList(() => prepareUpload(picture).then((file) => searchByPicture(file, signal)));
+  return searchList(words, { classes: label ? [label] : [], cameras: camera ? [camera] : [] }, signal);
+}
+
+/** Shows only the answer to the newest request; `forget` drops the answers that are on their way. */
+function useNewestList() {
+  const [state, setState] = useState<{ list?: List; trouble: string }>({ trouble: "" });
+  const newest = useRef<Promise<List>>();
+  const show = (request: Promise<List>) => {
+    newest.current = request;
+    request.then(
+      (list) => request === newest.current && setState({ list, trouble: "" }),
+      (error: Error) => {
+        if (request !== newest.current || error.name === "AbortError") return;
+        // What was found before is no answer to a question that was refused.
+        const isRefused = error instanceof ApiError && [404, 422].includes(error.status);
+        setState(({ list }) => ({ list: isRefused ? undefined : list, trouble: error.message.replace(NO_FIELDS, "") }));
+      },
+    );
+  };
+  const forget = (keepsList: boolean) => {
+    newest.current = undefined;
+    setState(({ list }) => ({ list: keepsList && list?.answer ? { ...list, renew: undefined } : undefined, trouble: "" }));
+  };
+  return { ...state, show, forget };
+}
+
+export function useResults(wanted: Wanted) {
+  const { words, like, picture } = wanted;
+  const { list, trouble, show, forget } = useNewestList();
+  const [playing, play] = useState(""); // an event: new results must not push it away
+  useLayoutEffect(() => {
+    forget(!!words); // while one types, the last results stay
+    play("");
+    if (!words && !like && !picture) return;
+    const controller = new AbortController();
+    const timer = setTimeout(() => show(loadList(wanted, controller.signal)), words ? TYPING_MS : 0);
+    return () => {
+      clearTimeout(timer);
+      controller.abort();
+    };
+  }, [words, like, picture, wanted.class, wanted.camera]);
+
+  useEffect(() => {
+    if (!list?.renew || playing) return;
+    const timer = setInterval(() => {
+      if (document.hidden) return;
+      clearInterval(timer);
+      show(list.renew!());
+    }, CHECK_PAUSE_MS);
+    return () => clearInterval(timer);
+  }, [list, playing]);
+
+  const showMore = () => {
+    const { more, answer, cards } = list!;
+    forget(true);
+    show(more!.load().then((next) => ({ ...next, answer, cards: [...(more!.instead ? [] : cards), ...next.cards] })));
+  };
+  return { list, trouble, playing, play, showMore };
+}
