@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from tests.acceptance.page.shared_system import RunningSystem
+from tests.acceptance.page.shared_system import RunningServer
 
 from kilocam.analysis import Contribution, ObjectEmbedding, TimedBox, WindowResult, event_id
 from kilocam.bus import StreamPosition
@@ -13,7 +13,7 @@ from kilocam.events import SimilarityIndex, WindowWriter
 
 
 def store_route(
-    system: RunningSystem,
+    system: RunningServer,
     sightings: Sequence[tuple[CameraKey, int]],
     vector: tuple[float, float] = (1.0, 0.0),
     box: Box = (0.4, 0.3, 0.12, 0.4),

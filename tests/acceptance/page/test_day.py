@@ -20,6 +20,7 @@ def one_day(**fields: object) -> dict[str, Any]:
             {"what": what, "event": one_event(title="bear")["items"][0]},
         ],
         "classes": [{"class": "car", "events": 1398}, {"class": "bear", "events": 2}],
+        "cameras": [],
         "coverage": {
             "cameras": 60, "missing_cameras": 51,
             "missing": [{"camera": "a-camera-with-a-long-name-" * 2, "dark": [dark] * 5,
@@ -33,26 +34,25 @@ def test_day_shows_unusual_events_counts_and_gaps(phone: Page, system: RunningSy
 
     def answer(route: Route) -> None:
         asked.append(route.request.url.partition("/v1/digest")[2])
-        route.fulfill(json=one_day(day=asked[-1].partition("=")[2] or "2026-12-18"))
+        route.fulfill(json=one_day(day=asked[-1].partition("=")[2]))
 
     phone.route("**/v1/digest*", answer)
-    phone.goto(f"{system.url}/#/events")
-    phone.get_by_test_id("day").click()
+    phone.goto(f"{system.url}/#/day/2026-12-18")
     expect(phone.get_by_role("heading", name="Friday, December 18, 2026")).to_be_visible()
     shown = phone.get_by_test_id("digest")
     expect(shown).to_contain_text("No cars at gate in the morning, usually about 40")
-    expect(shown).to_contain_text("car 1398 · bear 2")
+    expect(shown.locator("a.chip")).to_have_text(["1,398 cars", "2 bears"])
     expect(shown).to_contain_text("most footage that should have been analysed was not")
     expect(shown).to_contain_text("50 more cameras")
     expect(phone.get_by_test_id("event").locator("b")).to_have_text("bear")
-    expect(phone.get_by_role("button", name="Similar")).to_have_count(0)
     assert phone.evaluate(WIDER) == []
-    phone.get_by_role("link", name="The day before").click()
+    phone.get_by_role("button", name="The day before").click()
     expect(phone.get_by_role("heading", name="Thursday, December 17, 2026")).to_be_visible()
-    phone.get_by_role("link", name="The day after").click()
+    eventually(phone, lambda: len(asked) == 2)
+    phone.get_by_role("button", name="The day after").click()
     expect(phone.get_by_role("heading", name="Friday, December 18, 2026")).to_be_visible()
     # The heading follows the address at once, the question after it.
-    eventually(phone, lambda: asked == ["", "?day=2026-12-17", "?day=2026-12-18"])
+    eventually(phone, lambda: asked == ["?day=2026-12-18", "?day=2026-12-17", "?day=2026-12-18"])
 
 
 def test_day_page_explains_today_and_deleted_days(page: Page, system: RunningSystem) -> None:
@@ -65,5 +65,7 @@ def test_day_page_explains_today_and_deleted_days(page: Page, system: RunningSys
     )
     seen_on = f"{seen:%Y-%m-%d}"
     page.goto(f"{system.url}/#/day/{seen_on}")
-    expect(page.get_by_test_id("digest")).to_contain_text("elephant 1")
+    expect(page.get_by_test_id("digest")).to_contain_text("1 elephant")
+    expect(page.get_by_test_id("event").first).to_contain_text("Events of this camera")
+    expect(page.get_by_test_id("hour")).to_have_count(24)
     expect(page.get_by_test_id("digest")).to_contain_text("Not known yet")

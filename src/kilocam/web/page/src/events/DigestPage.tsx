@@ -1,16 +1,21 @@
 // One day of the site: what was unusual, how much was seen, which cameras have something missing.
-import { useEffect, useState } from "preact/hooks";
-import { ApiError, Digest, Missing, digest } from "../api";
-import { language, t } from "../i18n";
+import { CalendarOff } from "lucide-preact";
+import { useState } from "preact/hooks";
+import { api } from "../api";
+import { DayChoice, addDays, isDay } from "../charts/DayChoice";
+import { DigestOut, EventOut, MissingOut } from "../operations";
+import { EmptyState } from "../ui/EmptyState";
 import { EventCard, card } from "./EventCard";
-import { formatClock, formatDay as dayOf } from "../format";
+import { HourChart } from "../charts/HourChart";
+import { NO_FILTERS, addressOf } from "../charts/filters";
+import { classFamily, classIcon, countClass } from "../ui/classes";
+import { formatDay, formatMinute } from "../format";
 import { useCameraName } from "../session";
+import { useLoad } from "../ui/useLoad";
+import { language, t } from "../i18n";
+import "./day.css";
 
-const DAY_MS = 86_400_000;
-
-/** A day by the calendar, so many after another. */
-const beside = (day: string, days: number): string =>
-  new Date(Date.parse(day) + days * DAY_MS).toISOString().slice(0, 10);
+const BUSIEST_CAMERAS = 4;
 
 const named = (day: string): string =>
   new Date(Date.parse(day)).toLocaleDateString(language, {
@@ -21,103 +26,122 @@ const named = (day: string): string =>
     year: "numeric",
   });
 
-/** `day`: empty for yesterday, by the site's calendar. */
+/** `day`: empty for yesterday. */
 export function DigestPage({ day }: { day: string }) {
-  const [shown, setShown] = useState<Digest | null>(null);
-  const [trouble, setTrouble] = useState("");
-  const [playing, setPlaying] = useState("");
-  useEffect(() => {
-    const controller = new AbortController();
-    setShown(null);
-    setTrouble("");
-    setPlaying("");
-    digest(day, controller.signal)
-      .then(setShown)
-      .catch((error: ApiError) => {
-        if (!controller.signal.aborted) setTrouble(error.message);
-      });
-    return () => controller.abort();
-  }, [day]);
-
-  const at = shown?.day ?? day;
-  const today = dayOf(Date.now());
-  const first = /first day is ([\d-]{10})/.exec(trouble)?.[1];
+  const at = isDay(day) ? day : addDays(formatDay(Date.now()), -1);
   return (
     <>
       <div class="bar">
-        {at && (
-          <a class="button" href={`#/day/${beside(at, -1)}`} aria-label={t("The day before")}>
-            ‹
-          </a>
-        )}
-        <h1>{at ? named(at) : t("Yesterday")}</h1>
-        {at && shown?.whole !== false && (
-          <a class="button" href={`#/day/${beside(at, 1)}`} aria-label={t("The day after")}>
-            ›
-          </a>
-        )}
-        {shown && !shown.whole && <span class="dim">{t("so far")}</span>}
+        <h1>{t("The day in brief: {0}", named(at))}</h1>
+        <DayChoice day={at} choose={(next) => (location.hash = `#/day/${next}`)} />
       </div>
-      {trouble && (
-        <p class="note" role="alert">
-          {first ? t("Your first day is {0}.", first === today ? t("today") : named(first)) : trouble}{" "}
-          {day !== (first ?? today) && (
-            <a class="button" href={`#/day/${first ?? today}`}>
-              {first && first !== today ? t("Show it") : t("Show today")}
-            </a>
-          )}
-        </p>
-      )}
-      {!shown && !trouble && <p class="note">{t("Loading…")}</p>}
-      {shown && (
-        <div class="day" data-testid="digest">
-          <Unusual shown={shown} playing={playing} play={setPlaying} />
-          <h2>{t("{0} events", shown.events.toLocaleString(language))}</h2>
-          <p>{shown.classes.map((each) => `${each.class} ${each.events}`).join(" · ")}</p>
-          <MissingFootage {...shown.coverage} />
-          <p>
-            <a href="#/system">{t("How footage was analysed")}</a>
-          </p>
-        </div>
-      )}
+      <Summary key={at} day={at} />
     </>
   );
 }
 
-type Listed = { shown: Digest; playing: string; play: (id: string) => void };
+function Summary({ day }: { day: string }) {
+  const { data: shown, trouble } = useLoad(() => api("show_digest", { day }));
+  const [playing, play] = useState("");
+  if (!shown) return trouble ? <NoSummary {...{ day, trouble }} /> : <p class="note">{t("Loading…")}</p>;
+  return (
+    <div class="day-summary" data-testid="digest">
+      <div class="bar">
+        {shown.classes.map(({ class: label, events }) => {
+          const Icon = classIcon(label);
+          return (
+            <a key={label} class="button chip" href={addressOf("review", { class: label, day, show: "all" })}>
+              <Icon aria-hidden="true" style={{ color: `var(--${classFamily(label)})` }} />
+              {countClass(label, events)}
+            </a>
+          );
+        })}
+        {!shown.whole && <span class="dim">{t("so far")}</span>}
+      </div>
+      <Unusual {...{ shown, playing, play }} />
+      <BusiestCameras {...{ shown, playing, play }} />
+      <h2>{t("By hour")}</h2>
+      <HourChart filters={{ ...NO_FILTERS, day }} />
+      <MissingFootage {...shown.coverage} />
+      <p>
+        <a href="#/system">{t("How footage was analysed")}</a>
+      </p>
+    </div>
+  );
+}
 
-function Unusual({ shown, playing, play }: Listed) {
-  const { unusual, unusual_more: more, compared } = shown;
-  const none =
-    compared < 3 ? t("Not known yet: this needs three earlier days to compare with.") : t("Nothing.");
+function NoSummary({ day, trouble }: { day: string; trouble: string }) {
+  const today = formatDay(Date.now());
+  const first = /first day is ([\d-]{10})/.exec(trouble)?.[1];
+  return (
+    <EmptyState icon={CalendarOff} title={t("No summary of this day")}>
+      <p role="alert">{first ? t("Your first day is {0}.", first === today ? t("today") : named(first)) : trouble}</p>
+      {day !== (first ?? today) && (
+        <a class="button main" href={`#/day/${first ?? today}`}>
+          {first && first !== today ? t("Show it") : t("Show today")}
+        </a>
+      )}
+    </EmptyState>
+  );
+}
+
+type Listed = { shown: DigestOut; playing: string; play: (id: string) => void };
+type Remarked = { what: string; event?: EventOut | null };
+
+/** One event can stand under two remarks. */
+function Pictures({ items, playing, play }: Omit<Listed, "shown"> & { items: Remarked[] }) {
+  if (!items.some(({ event }) => event)) return null;
+  return (
+    <div class="event-cards">
+      {items.map(
+        ({ what, event }) =>
+          event && (
+            <EventCard
+              key={what + event.id}
+              card={{ ...card(event.id, event), remark: what }}
+              playing={what + event.id === playing}
+              play={(id) => play(id && what + id)}
+            />
+          ),
+      )}
+    </div>
+  );
+}
+
+function Unusual({ shown: { unusual, unusual_more: more, compared }, ...player }: Listed) {
+  const none = compared < 3 ? t("Not known yet: this needs three earlier days to compare with.") : t("Nothing.");
   return (
     <>
       <h2>{t("Unusual")}</h2>
-      {!unusual.length && <p>{none}</p>}
-      <ul>
-        {unusual
-          .filter((each) => !each.event)
-          .map(({ what }) => (
-            <li key={what}>{what}</li>
-          ))}
-      </ul>
-      <div class="wall">
-        {unusual.map(
-          ({ what, event }) =>
-            event && (
-              <section key={event.id}>
-                <p>{what}</p>
-                <EventCard card={card(event.id, event)} playing={event.id === playing} play={play} />
-              </section>
-            ),
-        )}
-      </div>
+      {!unusual.length && <p class="dim">{none}</p>}
+      <Pictures items={unusual} {...player} />
+      <ul>{unusual.map(({ what, event }) => !event && <li key={what}>{what}</li>)}</ul>
       {!!more && <p class="dim">{t("{0} more", more)}</p>}
     </>
   );
 }
 
-function MissingFootage({ missing, missing_cameras: many }: Digest["coverage"]) {
+/** Each with the clearest of its last events. */
+function BusiestCameras({ shown: { cameras, from, to }, ...player }: Listed) {
+  const { data: items = [] } = useLoad(() =>
+    Promise.all(
+      cameras.slice(0, BUSIEST_CAMERAS).map(async ({ camera, events }) => {
+        const { items } = await api("list_events", { camera, from, to });
+        const [event] = items.filter(({ source }) => source !== "health").sort((a, b) => b.score - a.score);
+        return { event, what: t("Events of this camera: {0}", events.toLocaleString(language)) };
+      }),
+    ),
+  );
+  if (!cameras.length) return null;
+  return (
+    <>
+      <h2>{t("Busiest cameras")}</h2>
+      <Pictures {...{ items, ...player }} />
+    </>
+  );
+}
+
+function MissingFootage({ missing, missing_cameras: many }: DigestOut["coverage"]) {
   const nameOf = useCameraName();
   return (
     <>
@@ -138,8 +162,8 @@ function MissingFootage({ missing, missing_cameras: many }: Digest["coverage"]) 
   );
 }
 
-function gone({ dark, looked, missed }: Missing): string {
-  const hour = (at: string): string => formatClock(Date.parse(at)).slice(0, 5);
+function gone({ dark, looked, missed }: MissingOut): string {
+  const hour = (at: string): string => formatMinute(Date.parse(at));
   const spans = dark.map(({ start, end }) =>
     Date.parse(end) - Date.parse(start) < 23 * 3_600_000
       ? t("{0} to {1}", hour(start), hour(end))

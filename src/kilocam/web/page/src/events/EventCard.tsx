@@ -28,7 +28,7 @@ const COLOURS: Record<string, string> = {
   pink: t("Pink"),
 };
 
-type Shown = EventFields & PlateFields & { colours?: string[] };
+type Shown = Omit<EventFields, "box"> & PlateFields & { box: number[]; colours?: string[] };
 export type Card = Shown & {
   id: string;
   likeness: number | null; // to the one that was asked about
@@ -43,7 +43,7 @@ export function card(id: string, shown: Shown, likeness: number | null = null): 
 export const eventIds = (card: Card): string[] => [card, ...card.beside].map(({ id }) => id);
 
 /** Speech, sounds and faults have no place in the picture. */
-const hasPlace = ({ box }: Card): boolean => box[2] < 1 || box[3] < 1;
+const hasPlace = ({ box }: Card): boolean => box[2]! < 1 || box[3]! < 1;
 
 /** A title without its camera, which is named beside it. The server's titles end with a word such as
  * "at" or "bei", and its name or id. */
@@ -79,7 +79,8 @@ export function EventCard({ card, playing, play, words, opened, open, seen, mark
         {playing ? (
           <Clip card={card} stop={() => play("")} />
         ) : (
-          <button class="play-event" aria-label={t("Play {0}", title)} onClick={() => play(card.id)}>
+          <button class="play-event" onClick={() => play(card.id)}>
+            <span class="visually-hidden">{t("Play {0}", title)}</span>
             <EventPicture event={card} />
           </button>
         )}

@@ -50,7 +50,8 @@ function Sighting({ sighting, title, leaveOut }: { sighting: SightingOut; title:
   const { id, camera, start, reason } = sighting;
   return (
     <div class="card sighting" data-reason={reason} data-testid="sighting">
-      <a class="picture" href={`#/camera/${camera}?at=${start}`} aria-label={t("Play {0}", title)}>
+      <a class="picture" href={`#/camera/${camera}?at=${start}`}>
+        <span class="visually-hidden">{t("Play {0}", title)}</span>
         <EventPicture event={sighting} />
       </a>
       <footer>

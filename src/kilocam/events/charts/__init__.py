@@ -1,0 +1,1 @@
+"""Charts: counts by hour against a usual day, and heat maps of tracks."""

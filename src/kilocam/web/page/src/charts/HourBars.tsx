@@ -1,0 +1,83 @@
+// A bar for each hour, and the line of a usual day. They are elements of the page, so that each bar is a link.
+import { ChartHourOut } from "../operations";
+import { Filters, addressOfHour } from "./filters";
+import { Series, describeState, formatCount, nameHours } from "./hours";
+import { t } from "../i18n";
+
+const MAX_GRID_LINES = 5;
+const STEPS: Record<string, number> = { ArrowLeft: -1, ArrowRight: 1 };
+
+export type Charted = { hours: ChartHourOut[]; series: Series[]; filters: Filters };
+
+/** Round numbers from 0 to the first that is not below `highest`. */
+function gridValues(highest: number): number[] {
+  const least = Math.max(1, highest / MAX_GRID_LINES);
+  const step = [1, 2, 5, 10].map((each) => each * 10 ** Math.floor(Math.log10(least))).find((each) => each >= least)!;
+  return Array.from({ length: Math.ceil(highest / step) + 1 }, (_, at) => at * step);
+}
+
+/** The chart is one stop of the Tab key. */
+function moveFocus(event: KeyboardEvent): void {
+  const step = !event.altKey && !event.metaKey && STEPS[event.key];
+  if (!step) return;
+  event.preventDefault();
+  const bars = [...(event.currentTarget as Element).querySelectorAll<HTMLElement>("a[href]")];
+  bars[bars.indexOf(event.target as HTMLElement) + step]?.focus();
+}
+
+/** Steps, with a break where the usual count is not known. */
+const usualPath = (hours: ChartHourOut[], top: number): string =>
+  hours
+    .map(({ usual }, at) => (usual === null ? "" : `${hours[at - 1]?.usual == null ? "M" : "L"}${at} ${1 - usual / top}h1`))
+    .join("");
+
+export function HourBars({ hours, series, filters }: Charted) {
+  const grid = gridValues(Math.max(2, ...hours.flatMap(({ count, usual }) => [count ?? 0, usual ?? 0])));
+  const top = grid.at(-1)!;
+  const names = nameHours(hours);
+  return (
+    <div class="hour-plot">
+      <div class="hour-scale" aria-hidden="true">
+        {grid.map((value) => (
+          <span key={value}>{formatCount(value)}</span>
+        ))}
+      </div>
+      <div class="hour-bars" onKeyDown={moveFocus}>
+        {hours.map((hour, at) => (
+          <a
+            key={hour.start}
+            href={hour.state === "future" ? undefined : addressOfHour(filters, hour)}
+            tabIndex={at ? -1 : 0}
+            data-testid="hour"
+            data-state={hour.state}
+          >
+            {series.map(({ name, colour, count }) => (
+              <div key={name} style={{ height: `${(100 * count(hour)) / top}%`, backgroundColor: colour }} />
+            ))}
+            <small aria-hidden="true">{names[at]!.slice(0, 2)}</small>
+            <HourFacts name={names[at]!} {...{ hour, series }} />
+          </a>
+        ))}
+        <svg viewBox={`0 0 ${hours.length} 1`} preserveAspectRatio="none" aria-hidden="true">
+          <path d={grid.map((value) => `M0 ${value / top}H${hours.length}`).join("")} />
+          <path class="usual" data-testid="usual" d={usualPath(hours, top)} />
+        </svg>
+      </div>
+    </div>
+  );
+}
+
+/** The tooltip, and the link's name for screen readers. */
+function HourFacts({ name, hour, series }: { name: string; hour: ChartHourOut; series: Series[] }) {
+  const lines = [
+    ...(hour.count === null ? [] : series.map((each) => `${each.name}: ${formatCount(each.count(hour))}`)),
+    hour.usual !== null && `${t("Usual day")}: ${formatCount(hour.usual)}`,
+    describeState(hour),
+  ];
+  return (
+    <span class="hour-facts">
+      <b>{name}</b>
+      {["", ...lines.filter(Boolean)].join("\n")}
+    </span>
+  );
+}
