@@ -74,7 +74,7 @@ export function EventPicture({ event }: { event: Pictured }) {
   const label = event.class ?? event.kind ?? "";
   const Icon = classIcon(label);
   const { part, objectPosition } = cropAround(event.box);
-  const url = `${event.snapshot_url}&part=${part}&width=640`;
+  const url = `${event.snapshot_url.replace("/snapshot.jpg", "/crop.jpg")}&part=${part}`;
   const [attempt, setAttempt] = useState(0);
   const [failed, setFailed] = useState("");
   const request = `${attempt} ${url}`;

@@ -1,20 +1,24 @@
-// The events that a named user has marked as reviewed.
+// Which of some events the team has seen. Review has the same marks.
 import { api } from "../api";
 import { attempt } from "../ui/Dialog";
-import { useShared } from "../session";
+import { recountUnseen } from "../review/UnseenBadge";
 import { useLoad } from "../ui/useLoad";
 
 const BATCH = 100;
 
-export function useReviewed(ids: string[]): [string[], ((events: string[], reviewed: boolean) => void)?] {
-  const { user } = useShared().session;
-  const { data = [], reload } = useLoad(async () => {
-    const found: string[] = [];
-    for (let at = 0; user && at < ids.length; at += BATCH)
-      found.push(...(await api("list_reviewed", { events: ids.slice(at, at + BATCH).join() })).events);
-    return found;
-  }, [ids.join()]);
-  return user
-    ? [data, (events, reviewed) => attempt(() => api("mark_reviewed", { events, reviewed }).then(reload))()]
-    : [data];
+/** Who has seen each of the seen events. */
+export async function loadSeen(ids: string[]): Promise<Map<string, string>> {
+  const found = new Map<string, string>();
+  for (let at = 0; at < ids.length; at += BATCH) {
+    const { events, seen_by } = await api("list_seen_events", { events: ids.slice(at, at + BATCH).join() });
+    events.forEach((id, number) => found.set(id, seen_by[number]!));
+  }
+  return found;
+}
+
+export function useReviewed(ids: string[]): [string[], (events: string[], seen: boolean) => void] {
+  const { data = [], reload } = useLoad(async () => [...(await loadSeen(ids)).keys()], [ids.join()]);
+  const mark = (events: string[], seen: boolean) =>
+    attempt(() => api("mark_events_seen", { events, seen }).then(reload).then(recountUnseen))();
+  return [data, mark];
 }

@@ -1,0 +1,103 @@
+// An incident: its best picture, when, what and where, and what can be done with it.
+import { Bookmark, Check, Layers, Route, Sparkles } from "lucide-preact";
+import { ClassTallyOut, IncidentCardOut } from "../operations";
+import { EventPicture } from "../events/EventPicture";
+import { IconButton } from "../ui/IconButton";
+import { IncidentEvents, canFollow, playerLink } from "./IncidentEvents";
+import { PlateLabel } from "../events/PlateLabel";
+import { Scope } from "./filters";
+import { classFamily, classIcon, className, countClass } from "../ui/classes";
+import { formatDate, formatMinute } from "../format";
+import { iso } from "../api";
+import { markOf } from "./useMarks";
+import { openDialog } from "../ui/Dialog";
+import { operates, useCameraName, useShared } from "../session";
+import { t } from "../i18n";
+
+const CLIP_MARGIN_MS = 3000;
+
+/** One person can make several events, so only those who were in the picture together are certain. */
+function describeClass({ class: label, events, at_once }: ClassTallyOut): string {
+  if (at_once === 1) return className(label);
+  return countClass(label, at_once).replace(" ", events > at_once ? "+ " : " ");
+}
+
+function describeTime({ start, end }: IncidentCardOut): string {
+  const [from, to] = [start, end].map((each) => formatMinute(Date.parse(each)));
+  return from === to ? from! : t("{0} to {1}", from, to);
+}
+
+type Given = {
+  card: IncidentCardOut;
+  scope: Scope;
+  mark: (card: IncidentCardOut, seen: boolean) => void;
+  leave: () => void; // a link to another view is followed
+};
+
+export function IncidentCard(given: Given) {
+  const { card, mark, leave } = given;
+  const { seen, seen_by } = markOf(card);
+  const [best] = card.pictures;
+  const label = card.classes[0]!.class;
+  const Icon = classIcon(label);
+  const place = [card.cameras.map(useCameraName()).join(" → "), ...card.zones].join(" · ");
+  const what = card.classes.map(describeClass).join(", ");
+  return (
+    <article
+      class={`card incident ${seen ? "seen" : ""} ${card.unusual ? "unusual" : ""}`}
+      data-testid="incident"
+      onClick={({ target }) => (target as Element).closest("a") && leave()}
+    >
+      <a class="incident-link" href={playerLink(card.cameras, card.start)} onClick={() => seen || mark(card, true)}>
+        <span class="incident-pictures">
+          {card.pictures.map((event) => (
+            <EventPicture key={event.id} event={{ ...event, title: "" }} />
+          ))}
+          {seen && <small class="seen-by">{seen_by ? t("Seen by {0}", seen_by) : t("Seen")}</small>}
+        </span>
+        <span class="incident-facts">
+          <span>
+            <b>
+              {card.unusual && `${formatDate(Date.parse(card.start))}, `}
+              {describeTime(card)}
+            </b>{" "}
+            <Icon aria-hidden="true" style={{ color: `var(--${classFamily(label)})` }} /> {what}
+          </span>{" "}
+          <span class="dim">{place}</span>
+          <PlateLabel {...best!} />
+          {card.unusual && (
+            <small class="reason">
+              <Sparkles aria-hidden="true" /> {card.unusual}
+            </small>
+          )}
+        </span>
+      </a>
+      <Actions {...given} title={`${describeTime(card)} · ${what} · ${place}`} />
+    </article>
+  );
+}
+
+function Actions({ card, scope, mark, leave, title }: Given & { title: string }) {
+  const { session } = useShared();
+  const { seen } = markOf(card);
+  const best = card.pictures[0]!;
+  const count = card.classes.reduce((sum, { events }) => sum + events, 0);
+  const operated = card.cameras.filter((camera) => operates(session, camera));
+  const clip = [Date.parse(card.start) - CLIP_MARGIN_MS, Date.parse(card.end) + CLIP_MARGIN_MS].map(iso);
+  const unfold = () => openDialog(title, <IncidentEvents incident={card.id} {...{ scope, seen, leave }} />);
+  return (
+    <div class="incident-actions">
+      {count > 1 && (
+        <button class="with-icon unfold" aria-label={t("{0} events", count)} title={t("{0} events", count)} onClick={unfold}>
+          <Layers aria-hidden="true" />
+          {count}
+        </button>
+      )}
+      {canFollow(best) && <IconButton class="follow-it" icon={Route} label={t("Follow")} href={`#/follow/${best.id}`} />}
+      {!!operated.length && (
+        <IconButton icon={Bookmark} label={t("Save a clip")} href={`${playerLink(operated, card.start)}&clip=${clip}`} />
+      )}
+      <IconButton class="mark-it" icon={Check} label={t("Mark as seen")} pressed={seen} onClick={() => mark(card, !seen)} />
+    </div>
+  );
+}

@@ -1,0 +1,121 @@
+// Review: the incidents of today and yesterday, or of one day, to work through until none is unseen.
+import { ArrowUp, CheckCheck, GalleryVerticalEnd, Keyboard } from "lucide-preact";
+import { useState } from "preact/hooks";
+import { EmptyState } from "../ui/EmptyState";
+import { FilterBar } from "./FilterBar";
+import { Filters, NO_FILTERS, isNarrowed, readFilters } from "./filters";
+import { IconButton } from "../ui/IconButton";
+import { IncidentCard } from "./IncidentCard";
+import { IncidentCardOut, IncidentCount } from "../operations";
+import { Listing, cardsOf, useIncidents } from "./useIncidents";
+import { Notes } from "./Notes";
+import { announce, attempt } from "../ui/Dialog";
+import { api } from "../api";
+import { formatCount } from "./UnseenBadge";
+import { formatDate } from "../format";
+import { setQuery } from "../route";
+import { showKeys, useReviewKeys } from "./keys";
+import { t } from "../i18n";
+import { useMarks } from "./useMarks";
+import "./review.css";
+
+function bySection(cards: IncidentCardOut[]): [string, IncidentCardOut[]][] {
+  const sections = new Map<string, IncidentCardOut[]>();
+  for (const card of cards) {
+    const title = card.unusual ? t("Unusual") : formatDate(Date.parse(card.start));
+    sections.set(title, [...(sections.get(title) ?? []), card]);
+  }
+  return [...sections];
+}
+
+export function ReviewPage({ query }: { query: URLSearchParams }) {
+  const [filters, setFilters] = useState(() => readFilters(query));
+  const { listing, trouble, reload, showMore, remember } = useIncidents(filters);
+  const { counts, mark, trouble: countTrouble } = useMarks(listing);
+  useReviewKeys();
+  const change = (changed: Partial<Filters>) => {
+    setQuery(changed);
+    setFilters({ ...filters, ...changed });
+  };
+  const cards = listing ? cardsOf(listing) : [];
+  const isCurrent = listing?.filters === filters;
+  return (
+    <div class="review" aria-busy={!isCurrent && !trouble}>
+      <FilterBar {...{ filters, change }} classes={cards.flatMap((card) => card.classes.map((each) => each.class))} />
+      <Head listing={isCurrent ? listing : undefined} unseen={counts?.unseen} fresh={counts?.fresh} reload={reload} />
+      {(trouble || countTrouble) && (
+        <p class="trouble" role="alert">
+          {trouble || countTrouble}
+        </p>
+      )}
+      {listing ? <Notes listing={listing} /> : !trouble && <p class="note">{t("Loading…")}</p>}
+      {bySection(cards).map(([title, shown]) => (
+        <section key={title}>
+          <h2>{title}</h2>
+          <div class="incidents">
+            {shown.map((card) => (
+              <IncidentCard key={card.id} {...{ card, mark }} scope={listing!.scope} leave={remember} />
+            ))}
+          </div>
+        </section>
+      ))}
+      {isCurrent && listing.cursor && (
+        <button class="older-incidents" onClick={attempt(showMore)}>
+          {t("Show more")}
+        </button>
+      )}
+      {isCurrent && !cards.length && !counts?.fresh.count && <Empty {...{ filters, change }} />}
+    </div>
+  );
+}
+
+type Counted = {
+  listing?: Listing;
+  unseen?: IncidentCount;
+  fresh?: IncidentCount;
+  reload: (same?: Listing) => Promise<void>;
+};
+
+function Head({ listing, unseen, fresh, reload }: Counted) {
+  const [isMarking, setMarking] = useState(false); // undo would take back only the second of two marks
+  const markAll = async () => {
+    setMarking(true);
+    const { id } = await api("mark_seen", listing!.scope);
+    await reload(listing);
+    announce(t("Marked as seen"), () => api("undo_mark", { id }).then(() => reload(listing)));
+  };
+  const hasUnseen = listing && (unseen ? unseen.count : listing.items.some(({ seen }) => !seen));
+  return (
+    <div class="review-head">
+      <h1>{unseen ? t("{0} unseen", formatCount(unseen)) : t("Review")}</h1>
+      <span class="arrivals" aria-live="polite">
+        {!!fresh?.count && (
+          <button class="chip new-incidents" onClick={() => reload().then(() => scrollTo(0, 0))}>
+            <ArrowUp aria-hidden="true" />
+            {t("{0} new", formatCount(fresh))}
+          </button>
+        )}
+      </span>
+      <IconButton class="show-keys" icon={Keyboard} label={t("Keyboard shortcuts")} onClick={showKeys} />
+      <IconButton
+        class="main"
+        icon={CheckCheck}
+        label={t("Mark all as seen")}
+        showLabel
+        disabled={!hasUnseen || isMarking}
+        onClick={attempt(() => markAll().finally(() => setMarking(false)))}
+      />
+    </div>
+  );
+}
+
+function Empty({ filters, change }: { filters: Filters; change: (changed: Partial<Filters>) => void }) {
+  const { show, day } = filters;
+  return (
+    <EmptyState icon={show ? GalleryVerticalEnd : CheckCheck} title={show ? t("No incidents were found") : t("No unseen incidents")}>
+      {!show && <button onClick={() => change({ show: "all" })}>{t("Show seen incidents")}</button>}
+      {(isNarrowed(filters) || day) && <button onClick={() => change({ ...NO_FILTERS, show })}>{t("Remove the filters")}</button>}
+      {show && <p>{t("The calendar shows which days have incidents.")}</p>}
+    </EmptyState>
+  );
+}

@@ -1,0 +1,29 @@
+// The number of unseen incidents of today and yesterday, for the navigation.
+import { useLayoutEffect } from "preact/hooks";
+import { api } from "../api";
+import { IncidentCount } from "../operations";
+import { shownZone } from "../format";
+import { t } from "../i18n";
+import { useLoad } from "../ui/useLoad";
+
+const EVERY_MS = 60_000;
+const changes = new EventTarget();
+
+export const recountUnseen = (): void => void changes.dispatchEvent(new Event("change"));
+export const formatCount = ({ count, more }: IncidentCount): string => `${count}${more ? "+" : ""}`;
+
+export function UnseenBadge() {
+  const count = () => api("count_incidents", { unseen: true, timezone: shownZone() });
+  const { data, reload } = useLoad(count, [], EVERY_MS);
+  useLayoutEffect(() => {
+    changes.addEventListener("change", reload);
+    return () => changes.removeEventListener("change", reload);
+  }, []);
+  if (!data?.count) return null;
+  // Hidden from screen readers, so that the link keeps its name. Review's heading has the number.
+  return (
+    <span class="badge" data-testid="unseen-count" title={t("{0} unseen", formatCount(data))} aria-hidden="true">
+      {formatCount(data)}
+    </span>
+  );
+}

@@ -1,0 +1,83 @@
+// A list of incidents. It holds still: what arrives later is only counted, until the user asks for it.
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { ApiError, api } from "../api";
+import { Filters, Scope, scopeOf } from "./filters";
+import { IncidentCardOut, ReviewNotes } from "../operations";
+
+const NOTES_WAIT_MS = 250; // unusual incidents that come later push the list down
+const RETRY_MS = 5000;
+
+export type Listing = {
+  filters: Filters;
+  scope: Scope;
+  items: IncidentCardOut[];
+  cursor: string | null;
+  notes?: ReviewNotes | "failed";
+};
+
+/** The list from which a card was opened, so that "back" finds it as it was. */
+let left: Listing | undefined;
+addEventListener("hashchange", () => /^#\/(camera|follow|review|events)/.test(location.hash) || (left = undefined));
+
+function takeLeft(filters: Filters): Listing | undefined {
+  const found = JSON.stringify(left?.filters) === JSON.stringify(filters) ? left : undefined;
+  left = undefined;
+  return found && { ...found, filters };
+}
+
+async function loadListing(filters: Filters, wanted: Scope) {
+  const unseen = !filters.show;
+  const { items, next_cursor: cursor, as_of, day } = await api("list_incidents", { ...wanted, unseen });
+  const scope = { ...wanted, as_of, day };
+  const notes = api("get_review_notes", { ...scope, unseen }).catch(() => "failed" as const);
+  const early = await Promise.race([notes, new Promise<undefined>((done) => setTimeout(done, NOTES_WAIT_MS))]);
+  return { listing: { filters, scope, items, cursor, notes: early }, notes };
+}
+
+export function useIncidents(filters: Filters) {
+  const [listing, setListing] = useState(() => takeLeft(filters));
+  const [trouble, setTrouble] = useState("");
+  const round = useRef(0);
+  const present = useRef(filters);
+  present.current = filters;
+  /** With a list: that one again, without what has arrived since. */
+  const reload = async (same?: Listing): Promise<void> => {
+    const own = ++round.current;
+    const wanted = present.current;
+    try {
+      const loaded = await loadListing(wanted, same?.filters === wanted ? same.scope : scopeOf(wanted));
+      if (own !== round.current) return;
+      setListing(loaded.listing);
+      setTrouble("");
+      void loaded.notes.then((notes) => own === round.current && setListing((was) => was && { ...was, notes }));
+    } catch (error) {
+      if (own !== round.current) return;
+      const { message, status } = error as ApiError;
+      setListing(undefined);
+      setTrouble(message);
+      const retry = (): unknown =>
+        own === round.current && (document.hidden ? setTimeout(retry, RETRY_MS) : reload(same));
+      if (!status || status >= 429) setTimeout(retry, RETRY_MS);
+    }
+  };
+  useLayoutEffect(() => {
+    if (listing?.filters !== filters || !listing.notes) void reload(listing);
+    return () => void round.current++;
+  }, [filters]);
+  const showMore = async () => {
+    const { scope, cursor } = listing!;
+    const { items, next_cursor } = await api("list_incidents", { ...scope, cursor, unseen: !filters.show });
+    setListing((was) =>
+      was?.scope === scope && was.cursor === cursor
+        ? { ...was, items: [...was.items, ...items], cursor: next_cursor }
+        : was,
+    );
+  };
+  return { listing, trouble, reload, showMore, remember: () => void (left = listing) };
+}
+
+/** Unusual incidents first, and each only once. */
+export function cardsOf({ notes, items }: Listing): IncidentCardOut[] {
+  const unusual = typeof notes === "object" ? notes.unusual : [];
+  return [...unusual, ...items.filter(({ id }) => !unusual.some((each) => each.id === id))];
+}
