@@ -34,7 +34,7 @@ from kilocam.api.operations.review.schemas import (
     ReviewNotes,
     SeenMark,
 )
-from kilocam.api.operations.review.seen_events import SeenEventOperations, name_actor
+from kilocam.api.operations.review.seen_events import name_actor
 from kilocam.api.problems import Problem
 from kilocam.core import format_time
 from kilocam.core.names import NamedCamera
@@ -85,7 +85,6 @@ class IncidentOperations:
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
-        SeenEventOperations(self._review, self._users).register(catalogue)
         add = catalogue.add
         add(Operation(
             name="list_incidents", summary="List incidents: events that belong together.",
