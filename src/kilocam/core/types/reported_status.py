@@ -42,6 +42,8 @@ class ReportedCameraStatus:
     sub_state: str = ""
     """The state of the sub stream; empty if the camera has one stream."""
     sub_problem: str = ""
+    cause: str = ""
+    """Why it is not recorded, as a `GapCause`. Sites and older recorders do not tell."""
 
 
 def offline_reason(state: str | None) -> str:

@@ -15,7 +15,7 @@ from kilocam.analysis.health.connection_check import ConnectionCheck
 from kilocam.api.operations.cameras import CameraStatusSource
 from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay, SystemClock
 from kilocam.core.types.reported_events import FaultLabel, FaultVerdict
-from kilocam.core.types.reported_status import CameraFault, ReportedCameraStatus
+from kilocam.core.types.reported_status import CameraFault, ReportedCameraStatus, offline_reason
 from kilocam.database import TenantDatabase
 from kilocam.events import CameraFaultStore
 from kilocam.fleet.watched_cameras import load_watched_cameras
@@ -72,15 +72,31 @@ class CameraHealthMonitor:
         self._store = CameraFaultStore(database, self._clock)
         self._tenants: dict[str, _Tenant] = {}
         self._lasting: dict[str, dict[str, list[CameraFault]]] = {}
+        self._noticed_us: dict[CameraKey, int] = {}
 
     async def figures(self) -> _Statuses:
-        """The last status of each camera."""
+        """The last status of each camera. That of an offline one has the start of its outage."""
         found = dict(await self._statuses.figures())
         for tenant, cameras in self._lasting.items():
             for camera, faults in cameras.items():
                 if status := found.get(key := CameraKey(tenant, camera)):
                     found[key] = replace(status, faults=tuple(faults))
+        for key, noticed_us in self._note_outages(found).items():
+            status = found[key]
+            # A restarted recorder knows no last packet, and a camera without footage has no fault.
+            starts = (each.start_us for each in status.faults if each.label == "offline")
+            since_us = status.last_packet_us or min(starts, default=noticed_us)
+            found[key] = replace(status, since_us=since_us)
         return found
+
+    def _note_outages(self, statuses: _Statuses) -> dict[CameraKey, int]:
+        """The time in the first report of each outage; each retry gives the report a new one."""
+        self._noticed_us = {
+            key: self._noticed_us.get(key, status.since_us)
+            for key, status in statuses.items()
+            if offline_reason(status.state)
+        }
+        return self._noticed_us
 
     async def graph(self, key: CameraKey) -> str:
         """See `CameraStatusSource`."""
@@ -99,6 +115,7 @@ class CameraHealthMonitor:
     async def check(self) -> None:
         """Check all tenants once; one whose database fails holds up no other."""
         tenants, statuses = await self._list_tenants(), await self._statuses.figures()
+        self._note_outages(statuses)
         for gone in self._lasting.keys() - set(tenants):
             del self._lasting[gone]
             self._tenants.pop(gone, None)

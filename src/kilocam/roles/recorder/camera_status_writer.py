@@ -20,7 +20,7 @@ WRITE_EVERY_S = 2.0
 
 _LASTING = (
     "tenant", "camera", "state", "since_us", "reason", "transport", "pipeline", "graph",
-    "clock_offset_s", "sub_state", "sub_problem",
+    "clock_offset_s", "cause", "sub_state", "sub_problem",
 )  # fmt: skip
 """The fields that rarely change. Their JSON is kept, as encoding costs more than all the rest."""
 
@@ -66,14 +66,15 @@ class CameraStatusWriter:
         texts, has_disk_error = [], self._has_disk_error()
         current: dict[tuple[str, str], _Line] = {}
         for status in statuses:
-            (tenant, camera, state, since_us, _, reason, last_packet_us, _, size, frames, _,
+            (tenant, camera, state, since_us, cause, reason, last_packet_us, _, size, frames, _,
              pipeline, graph, offset_s, transport, lost_packets) = status  # fmt: skip
             line = self._before.get(status[:2]) or _Line(CameraKey(tenant, camera), size, frames)
             current[line.key] = line
             if has_disk_error and (not reason or state == "recording"):
                 reason = "; ".join(filter(None, (self._not_stored(line.key), reason)))
             lasting: tuple[object, ...]
-            lasting = tenant, camera, state, since_us, reason, transport, pipeline, graph, offset_s
+            lasting = (tenant, camera, state, since_us, reason, transport, pipeline, graph,
+                       offset_s, cause)  # fmt: skip
             if sub_streams and (sub := sub_streams.get(line.key)):
                 lasting += sub.connection.state, sub.problem
             if lasting != line.lasting:
@@ -94,4 +95,6 @@ def _members(lasting: tuple[object, ...]) -> str:
     values = dict(zip(_LASTING, lasting, strict=False))
     if not values["pipeline"] and not values["graph"]:
         del values["pipeline"], values["graph"]
+    if not values["cause"]:
+        del values["cause"]
     return json.dumps(values, separators=(",", ":"))[1:-1]

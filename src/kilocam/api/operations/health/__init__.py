@@ -1,0 +1,1 @@
+"""How the installation and its cameras are now: for the page Health and for the wall."""

@@ -1,0 +1,204 @@
+"""The operation that tells whether all is well, or what is wrong and since when."""
+
+import asyncio
+import logging
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import Annotated, Literal
+
+import psutil
+from pydantic import Field
+
+from kilocam import __version__
+from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.mask_access import redact_urls_for
+from kilocam.api.operations.health.findings import (
+    OFF,
+    UNCHECKED,
+    Audience,
+    HealthCheck,
+    HealthFinding,
+)
+from kilocam.api.operations.health.problem_starts import ProblemStarts
+from kilocam.api.operations.health.shared_results import SharedResults
+from kilocam.core import Clock, KilocamError, RetryDelay, format_time
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.units import SECOND_US
+from kilocam.fleet import SYSTEM, Fleet, Role
+from kilocam.fleet.reports import ReportReader
+from kilocam.retention.storage_reports import StorageReport
+
+_CHECK_S = 6.0
+_WATCH_EVERY_S = 30.0
+_MAX_RESULTS = 10_000
+_log = logging.getLogger(__name__)
+
+_AreaState = Literal["well", "problems", "unchecked", "off"]
+
+
+class HealthIn(ApiModel):
+    """How much to tell."""
+
+    brief: Annotated[bool, Field(description="Leave out `problems` and `usage`.")] = False
+
+
+class HealthProblemOut(ApiModel):
+    """Something that is wrong."""
+
+    area: str
+    kind: Annotated[str, Field(description="Such as `offline`, `frozen` or `short_of_space`.")]
+    camera: str
+    subject: Annotated[str, Field(description="Name of the machine, process, output or model.")]
+    cause: Annotated[str, Field(description="Why a camera is offline, or is not analysed.")]
+    detail: str
+    since: Annotated[str, Field(description="Its beginning; retries do not change it.")]
+
+
+class HealthAreaOut(ApiModel):
+    """A part of the installation."""
+
+    name: Annotated[
+        str, Field(description="cameras, analysis, database, disks, outputs, machines or models.")
+    ]
+    state: Annotated[_AreaState, Field(description="`off`: the installation does not use it.")]
+
+
+class HealthUsageOut(ApiModel):
+    """The processor of the machine that answers, and the space for footage on all machines."""
+
+    cpu_share: float
+    used_bytes: int
+    capacity_bytes: int
+
+
+class HealthOut(ApiModel):
+    """The health of all that the caller may see."""
+
+    state: Annotated[
+        Literal["well", "problems", "unchecked"],
+        Field(description="`well` only if every part in use was checked."),
+    ]
+    count: Annotated[
+        int, Field(description="Problems. One of the analysis counts once for all its cameras.")
+    ]
+    areas: list[HealthAreaOut]
+    problems: list[HealthProblemOut]
+    version: str
+    usage: Annotated[HealthUsageOut | None, Field(description="Only for the owner's operators.")]
+
+
+class HealthOperations:
+    """Runs the checks for callers, and by itself, to notice when a problem begins."""
+
+    def __init__(
+        self,
+        checks: Sequence[HealthCheck],
+        fleet: Fleet,
+        storage: ReportReader[StorageReport],
+        clock: Clock,
+    ) -> None:
+        self._checks = checks
+        self._fleet = fleet
+        self._storage = storage
+        self._clock = clock
+        self._results = SharedResults[list[HealthFinding]](_MAX_RESULTS, clock)
+        self._usage = SharedResults[HealthUsageOut](1, clock)
+        self._starts: dict[tuple[str, str], ProblemStarts] = {}
+        self._tenants: Sequence[str] = ()
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the operation to the catalogue."""
+        catalogue.add(Operation(
+            name="get_health",
+            summary="Get what is wrong and since when; works without the database.",
+            method="GET", path="/v1/health", needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=HealthIn, gives=HealthOut, call=self.health,
+        ))  # fmt: skip
+
+    async def health(self, caller: Caller, given: HealthIn) -> HealthOut:
+        """The caller's part of the shared results."""
+        checks = [each for each in self._checks if each.audience.includes(caller)]
+        results = await asyncio.gather(*(self._findings(each, caller.tenant) for each in checks))
+        found = {e.area: _visible(caller, its) for e, its in zip(checks, results, strict=True)}
+        areas = [HealthAreaOut(name=area, state=_state(its)) for area, its in found.items()]
+        problems = [(area, each) for area, its in found.items() for each in its if each.is_problem]
+        is_partial = any(each.state == "unchecked" for each in areas)
+        usage = None
+        if not given.brief and Audience.OWNING_OPERATORS.includes(caller):
+            usage = await self._usage.get("", 5 * SECOND_US, self._measure_usage)
+        return HealthOut(
+            state="problems" if problems else "unchecked" if is_partial else "well",
+            count=len({each.kind if area == "analysis" else each.key for area, each in problems}),
+            areas=areas,
+            problems=[] if given.brief else [_problem_out(caller, *each) for each in problems],
+            version=__version__,
+            usage=usage,
+        )
+
+    async def run(self) -> None:
+        """Watch until cancelled."""
+        retry = RetryDelay(_log, "checking the health", first_s=5, longest_s=_WATCH_EVERY_S)
+        await retry.repeat(self.watch, every_s=_WATCH_EVERY_S)
+
+    async def watch(self) -> None:
+        """Check all tenants, and store since when their problems last."""
+        with suppress(KilocamError):  # a database that is away is one of the findings
+            self._tenants = await self._fleet.tenant_ids()
+            known = {SYSTEM, *self._tenants}
+            self._starts = {key: each for key, each in self._starts.items() if key[0] in known}
+        for tenant in self._tenants:
+            if tenant != SYSTEM:
+                await asyncio.gather(*(self._findings(each, tenant) for each in self._checks))
+        for starts in list(self._starts.values()):
+            with suppress(KilocamError):
+                await starts.save(self._fleet.documents)
+
+    async def _findings(self, check: HealthCheck, tenant: str) -> list[HealthFinding]:
+        owner = tenant if check.is_for_tenant else SYSTEM
+        run = partial(self._run_check, check, owner)
+        return await self._results.get((owner, check.area), check.lifetime_us, run)
+
+    async def _run_check(self, check: HealthCheck, owner: str) -> list[HealthFinding]:
+        try:
+            async with asyncio.timeout(_CHECK_S):
+                found = await check.find(owner)
+        except (KilocamError, OSError, ValueError, KeyError) as error:  # the last three: files
+            _log.debug("%s of tenant %s cannot be checked: %r", check.area, owner, error)
+            found = [HealthFinding(kind=UNCHECKED)]
+        key = owner, check.area
+        return self._starts.setdefault(key, ProblemStarts(*key, self._clock)).date(found)
+
+    async def _measure_usage(self) -> HealthUsageOut:
+        reports = await self._storage.current()
+        return HealthUsageOut(
+            cpu_share=round(await asyncio.to_thread(psutil.cpu_percent, 0.2) / 100, 2),
+            used_bytes=sum(each.used_bytes for each in reports),
+            capacity_bytes=sum(each.capacity_bytes for each in reports),
+        )
+
+
+def _visible(caller: Caller, findings: Sequence[HealthFinding]) -> list[HealthFinding]:
+    """Findings that differ only in a hidden name become one, which hides their number too."""
+    audiences = {each for each in Audience if each.includes(caller)}
+    shown = (
+        each if each.detail_audience in audiences else replace(each, subject="", detail="")
+        for each in findings
+        if each.audience in audiences and (not each.camera or caller.principal.sees(each.camera))
+    )
+    return list({each.key: each for each in shown}.values())
+
+
+def _state(findings: Sequence[HealthFinding]) -> _AreaState:
+    kinds = {each.kind for each in findings}
+    if kinds - {UNCHECKED, OFF}:
+        return "problems"
+    return "unchecked" if UNCHECKED in kinds else "off" if kinds else "well"
+
+
+def _problem_out(caller: Caller, area: str, found: HealthFinding) -> HealthProblemOut:
+    return HealthProblemOut(
+        area=area, kind=found.kind, camera=found.camera, subject=found.subject, cause=found.cause,
+        detail=redact_urls_for(caller, found.detail), since=format_time(found.since_us or 0),
+    )  # fmt: skip

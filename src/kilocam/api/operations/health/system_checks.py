@@ -1,0 +1,128 @@
+"""The checks of disks, outputs, machines and models, from the reports that exist of them."""
+
+import re
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+
+from kilocam.api.operations.health.findings import (
+    OFF,
+    UNCHECKED,
+    Audience,
+    HealthCheck,
+    HealthFinding,
+)
+from kilocam.api.operations.machines import MachineSource
+from kilocam.api.operations.model_catalogue import ModelSource
+from kilocam.api.operations.models import ModelList
+from kilocam.fleet.reports import ReportReader
+from kilocam.machines import MachineError
+from kilocam.outputs import OutputStatus
+from kilocam.retention.storage_reports import StorageReport
+from kilocam.retention.store_reports import StoreReport
+
+_BUILT_IN_DETECTOR = re.compile(r"\S+ detects objects in place of \S+ it is not installed;[^;]*")
+"""The notice for an owner who has not added the larger detector. That is a choice, not a fault."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SystemChecks:
+    """Each has the audience of the operation that shows its report."""
+
+    storage: ReportReader[StorageReport]
+    copies: ReportReader[StoreReport] | None
+    outputs: Callable[[str], Awaitable[Sequence[OutputStatus]]]
+    """The outputs of a tenant that should run."""
+    machines: MachineSource
+    is_shared: bool
+    readiness: Callable[[], Awaitable[Mapping[str, bool]]]
+    model_report: Callable[[], Awaitable[str | None]]
+    model_catalogue: ModelSource
+
+    def checks(self) -> list[HealthCheck]:
+        """All of them."""
+        common, owners = partial(HealthCheck, is_for_tenant=False), Audience.OWNING_ADMINISTRATORS
+        return [
+            common(area="disks", find=self._check_disks, audience=Audience.OPERATORS),
+            HealthCheck(area="outputs", find=self._check_outputs, audience=Audience.ADMINISTRATORS),
+            common(area="machines", find=self._check_machines, audience=owners),
+            common(area="models", find=self._check_models, audience=owners),
+        ]
+
+    async def is_analysis_off(self) -> bool:
+        """Whether the only machine was started without the role `analyst`."""
+        if self.is_shared:
+            return False
+        try:
+            return all("analyst" not in e.roles for e in (await self.machines.states()).machines)
+        except MachineError:
+            return False
+
+    async def _check_disks(self, _tenant: str) -> list[HealthFinding]:
+        reports, owners = await self.storage.current(), Audience.OWNING_OPERATORS
+        found = [] if reports else [HealthFinding(kind=UNCHECKED)]
+        for each in reports:
+            finding = partial(HealthFinding, subject=each.machine, detail_audience=owners)
+            if each.warning:
+                found.append(finding(kind="short_of_space", detail=each.warning))
+            if problem := each.thinning_problem:
+                found.append(finding(kind="not_thinned", detail=problem, audience=owners))
+        return found + [
+            HealthFinding(kind="not_copied", subject=each.id, detail=each.problem, audience=owners)
+            for each in (await self.copies.current() if self.copies else ())
+            if each.problem
+        ]
+
+    async def _check_outputs(self, tenant: str) -> list[HealthFinding]:
+        if not (outputs := await self.outputs(tenant)):
+            return [HealthFinding(kind=OFF)]
+        return [
+            HealthFinding(
+                kind=f"output_{each.state}",
+                subject=each.name,
+                detail=each.last_error if each.state == "failing" else "",
+                is_usual_at_start=each.state == "stopped",
+            )
+            for each in outputs
+            if each.state in ("failing", "stopped")
+        ]
+
+    async def _check_machines(self, _tenant: str) -> list[HealthFinding]:
+        states = await self.machines.states()
+        finding = partial(HealthFinding, detail_audience=Audience.INSTALLATION)
+        found = [
+            finding(
+                kind="machine_away" if each.state == "away" else "machine_problem",
+                subject=each.name,
+                detail="; ".join(each.problems.values()),
+                since_us=each.away_since_us,
+            )
+            for each in states.machines
+            if (not each.is_drained if each.state == "away" else each.problems)
+        ]
+        if states.problems:
+            found.append(
+                finding(kind="machine_problem", detail="; ".join(states.problems.values()))
+            )
+        waiting = [name for name, is_ready in (await self.readiness()).items() if not is_ready]
+        return found + [
+            HealthFinding(kind="process_down", subject=name, is_usual_at_start=True)
+            for name in waiting
+        ]
+
+    async def _check_models(self, _tenant: str) -> list[HealthFinding]:
+        found = [
+            HealthFinding(kind="model_not_added", subject=model.name, detail=model.problem)
+            for machine in await self.model_catalogue.machines()
+            for model in machine.models
+            if model.state == "failed"
+        ]
+        if await self.is_analysis_off():
+            return [*found, HealthFinding(kind=OFF)]
+        if (text := await self.model_report()) is None:
+            return [*found, HealthFinding(kind=UNCHECKED)]
+        report = ModelList.model_validate_json(text)
+        problems = _BUILT_IN_DETECTOR.sub("", report.problem).strip("; "), report.likeness_problem
+        if detail := "; ".join(filter(None, problems)):
+            found.append(HealthFinding(kind="model_problem", detail=detail))
+        return found

@@ -1,0 +1,98 @@
+"""What a wall needs beside video: cheap pictures, and the cameras in which something moves."""
+
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Annotated
+
+from pydantic import Field
+
+from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.operations.cameras import CameraStatusSource, OneCamera
+from kilocam.api.operations.health.shared_results import SharedResults
+from kilocam.api.problems import Problem
+from kilocam.api.stream_choice import StreamRequest
+from kilocam.core import format_time, now_us
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.reported_status import offline_reason
+from kilocam.core.units import MINUTE_US, SECOND_US
+from kilocam.fleet import Role
+from kilocam.playback import Jpeg, NoFootage, Playback
+
+_FRESH_US = 2 * SECOND_US
+_ACTIVE_US = 15 * SECOND_US
+_MAX_STILLS = 256
+_MAX_TENANTS = 1000
+_MAX_SUB_WIDTH = 640
+"""Wider pictures come from the main stream."""
+
+
+class StillIn(OneCamera):
+    """A camera, and the size of its picture."""
+
+    width: Annotated[int, Field(ge=16, le=1280, description="Largest width in pixels.")] = 640
+
+
+class ActiveCameraList(ApiModel):
+    """Ids of cameras: those with people first, then those with the newest event."""
+
+    items: list[str]
+    next_cursor: None = None
+
+
+class WallOperations:
+    """`load_active` gives a tenant's cameras in which an object has moved since a moment."""
+
+    def __init__(
+        self,
+        playback: Playback,
+        cameras: CameraLookup,
+        statuses: CameraStatusSource,
+        load_active: Callable[[str, int], Awaitable[list[str]]],
+    ) -> None:
+        self._playback = playback
+        self._cameras = cameras
+        self._statuses = statuses
+        self._load_active = load_active
+        self._stills = SharedResults[Jpeg](_MAX_STILLS)
+        self._active = SharedResults[list[str]](_MAX_TENANTS)
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the operations to the catalogue."""
+        catalogue.add(Operation(
+            name="get_still", summary="Get the last key frame of a camera, also of an offline one.",
+            method="GET", path="/v1/cameras/{id}/still.jpg", needs=Role.VIEWER, reach=Reach.CAMERA,
+            takes=StillIn, gives=BinaryAnswer, call=self.still, media_type="image/jpeg",
+        ))  # fmt: skip
+        catalogue.add(Operation(
+            name="list_active_cameras", summary="List the cameras in which an object moves now.",
+            method="GET", path="/v1/active-cameras", needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=Nothing, gives=ActiveCameraList, call=self.active,
+        ))  # fmt: skip
+
+    async def still(self, caller: Caller, given: StillIn) -> BinaryAnswer:
+        """A picture that all callers with the same masks share; works without the database."""
+        key, view = await self._cameras.view(caller, given.id)
+        status = (await self._statuses.figures()).get(key)
+        until_us = status.since_us if status and offline_reason(status.state) else None
+        wanted = "main" if until_us or given.width > _MAX_SUB_WIDTH else "auto"
+        request = StreamRequest(key=key, view=view, stream=wanted, with_sound=False)
+        stream, shown = await self._cameras.stream(request)
+        take = partial(self._playback.still, stream, until_us, max_width=given.width, view=shown)
+        try:
+            picture = await self._stills.get(
+                (stream, until_us, given.width, shown), MINUTE_US if until_us else _FRESH_US, take
+            )
+        except NoFootage:  # its text may have the camera's address
+            text = f"camera {given.id!r} has no recent picture: see its state"
+            raise Problem(404, "no-footage", text, gaps=[]) from None
+        await self._cameras.check_view(caller, key, view)  # decoding may have waited in a queue
+        taken = format_time(picture.taken_us)
+        headers = {"Kilocam-Taken": taken, "Cache-Control": "private, no-store"}
+        return BinaryAnswer(content_type="image/jpeg", body=picture.data, headers=headers)
+
+    async def active(self, caller: Caller, _given: Nothing) -> ActiveCameraList:
+        """Those of the caller's cameras."""
+        load = partial(self._load_active, caller.tenant, now_us() - _ACTIVE_US)
+        cameras = await self._active.get(caller.tenant, _FRESH_US, load)
+        return ActiveCameraList(items=[each for each in cameras if caller.principal.sees(each)])

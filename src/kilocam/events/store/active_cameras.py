@@ -1,0 +1,18 @@
+"""Finds the cameras in which something moves now."""
+
+from kilocam.core.types.reported_events import FAULT_LABELS
+from kilocam.database import TenantDatabase
+from kilocam.database.named_queries import load_queries
+from kilocam.events.errors import map_event_errors
+from kilocam.events.search.query_parser import TEXT_AND_AUDIO_CLASSES
+
+_SQL = load_queries("kilocam.events.store", "active_cameras.sql")
+_NO_OBJECTS = [*FAULT_LABELS, *TEXT_AND_AUDIO_CLASSES]
+
+
+async def load_active_cameras(database: TenantDatabase, tenant: str, since_us: int) -> list[str]:
+    """Cameras with people first, then by their newest event; raises `EventsError`."""
+    with map_event_errors():
+        async with database.for_tenant(tenant) as transaction:
+            rows = await transaction.fetch(_SQL["active"], tenant, since_us, _NO_OBJECTS)
+    return [row["camera"] for row in rows]

@@ -1,0 +1,65 @@
+"""Connects the checks of health with the reports of an installation."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from functools import partial
+
+from kilocam.api.operations.cameras import CameraStatusSource
+from kilocam.api.operations.health.camera_checks import CameraChecks
+from kilocam.api.operations.health.overview import HealthOperations
+from kilocam.api.operations.health.system_checks import SystemChecks
+from kilocam.api.operations.health.wall import WallOperations
+from kilocam.api.operations.model_catalogue import ModelSource
+from kilocam.core import Clock, SystemClock
+from kilocam.events.store.active_cameras import load_active_cameras
+from kilocam.fleet.reports import ReportReader
+from kilocam.installation.installation import Installation
+from kilocam.outputs import OutputStatus, OutputStatusReader, cursor_name
+from kilocam.retention.storage_reports import StorageReport
+from kilocam.retention.store_reports import StoreReport
+from kilocam.roles.api.machine_admin import MachineAdmin
+from kilocam.roles.api.stores import ApiStores
+from kilocam.supervisor.status import read_readiness
+
+
+def health_operations(
+    installation: Installation,
+    stores: ApiStores,
+    statuses: CameraStatusSource,
+    *,
+    models: ModelSource,
+    model_report: Callable[[], Awaitable[str | None]],
+    clock: Clock | None = None,
+) -> HealthOperations:
+    """The operation behind the page Health; `statuses` must have the cameras' faults."""
+    clock, fleet, run_dir = clock or SystemClock(), stores.fleet, installation.data.run
+    shared = fleet.documents if installation.is_shared else None
+    has_copies = installation.is_shared or installation.settings.storage.cold
+    system = SystemChecks(
+        storage=ReportReader(StorageReport, run_dir, shared),
+        copies=ReportReader(StoreReport, run_dir, shared) if has_copies else None,
+        outputs=partial(_wanted_outputs, installation, stores),
+        machines=MachineAdmin(installation, fleet.documents),
+        is_shared=installation.is_shared,
+        readiness=lambda: asyncio.to_thread(read_readiness, run_dir),
+        model_report=model_report,
+        model_catalogue=models,
+    )
+    cameras = CameraChecks(fleet, statuses, stores.events, system.is_analysis_off, clock)
+    return HealthOperations([*cameras.checks(), *system.checks()], fleet, system.storage, clock)
+
+
+def wall_operations(stores: ApiStores, statuses: CameraStatusSource) -> WallOperations:
+    """The operations behind the wall."""
+    load_active = partial(load_active_cameras, stores.database)
+    return WallOperations(stores.playback, stores.cameras, statuses, load_active)
+
+
+async def _wanted_outputs(
+    installation: Installation, stores: ApiStores, tenant: str
+) -> list[OutputStatus]:
+    """A removed output stays in the database as `stopped`, and is no problem."""
+    configured = installation.settings.stream
+    names = {cursor_name(each) for each in configured if each.tenant == tenant}
+    found = await OutputStatusReader(stores.database, configured).statuses(tenant)
+    return [each for each in found if each.state != "stopped" or each.name in names]

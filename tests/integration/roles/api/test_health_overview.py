@@ -1,0 +1,150 @@
+"""From the reports of all processes to the health that each user sees, and the wall's pictures."""
+
+import asyncio
+import json
+from dataclasses import asdict, replace
+from types import SimpleNamespace
+
+import pytest
+from bench.harness.clock import FakeClock
+from tests.fakes.whole_api import GATE, T0, VAULT, YARD, S, ok
+
+from kilocam.api.catalogue import Caller
+from kilocam.api.operations.health import wall
+from kilocam.api.operations.health.overview import HealthIn
+from kilocam.core import format_time, now_us, parse_time
+from kilocam.core.types.reported_events import FaultVerdict
+from kilocam.core.types.reported_status import ReportedCameraStatus
+from kilocam.events import CameraFaultStore
+from kilocam.fleet import SYSTEM, Principal, Role
+from kilocam.outputs.cursors import OutputCursorStore
+from kilocam.retention.storage_reports import StorageReport
+from kilocam.roles.api.health_overview import health_operations
+
+pytestmark = pytest.mark.asyncio
+
+RECORDING = ReportedCameraStatus(
+    state="recording", since_us=T0, reason="", bitrate_bps=1, fps=15, last_packet_us=T0 + 10 * S
+)
+DEAD = replace(
+    RECORDING, state="waiting", since_us=T0 + 500 * S, cause="refused", reason="rtsp://h/path: no"
+)
+FRONT = [{"role": "viewer", "groups": ["Front"]}]
+OWNER = Caller(tenant="default", principal=Principal(tenant=SYSTEM, role=Role.ADMIN, subject="a"))
+
+
+def report(api, cameras=None, *, warning="", roles=("recorder",), ready=True):
+    """Write the files of the recorder and the supervisor."""
+    run = api.installation.data.run
+    statuses = dict.fromkeys((GATE, YARD, VAULT), RECORDING) | (cameras or {})
+    lines = [{"tenant": k.tenant, "camera": k.camera, **asdict(s)} for k, s in statuses.items()]
+    (run / "recorder-0.cameras.json").write_text(json.dumps(lines))
+    disks = StorageReport(
+        id="north/0", at_us=now_us(), machine="north", used_bytes=1, capacity_bytes=2,
+        bytes_per_s=1, warning=warning,
+    )  # fmt: skip
+    StorageReport.file(run, "recorder-0").write_text(disks.model_dump_json())
+    children = [{"name": f"{e}-0", "role": e, "ready": ready, "figures": {}} for e in roles]
+    status = {"updated_us": now_us() + 600 * S, "children": children}
+    (run / "status.json").write_text(json.dumps(status))
+
+
+def start_server(api, clock, model_problem=""):
+    models = json.dumps({"items": [], "problem": model_problem})
+    return health_operations(
+        api.installation, api.stores, api.application.health, clock=clock,
+        models=SimpleNamespace(machines=lambda: asyncio.sleep(0, [])),
+        model_report=lambda: asyncio.sleep(0, models),
+    )  # fmt: skip
+
+
+async def test_each_user_sees_only_own_problems(api):
+    viewer = await api.user("Vi", grants=FRONT)
+    report(api, {GATE: DEAD}, warning="only 2 days fit")
+    frozen = FaultVerdict(key=YARD, label="frozen", is_present=True, since_us=T0, at_us=T0 + S)
+    await CameraFaultStore(api.stores.database).apply("default", [frozen])
+    await api.application.health.check()
+    for name in ("hook", "removed"):
+        await OutputCursorStore(api.stores.database, "default", name).begin("0")
+    hook = OutputCursorStore(api.stores.database, "default", "hook")
+    await hook.report(is_failing=True, error="503", failed_us=T0)
+
+    whole = ok(await api.owner().get("/v1/health"))
+    assert [(e["kind"], e["camera"] or e["subject"]) for e in whole["problems"]] == [
+        ("offline", "gate"), ("frozen", "yard"), ("short_of_space", "north"),
+        ("output_failing", "hook"),
+    ]  # fmt: skip
+    assert whole["problems"][0]["since"] == format_time(DEAD.last_packet_us)
+    assert whole["usage"]["capacity_bytes"] == 2
+    brief = ok(await api.owner().get("/v1/health?brief=true"))
+    assert (brief["count"], brief["problems"]) == (4, [])
+    for client, kind in ((viewer, "offline"), (api.admin("other"), "short_of_space")):
+        own = ok(await client.get("/v1/health"))
+        assert (own["count"], own["problems"][0]["kind"], own["usage"]) == (1, kind, None)
+        assert not any(e in str(own) for e in ("yard", "north", "2 days", "/path", "machines"))
+
+
+async def test_retries_and_restarts_do_not_move_the_start_of_a_problem(api):
+    clock = FakeClock(T0)
+
+    async def starts(server, *, is_broken=True):
+        clock.advance(60 * S)
+        never_seen = replace(DEAD, last_packet_us=0, since_us=clock.wall_us())
+        report(api, {GATE: never_seen} if is_broken else {}, warning="full" * is_broken)
+        await server.watch()
+        clock.advance(60 * S)
+        return [each.since for each in (await server.health(OWNER, HealthIn())).problems]
+
+    first = [format_time(T0 + 60 * S)] * 2
+    assert await starts(start_server(api, clock)) == first
+    assert await starts(server := start_server(api, clock)) == first
+    assert ok(await api.admin().get("/v1/cameras/gate"))["status"]["since"] == first[0]
+    assert await starts(server, is_broken=False) == []
+    assert await starts(server) == [format_time(T0 + 420 * S)] * 2
+
+
+async def test_all_is_well_needs_every_report_and_recent_analysis(api):
+    clock = FakeClock(T0)
+    notice = "a detects objects in place of b: it is not installed; run kilocam models add b"
+
+    async def health(model_problem=notice):
+        return await start_server(api, clock, model_problem).health(OWNER, HealthIn())
+
+    report(api, roles=("recorder", "analyst"))
+    assert (await health()).state == "unchecked"
+    for key in (GATE, YARD):
+        await api.see(key)
+    assert (await health()).state == "well"
+    assert [each.detail for each in (await health(f"{notice}; broken")).problems] == ["broken"]
+    StorageReport.file(api.installation.data.run, "recorder-0").unlink()
+    assert (await health()).state == "unchecked"
+    clock.advance(310 * S)
+    late = await health()
+    assert (late.count, [each.kind for each in late.problems]) == (1, ["not_analysed"] * 2)
+
+
+async def test_process_that_starts_is_no_problem_until_that_lasts(api):
+    server = start_server(api, clock := FakeClock(T0))
+    report(api, ready=False)
+    assert (await server.health(OWNER, HealthIn())).state == "unchecked"
+    clock.advance(31 * S)
+    (found,) = (await server.health(OWNER, HealthIn())).problems
+    assert (found.subject, found.since) == ("recorder-0", format_time(T0))
+
+
+async def test_wall_screen_gets_last_picture_and_activity_of_own_cameras(api, monkeypatch):
+    screen = await api.user("Hall", kind="screen", grants=FRONT)
+    report(api, {GATE: DEAD})
+    url = "/v1/cameras/gate/still.jpg"
+    plain = await screen.get(url)
+    assert T0 + 7 * S < parse_time(plain.headers["Kilocam-Taken"]) < T0 + 10 * S
+    mask = {"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1]]}
+    ok(await api.admin().put("/v1/cameras/gate/rules/window", json=mask))
+    assert (await api.admin().get(url)).content == plain.content
+    assert (await screen.get(url)).raise_for_status().content != plain.content
+
+    await api.see(GATE, label="car")
+    await api.see(YARD)
+    monkeypatch.setattr(wall, "now_us", lambda: T0 + 5 * S)
+    assert ok(await api.admin().get("/v1/active-cameras"))["items"] == ["yard", "gate"]
+    assert ok(await screen.get("/v1/active-cameras"))["items"] == ["gate"]
