@@ -2,7 +2,7 @@
 
     python -m bench.page --cameras 1000 --minutes 60 --faster 20
 
-Chromium loads the wall with an empty cache, scrolls through it, and filters the offline cameras.
+Chromium loads the wall with an empty cache, turns its pages, and filters the offline cameras.
 Then it is a wall screen with four live cameras for `--minutes`, with all timers of the page
 `--faster` times as fast; video keeps its speed. Analysis is off, as the browser needs the cores.
 """
@@ -23,13 +23,15 @@ from playwright.sync_api import Browser, sync_playwright
 
 from kilocam.client import Client
 
-_SCROLL = """async () => {
+_TURN_PAGES = """async () => {
     const begun = performance.now();
     let frames = 0;
+    const turn = () => document.querySelector("[aria-label='Next page']")?.click();
+    const timer = setInterval(turn, 1000);
     for (; performance.now() - begun < 15000; frames++) {
-        scrollTo(0, 4 * (performance.now() - begun));
         await new Promise(requestAnimationFrame);
     }
+    clearInterval(timer);
     return frames / 15;
 }"""
 _FASTER = """for (const name of ["setTimeout", "setInterval"]) {
@@ -50,12 +52,12 @@ def measure_wall(browser: Browser, it: RunningKilocam) -> list[Check]:
         shown_s = time.monotonic() - begun
         wait_for(lambda: page.evaluate(f"() => {{ {PLAYING} }}"), "a live picture")
         print(f"first live picture after {time.monotonic() - begun:.1f} s")
-        frames = page.evaluate(_SCROLL)
-        page.get_by_text("Not recording: 3").click()
+        frames = page.evaluate(_TURN_PAGES)
+        page.get_by_text("With problems: 3").click()
         wait_for(lambda: page.locator(".tile").count() == 3, "only three cameras")
         return [
             within("all cameras with their states", round(shown_s, 2), 2),
-            at_least("frames a second, scrolling 4000 pixels a second", round(frames), 50),
+            at_least("frames a second, turning a page each second", round(frames), 50),
             at_least("offline cameras after one click", page.locator(".tile.ill").count(), 3),
         ]
 

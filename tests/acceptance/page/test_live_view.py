@@ -157,3 +157,6 @@ def test_live_view_and_playback_work_while_the_database_is_frozen(
         assert_live(page, system, 2, most_s)
         open_camera(page, system, "hour", system.hour.truth.spec.start_us + 600_000_000)
         assert grab(page, "past").number is not None
+        page.get_by_test_id("health-status").click()
+        expect(page.get_by_test_id("problem-database_away")).to_be_visible()
+        expect(page.get_by_test_id("health")).to_contain_text("refuses connections")

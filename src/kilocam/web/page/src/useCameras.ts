@@ -35,6 +35,10 @@ export function useCameras(): [CameraListState, () => void] {
         signedOut: trouble.status === 401 || (was.signedOut && trouble.status === 0),
         silentSince: heardAt,
       }));
+    const again = () => {
+      if (document.hidden) document.addEventListener("visibilitychange", again, { once: true });
+      else void look();
+    };
     const look = async () => {
       let trouble: ApiError | null = null;
       try {
@@ -64,13 +68,14 @@ export function useCameras(): [CameraListState, () => void] {
       } catch (error) {
         if (!gone) failed(error as ApiError);
       }
-      const rarely = (listed?.length ?? 0) > MANY || document.hidden;
-      if (!gone) timer = window.setTimeout(look, rarely ? 4 * STATES_MS : STATES_MS);
+      const rarely = (listed?.length ?? 0) > MANY;
+      if (!gone) timer = window.setTimeout(again, rarely ? 4 * STATES_MS : STATES_MS);
     };
     void look();
     return () => {
       gone = true;
       clearTimeout(timer);
+      document.removeEventListener("visibilitychange", again);
     };
   }, [round]);
   return [fleet, () => setRound((was) => was + 1)];

@@ -1,6 +1,8 @@
 // How much was analysed, what was not and why: stage by stage, and what the gate misses by its audit.
 import { useEffect, useState } from "preact/hooks";
-import { Analysis, ApiError, Stage, analysis, api } from "../api";
+import { ArrowLeft } from "lucide-preact";
+import { IconButton } from "../ui/IconButton";
+import { Analysis, Stage, analysis, api } from "../api";
 import { useCameraName } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { language, t } from "../i18n";
@@ -35,29 +37,8 @@ const percent = (share: number): string => `${(100 * share).toFixed(share < 0.09
 
 /** What was analysed in the last day, renewed while somebody looks. */
 function useAnalysis(camera: string): [Analysis | null, string] {
-  const [shown, setShown] = useState<Analysis | null>(null);
-  const [trouble, setTrouble] = useState("");
-  useEffect(() => {
-    const controller = new AbortController();
-    let timer = 0;
-    const look = async () => {
-      try {
-        const next = await analysis(camera, controller.signal);
-        setShown(next);
-        setTrouble("");
-      } catch (error) {
-        if (controller.signal.aborted) return;
-        setTrouble((error as ApiError).message);
-      }
-      timer = window.setTimeout(look, AGAIN_MS);
-    };
-    void look();
-    return () => {
-      clearTimeout(timer);
-      controller.abort();
-    };
-  }, [camera]);
-  return [shown, trouble];
+  const { data, trouble } = useLoad(() => analysis(camera, AbortSignal.timeout(AGAIN_MS)), [camera], AGAIN_MS);
+  return [data ?? null, trouble];
 }
 
 /** Says so where most footage was not analysed, and nothing while all is well. */
@@ -86,7 +67,8 @@ export function AnalysisStatus() {
   return (
     <>
       <div class="bar">
-        <h1>{t("System")}</h1>
+        <IconButton icon={ArrowLeft} label={t("Health")} href="#/health" />
+        <h1>{t("Analysis in detail")}</h1>
       </div>
       <section class="account" data-testid="analysis">
         <p>{analysedWords(shown)}</p>
@@ -108,7 +90,7 @@ export function AnalysisStatus() {
           <thead>
             <tr>
               <th>{t("Stage")}</th>
-              <th>{t("Seen")}</th>
+              <th>{t("Received")}</th>
               <th>{t("Passed on")}</th>
               <th>{t("Share")}</th>
               <th>{t("Cost of one")}</th>

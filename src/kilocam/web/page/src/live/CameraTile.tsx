@@ -1,102 +1,129 @@
-// A camera on the wall: live pictures while it is in sight, otherwise only a frame.
-import { useEffect, useRef, useState } from "preact/hooks";
+// A camera on the wall: its picture with its name in it, and words only if something is wrong.
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Activity, Timer, Wrench } from "lucide-preact";
 import { Camera, api } from "../api";
-import {
-  SnapshotView,
-  LiveVideo,
-  CameraStateLabel,
-  PicturePlaceholder,
-  isAtSite,
-  reasonOf,
-  isRecording,
-} from "./LiveView";
-import { useLoad } from "../ui/useLoad";
+import { LastPicture, SnapshotView } from "./Stills";
+import { LiveVideo, PicturePlaceholder } from "./LiveView";
+import { Rect } from "./arrangement";
+import { adviceOf, repairOf } from "../health/problemText";
+import { faultText, faultsOf, idleText, isRecording } from "./cameraState";
+import { useShared } from "../session";
 import { t } from "../i18n";
-import "./squeezed.css";
 
-const AT_ONCE = 24; // more live pictures would choke browser and network
-const LINGER_MS = 1500; // a tile that only passes by while scrolling connects to nothing
-const MAX_SMALL_PX = 960; // in a wider tile the sub stream would look blurred
-const showing = new Set<string>(); // ids of tiles with live pictures
+const MAX_SMALL_PX = 600; // in a wider tile the sub stream would look blurred
+const GREYED = ["offline", "frozen", "black", "covered"];
 
-type TileProps = { camera: Camera; saves: boolean; silentSince: number | null };
+type TileProps = {
+  camera: Camera;
+  place: Rect;
+  cellWidth: number; // its width while it is not the large one
+  stillsMs: number; // 0: video
+  mayPlay: boolean;
+  isLarge: boolean;
+  isActive: boolean;
+  onShape: (shape: number) => void;
+};
 
-export function CameraTile({ camera, saves, silentSince }: TileProps) {
-  const tile = useRef<HTMLAnchorElement>(null);
-  const sight = useSight(tile, camera.id, isRecording(camera));
-  const hasSubStream = !!camera.detect_url && camera.record !== "sub" && !camera.status.sub_stream_problem;
-  const small = hasSubStream && (saves || (tile.current?.clientWidth ?? 0) <= MAX_SMALL_PX);
-  const aspect = useMainAspect(camera.id, small && sight === "live");
+const hasSubStream = ({ detect_url, record, status }: Camera): boolean =>
+  !!detect_url && record !== "sub" && !status.sub_stream_problem;
+
+/** Few sizes, so that tabs share the server's pictures. */
+const stillWidth = (width: number): number => (width > MAX_SMALL_PX ? 960 : width > 320 ? 640 : 320);
+
+export function CameraTile(given: TileProps) {
+  const { camera, place, cellWidth, stillsMs, mayPlay, isLarge, isActive, onShape } = given;
+  const { id, name } = camera;
+  const { session } = useShared();
+  const [fault] = faultsOf(camera);
+  const repair = fault && repairOf(session, fault.kind, id);
+  const plays = isRecording(camera);
+  const small = plays && hasSubStream(camera) && cellWidth <= MAX_SMALL_PX;
+  const mainShape = useMainShape(id, small);
+  const tile = useShape(mainShape, onShape);
+  const isSharpened = isLarge && mayPlay && (stillsMs > 0 || small);
+  const states = { ill: fault, greyed: GREYED.includes(fault?.kind ?? ""), large: isLarge, active: isActive };
   return (
-    <a
+    <div
       ref={tile}
-      class={isRecording(camera) ? "tile" : "tile ill"}
-      data-squeezed={aspect ? "" : undefined}
-      style={aspect ? { "--aspect": String(aspect) } : undefined}
-      href={`#/camera/${camera.id}`}
-      data-testid={`tile-${camera.id}`}
+      class={["tile camera-tile", ...Object.entries(states).flatMap(([state, is]) => (is ? state : []))].join(" ")}
+      style={Object.fromEntries(Object.entries(place).map(([side, px]) => [side, `${Math.round(px)}px`]))}
+      data-squeezed={mainShape ? "" : undefined}
+      data-testid={`tile-${id}`}
     >
-      {!isRecording(camera) ? (
-        <PicturePlaceholder text={reasonOf(camera)} />
-      ) : sight === "live" && (saves || isAtSite(camera)) ? (
-        <SnapshotView id={camera.id} small={small} />
-      ) : sight === "live" ? (
-        <LiveVideo key={String(small)} id={camera.id} small={small} />
-      ) : (
-        <PicturePlaceholder
-          text={sight === "full" ? t("{0} pictures play already; open it to see it", AT_ONCE) : ""}
-        />
+      {!plays && fault && <LastPicture id={id} width={stillWidth(cellWidth)} />}
+      {!plays && !fault && <PicturePlaceholder text={idleText(camera)} />}
+      {plays && stillsMs > 0 && (
+        <SnapshotView id={id} width={stillWidth(mayPlay ? cellWidth : place.width)} everyMs={stillsMs} />
       )}
-      <footer>
-        <b>{camera.name}</b>
-        <CameraStateLabel {...{ camera, silentSince }} />
-      </footer>
-    </a>
+      {plays && !stillsMs && <LiveVideo id={id} small={small} />}
+      {isSharpened && <MainStream id={id} />}
+      <a class="tile-link" href={`#/camera/${id}`} title={fault && adviceOf(fault)}>
+        <span class="tile-name">
+          <b>{name}</b>
+          {isActive && <Activity role="img" aria-label={t("Activity")} />}
+          {plays && stillsMs > 0 && !isSharpened && <Timer role="img" aria-label={t("Single pictures")} />}
+        </span>
+        {fault && (
+          <span class="tile-fault">
+            <strong>{faultText(fault)}</strong> <span>{adviceOf(fault)}</span>
+          </span>
+        )}
+      </a>
+      {repair && (
+        <a class="tile-fix" href={repair} aria-label={t("Fix")} title={t("Fix")}>
+          <Wrench aria-hidden="true" /> <span>{t("Fix")}</span>
+        </a>
+      )}
+    </div>
   );
 }
 
-/** Width by height of the main stream if the sub stream is squeezed, to stretch it again; else 0. */
-function useMainAspect(id: string, wanted: boolean): number {
-  const { data } = useLoad(async () => (wanted ? api("get_streams", { id }) : undefined), [id, wanted]);
-  const main = data?.items[0];
-  return data?.fit === "squeezed" && main?.height ? main.width / main.height : 0;
+/** Covers the small picture once it plays. That one goes on below, so no change shows a gap. */
+function MainStream({ id }: { id: string }) {
+  const [plays, setPlays] = useState(false);
+  return (
+    <div class="tile-sharp" style={{ opacity: Number(plays) }} aria-hidden="true">
+      <LiveVideo id={id} mainStream onPlaying={setPlays} />
+    </div>
+  );
 }
 
-type Sight = "far" | "live" | "full"; // full: seen, but as many as may be live are
+/** Tells the shape of the picture in the returned element, unless a better one is `known`. */
+function useShape(known: number, onShape: (shape: number) => void) {
+  const tile = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    if (known) return onShape(known);
+    const measure = () => {
+      const shown = tile.current!.querySelector("video, img");
+      if (shown instanceof HTMLVideoElement) onShape(shown.videoWidth / shown.videoHeight);
+      if (shown instanceof HTMLImageElement) onShape(shown.naturalWidth / shown.naturalHeight);
+    };
+    const listening = new AbortController();
+    for (const name of ["load", "resize"])
+      tile.current!.addEventListener(name, measure, { capture: true, signal: listening.signal });
+    return () => listening.abort();
+  }, [known]);
+  return tile;
+}
 
-/** Whether a tile is seen, and one of the few that may be live at once. */
-function useSight(tile: { current: HTMLElement | null }, id: string, wanted: boolean): Sight {
-  const [sight, setSight] = useState<Sight>("far");
+// The server compares two pictures for each answer, so the page asks once, and one camera at a time.
+const mainShapes = new Map<string, number>();
+let asking = Promise.resolve();
+
+/** Width by height of the main stream if the sub stream is squeezed, to stretch it again; else 0. */
+function useMainShape(id: string, wanted: boolean): number {
+  const [, redraw] = useState({});
   useEffect(() => {
-    if (!wanted) return;
-    let timer = 0;
-    const leave = () => {
-      clearTimeout(timer);
-      showing.delete(id);
-      setSight("far");
+    let isWanted = wanted;
+    const ask = async () => {
+      if (!isWanted || mainShapes.has(id)) return;
+      const { fit, items } = await api("get_streams", { id });
+      const [main, sub] = items.map(({ width, height }) => width / height);
+      if (fit || main === sub) mainShapes.set(id, (fit === "squeezed" && main) || 0);
+      redraw({});
     };
-    const enter = () => {
-      const full = showing.size >= AT_ONCE;
-      if (full) timer = window.setTimeout(enter, LINGER_MS);
-      else showing.add(id);
-      setSight(full ? "full" : "live");
-    };
-    const first = performance.now();
-    const observer = new IntersectionObserver(
-      (entries) => {
-        clearTimeout(timer);
-        if (!entries[entries.length - 1]?.isIntersecting) return leave();
-        if (showing.has(id)) return;
-        // What is in sight when the wall appears starts at once.
-        timer = window.setTimeout(enter, performance.now() - first < 500 ? 0 : LINGER_MS / 5);
-      },
-      { rootMargin: "80px" },
-    );
-    observer.observe(tile.current!);
-    return () => {
-      observer.disconnect();
-      leave();
-    };
+    asking = asking.then(ask).catch(() => undefined); // the tile then has the sub stream's shape
+    return () => void (isWanted = false);
   }, [id, wanted]);
-  return sight;
+  return (wanted && mainShapes.get(id)) || 0;
 }

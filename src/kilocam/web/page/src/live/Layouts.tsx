@@ -1,9 +1,11 @@
 // Saved layouts, and cameras on a site plan.
 import { useState } from "preact/hooks";
+import { Activity, Cctv, TriangleAlert, VideoOff } from "lucide-preact";
 import { ApiError, Camera, api, urlOf } from "../api";
 import { announce, attempt } from "../ui/Dialog";
 import { Check, Choices, Field, Form, Values, cameraOptions, newId } from "../ui/Form";
-import { isRecording } from "./LiveView";
+import { faultText, faultsOf, isRecording } from "./cameraState";
+import { titleOf } from "../health/problemText";
 import { LayoutOut } from "../operations";
 import { isOperator, useShared } from "../session";
 import { t } from "../i18n";
@@ -82,15 +84,23 @@ export function LayoutForm({ layout, shown, show }: FormProps) {
   );
 }
 
-export function SitePlan({
-  layout,
-  cameras,
-  reload,
-}: {
-  layout: LayoutOut;
-  cameras: Camera[];
-  reload: () => void;
-}) {
+type PinProps = { camera: Camera; isActive: boolean; style: Record<string, string> };
+
+function CameraPin({ camera, isActive, style }: PinProps) {
+  const [fault] = faultsOf(camera);
+  const state = fault ? "fault" : !isRecording(camera) ? "idle" : isActive ? "active" : "fine";
+  const Icon = { fault: TriangleAlert, idle: VideoOff, active: Activity, fine: Cctv }[state];
+  return (
+    <a style={style} class="button with-icon" data-state={state} href={`#/camera/${camera.id}`}>
+      <Icon aria-hidden="true" />
+      {camera.name} {fault && <b title={faultText(fault)}>{titleOf(fault.kind)}</b>}
+    </a>
+  );
+}
+
+type PlanProps = { layout: LayoutOut; cameras: Camera[]; active: string[]; reload: () => void };
+
+export function SitePlan({ layout, cameras, active, reload }: PlanProps) {
   const [draft, setDraft] = useState<LayoutOut["positions"]>();
   const [chosen, setChosen] = useState("");
   const positions = draft ?? layout.positions ?? {};
@@ -105,7 +115,7 @@ export function SitePlan({
     announce(t("Change saved"), () => putAgain(layout).then(reload));
   };
   return (
-    <div class="form">
+    <div class="wall-plan">
       <div class="plan">
         <img
           src={urlOf("get_plan", { id: layout.id })}
@@ -135,9 +145,7 @@ export function SitePlan({
               {name}
             </button>
           ) : (
-            <a key={id} style={style} class="button" href={`#/camera/${id}`}>
-              {name} {!isRecording(camera) && <b class="trouble">{t("Offline")}</b>}
-            </a>
+            <CameraPin key={id} {...{ camera, style }} isActive={active.includes(id)} />
           );
         })}
       </div>

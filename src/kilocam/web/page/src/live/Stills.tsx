@@ -1,0 +1,86 @@
+// Single pictures of cameras: renewed ones in place of video, and the last one of a dead camera.
+import { useEffect, useState } from "preact/hooks";
+import { VideoOff } from "lucide-preact";
+import { formatMoment } from "../format";
+import { urlOf } from "../api";
+import { t } from "../i18n";
+
+export const SLOW_STILLS_MS = 10_000;
+const OLD_MS = 25_000;
+const LAST_PICTURE_MS = 120_000;
+const MAX_REQUESTS = 3; // of a browser's six connections; the others stay free for states and clicks
+
+let running = 0;
+const waiting: (() => void)[] = []; // at most one for each picture that was on the page
+
+/** Null if there is none. A picture that has left the page meanwhile is not requested. */
+async function fetchStill(url: string, isWanted: () => boolean): Promise<Blob | null> {
+  if (running < MAX_REQUESTS) running++;
+  else await new Promise<void>((turn) => waiting.push(turn));
+  try {
+    const answer = isWanted() && (await fetch(url, { signal: AbortSignal.timeout(SLOW_STILLS_MS) }));
+    return answer && answer.ok ? await answer.blob() : null;
+  } catch {
+    return null;
+  } finally {
+    const next = waiting.shift();
+    if (next) next();
+    else running--;
+  }
+}
+
+type Still = { src?: string; at?: number; failed?: boolean };
+
+/** The old picture stays until the next has come. */
+function useStill(id: string, width: number, everyMs: number): Still {
+  const [still, setStill] = useState<Still>({});
+  useEffect(() => {
+    let timer = 0;
+    let isWanted = true;
+    const renew = async () => {
+      if (document.hidden) return document.addEventListener("visibilitychange", renew, { once: true });
+      const picture = await fetchStill(urlOf("get_still", { id, width }), () => isWanted);
+      if (!isWanted) return;
+      if (picture) setStill({ src: URL.createObjectURL(picture), at: Date.now() });
+      else setStill((was) => ({ ...was, failed: true }));
+      // All tabs ask at the same moments, so the server decodes once for them.
+      timer = window.setTimeout(renew, everyMs - ((Date.now() + phaseOf(id)) % everyMs));
+    };
+    void renew();
+    return () => {
+      isWanted = false;
+      clearTimeout(timer);
+      document.removeEventListener("visibilitychange", renew);
+    };
+  }, [id, width, everyMs]);
+  useEffect(() => () => URL.revokeObjectURL(still.src ?? ""), [still.src]);
+  return still;
+}
+
+/** Spreads the cameras over the interval. */
+const phaseOf = (id: string): number => [...id].reduce((sum, c) => ((sum + c.charCodeAt(0)) * 7919) % 999_983, 0);
+
+type SnapshotProps = { id: string; why?: string; width?: number; everyMs?: number };
+
+/** A picture now and then, where live ones take too much data, or stay at the camera's site. */
+export function SnapshotView({ id, why = "", width = 960, everyMs = SLOW_STILLS_MS }: SnapshotProps) {
+  const { src, at, failed } = useStill(id, width, everyMs);
+  const old = at && Date.now() - at > OLD_MS && t("No new picture since {0}", formatMoment(at));
+  const trouble = old || (failed && !src && t("No picture"));
+  return (
+    <div class="picture">
+      <img src={src} alt="" data-testid={`glimpse-${id}`} />
+      {trouble && <div class="veil">{trouble}</div>}
+      {why && <small class="why">{t("{0}; this is a picture each 10 s", why)}</small>}
+    </div>
+  );
+}
+
+export function LastPicture({ id, width }: { id: string; width: number }) {
+  const { src, failed } = useStill(id, width, LAST_PICTURE_MS);
+  return (
+    <div class="picture last-picture">
+      {src ? <img src={src} alt="" data-testid={`last-${id}`} /> : failed && <VideoOff aria-hidden="true" />}
+    </div>
+  );
+}
