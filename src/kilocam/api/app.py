@@ -288,7 +288,9 @@ def filter_metrics(tenant: str, text: str, outputs: Mapping[str, str]) -> str:
 
     def shown(line: str) -> bool:
         found = _OUTPUT.search(line)
-        return outputs.get(found[1]) == tenant if found else tenant == DEFAULT_TENANT
+        if not found:
+            return tenant == DEFAULT_TENANT
+        return outputs.get(found[1], found[1].rpartition("/")[0]) == tenant  # or TENANT/NAME
 
     names = {line.partition("{")[0] for line in lines if shown(line)}
     return "".join(

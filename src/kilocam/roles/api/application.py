@@ -51,6 +51,8 @@ from kilocam.api.operations.rules import RuleOperations
 from kilocam.api.operations.searches.alerts_in_words import AlertPlanOperations
 from kilocam.api.operations.searches.by_words import SearchOperations
 from kilocam.api.operations.searches.saved_searches import SavedSearchOperations
+from kilocam.api.operations.settings.default_retention import DefaultRetentionOperations
+from kilocam.api.operations.settings.outputs import OutputSettingOperations
 from kilocam.api.operations.sites import SiteOperations
 from kilocam.api.operations.streams import StreamOperations
 from kilocam.api.operations.time_zone import TimeZoneOperations
@@ -100,6 +102,7 @@ from kilocam.notifications import (
 )
 from kilocam.notifications.apprise_services import ServiceSender
 from kilocam.outputs import OutputStatusReader
+from kilocam.retention.rule_store import load_default_keep_us
 from kilocam.retention.storage_reports import StorageReport, is_short_of_space
 from kilocam.retention.store_reports import StoreReport
 from kilocam.roles.api.camera_controls import open_camera_controls
@@ -195,6 +198,10 @@ async def build_application(
         CameraCardOperations(stores.fleet, server.devices),
         MachineOperations(MachineAdmin(installation, documents)),
         ModelCatalogueOperations(model_manager),
+        OutputSettingOperations(
+            stores.database, installation.keyring, installation.data, installation.settings.stream,
+            networks,
+        ),
         CaseOperations(
             documents=documents, files=clips, playback=stores.playback, cameras=stores.cameras,
             events=stores.events, users=stores.users, authors=authors,
@@ -332,6 +339,9 @@ def _camera_operations(
         CameraCsvOperations(fleet, cameras, stores.users, preview),
         retention,
         preview,
+        DefaultRetentionOperations(
+            fleet, storage, _reports(StorageReport, installation, stores), retention, preview
+        ),
     )
 
 
@@ -399,7 +409,7 @@ async def _operations(
             SiteEventStore(database, load_camera_rules),
             importer,
             stores.statuses,
-            settings.storage.keep,
+            partial(load_default_keep_us, fleet.documents, settings.storage),
             peers=server.peers,
         ),
         AskOperations(answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of),

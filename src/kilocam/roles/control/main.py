@@ -46,13 +46,14 @@ from kilocam.fleet import (
     FleetControl,
     FleetUnavailable,
 )
-from kilocam.fleet.time_zone import load_time_zone
+from kilocam.fleet.time_zone import drop_provisional_zone, load_time_zone
 from kilocam.installation.assignment_file import AssignedCamera
 from kilocam.installation.first_token import create_first_token
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.installation.local_assignments import LocalAssignments
 from kilocam.installation.message_schemas import create_bus, event_subject
 from kilocam.notifications.digest_mailer import DigestMailer
+from kilocam.outputs.stored_outputs import load_stored_outputs
 from kilocam.retention.event_expiry import EventRetention
 from kilocam.retention.rule_file import RetentionRuleCopy
 from kilocam.retention.storage_reports import oldest_reported_footage
@@ -187,6 +188,10 @@ class _ControlLoop:
             self._installation.settings.camera, lambda _: "keep" if self._placement else "remove"
         )
         await self._rules.declare(self._fleet.documents)
+        if self._installation.settings.site.timezone:
+            await drop_provisional_zone(self._fleet.documents, DEFAULT_TENANT)
+        if await load_stored_outputs(self._control):
+            await asyncio.to_thread(self._installation.data.outputs_marker.touch)
         await create_first_token(self._installation, self._fleet.tokens)
         await create_partitions(self._control, now_us())
         await self._continue_change_numbers()
