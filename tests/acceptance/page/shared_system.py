@@ -36,6 +36,8 @@ from kilocam.simulate import CameraGroup, Ledger
 T = TypeVar("T")
 
 CAMERA_COUNT = 4
+ROUTE_CAMERAS = tuple(CameraKey("depot", each) for each in ("gate", "hall", "dock"))
+"""They have footage of the first 40 seconds of the stored hour."""
 _PATTERN = PatternSpec(width=320, height=180, fps=10, key_interval_s=0.5)
 """The browser paints each picture with the CPU, and each live view waits for a key frame."""
 _HOUR_AGO_S = 3 * 3600
@@ -167,7 +169,8 @@ def _store_hour(path: Path) -> StoredHour:
         losses=tuple(Loss(at_s=at_s) for at_s in (301, 905.3, 2402.1, 3001)),
         outages=(Outage(from_s=1200, to_s=1290), Outage(from_s=2700, to_s=2705)),
     )
-    (truth,) = store_footage(path, spec)
+    others = (FootageSpec(key=key, start_us=spec.start_us, seconds=40) for key in ROUTE_CAMERAS)
+    truth, *_ = store_footage(path, spec, *others)
     return StoredHour(spec.key, truth)
 
 

@@ -68,6 +68,7 @@ TABLE = [
         list_rules get_rule list_hits count_hits list_events poll_events get_event search
         list_similar_events get_route search_by_picture show_analysis put_layout
         put_notification_rule"""),
+    (PEOPLE, VIEWERS, "count_by_hour export_counts get_heat_map"),
     (PEOPLE, None, """ask get_fetch list_searches list_alerts remove_layout get_account
         change_password propose_code_key set_code_key prepare_passkey add_passkey remove_passkey
         list_notification_rules remove_notification_rule send_test_notification list_notifications

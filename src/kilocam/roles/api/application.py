@@ -31,6 +31,7 @@ from kilocam.api.operations.camera_discovery import CameraDiscoveryOperations
 from kilocam.api.operations.camera_setup import CameraSetupOperations
 from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.cases import CaseOperations
+from kilocam.api.operations.charts.counts import ChartOperations
 from kilocam.api.operations.digest import DigestOperations
 from kilocam.api.operations.events import EventOperations
 from kilocam.api.operations.footage import FootageOperations
@@ -386,6 +387,7 @@ async def _operations(
         TokenOperations(fleet, stores.sessions),
         models,
         EventOperations(events, stores.feed, cameras),
+        ChartOperations(database, fleet, cameras, zone_of),
         SearchOperations(events, cameras, hybrid, zone_of),
         SavedSearchOperations(
             stores.searches,

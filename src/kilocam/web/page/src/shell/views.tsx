@@ -4,8 +4,10 @@ import { AnalysisStatus } from "../events/AnalysisStatus";
 import { CameraListState } from "../useCameras";
 import { CameraPage, isCameraId } from "../player/CameraPage";
 import { CasesPage } from "../evidence/CasesPage";
+import { ChartsPage } from "../charts/ChartsPage";
 import { DigestPage } from "../events/DigestPage";
-import { EventsPage } from "../events/EventsPage";
+import { FollowPage } from "../follow/FollowPage";
+import { SearchPage } from "../events/SearchPage";
 import { NotificationsPage } from "../notifications/NotificationsPage";
 import { Route } from "../route";
 import { SearchInput } from "../events/SearchField";
@@ -24,11 +26,15 @@ export function viewOf({ place, id, query, visit, fleet, wanted, want, inbox }: 
     case "camera":
       return isCameraId(id) && <CameraPage key={visit} {...{ id, query, silentSince }} listed={!!fleet.cameras} />;
     case "review":
-      return <EventsPage {...{ wanted, want }} />;
+      return <SearchPage {...{ query, wanted, want }} />;
+    case "charts":
+      return <ChartsPage key={visit} query={query} />;
     case "day":
       return <DigestPage day={id} />;
     case "search":
-      return <EventsPage {...{ wanted, want }} />;
+      return <SearchPage {...{ query, wanted, want }} />;
+    case "follow":
+      return <FollowPage key={visit} {...{ id, query }} />;
     case "saved":
       return <CasesPage key={visit} id={id} />;
     case "system":
