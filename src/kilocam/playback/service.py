@@ -235,6 +235,16 @@ class Playback:
 
         return await self._take_snapshot(key, at_us, view, encode)
 
+    async def still(
+        self, key: CameraKey, until_us: int | None, *, max_width: int, view: ViewOptions
+    ) -> Jpeg:
+        """Like `snapshot`, for the cost of one picture: the last key frame up to a moment."""
+        end_us = until_us or self._clock.wall_us()
+        at_us = await self._read(newest_moment, self._cache.source, key, end_us)
+        last = await self._read(self._cache.keys.last_before, key, at_us)
+        at_us = last.at_us if last else at_us
+        return await self.snapshot(key, at_us, max_width=max_width, view=view)
+
     async def crop(
         self, key: CameraKey, at_us: int | None, box: PictureRegion, view: ViewOptions
     ) -> tuple[ObjectCrop, int]:

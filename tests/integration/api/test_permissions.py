@@ -73,8 +73,10 @@ TABLE = [
         change_password propose_code_key set_code_key prepare_passkey add_passkey remove_passkey
         list_notification_rules remove_notification_rule send_test_notification list_notifications
         acknowledge_notifications get_push_key add_push_device mark_reviewed list_reviewed"""),
-    (PEOPLE | {"screen"}, VIEWERS, "get_snapshot get_streams"),
+    (PEOPLE | {"screen"}, VIEWERS, "get_snapshot get_streams get_still"),
     (PEOPLE | {"screen"}, None, "list_cameras get_status list_layouts get_plan"),
+    (PEOPLE | {"screen"}, None, "list_active_cameras"),
+    (PEOPLE, None, "get_health"),
 ]  # fmt: skip
 EXPECTED = {name: (gate, yard) for gate, yard, names in TABLE for name in names.split()}
 VALUES = {

@@ -85,7 +85,9 @@ class CameraStatusOut(ApiModel):
     """The state of a camera."""
 
     state: str
-    since: str | None
+    since: Annotated[
+        str | None, Field(description="Start of the recording or of the outage, not of a retry.")
+    ]
     reason: str
     bitrate_bps: int
     fps: float
@@ -100,6 +102,9 @@ class CameraStatusOut(ApiModel):
     pipeline: Annotated[str, Field(description="GStreamer pipeline, if the camera needs one.")] = ""
     sub_stream_problem: Annotated[
         str, Field(description="Why the main stream is analysed in place of the sub stream.")
+    ] = ""
+    cause: Annotated[
+        str, Field(description="Why it is not recorded: the cause of its gap, if that is known.")
     ] = ""
 
 
@@ -477,6 +482,7 @@ def _status_out(caller: Caller, figures: ReportedCameraStatus) -> CameraStatusOu
         state=figures.state,
         since=format_time(figures.since_us),
         reason=redact_urls_for(caller, figures.reason),
+        cause=figures.cause,
         bitrate_bps=figures.bitrate_bps,
         fps=round(figures.fps, 2),
         transport=figures.transport,

@@ -35,6 +35,7 @@ from kilocam.api.operations.charts.counts import ChartOperations
 from kilocam.api.operations.digest import DigestOperations
 from kilocam.api.operations.events import EventOperations
 from kilocam.api.operations.footage import FootageOperations
+from kilocam.api.operations.health.overview import HealthOperations
 from kilocam.api.operations.inbox import InboxOperations
 from kilocam.api.operations.layouts import LayoutOperations
 from kilocam.api.operations.machines import MachineOperations
@@ -109,6 +110,7 @@ from kilocam.retention.store_reports import StoreReport
 from kilocam.roles.api.camera_controls import open_camera_controls
 from kilocam.roles.api.camera_health import CameraHealthMonitor
 from kilocam.roles.api.camera_probe import PlayingProber
+from kilocam.roles.api.health_overview import health_operations, wall_operations
 from kilocam.roles.api.machine_admin import MachineAdmin
 from kilocam.roles.api.picture_searches import picture_searches
 from kilocam.roles.api.question_answering import question_service
@@ -141,6 +143,7 @@ class ApiApplication:
     clips: ClipFiles
     health: CameraHealthMonitor
     alerts: AlertChecker
+    overview: HealthOperations
 
 
 async def build_application(
@@ -179,11 +182,15 @@ async def build_application(
     if installation.settings.llm.is_local and server.is_first:
         model_manager.require(VISION_MODEL)
     on_events, judge = await _operations(
-        installation, stores, services, server, stack, notifications=notifications
+        installation, stores, services, server, stack, notifications=notifications, health=health
     )
     alerts = AlertChecker(
         queue=CheckQueue(stores.database), searches=stores.searches, events=stores.events,
         feed=stores.feed, judge=judge, tenants=stores.fleet.tenant_ids, on_alert=notifications.wake,
+    )  # fmt: skip
+    overview = health_operations(
+        installation, stores, health, models=model_manager,
+        model_report=lambda: _models(installation.data.run, server.models),
     )  # fmt: skip
     subjects: Sequence[_Operations] = (
         *_camera_operations(installation, stores, health, networks),
@@ -195,6 +202,8 @@ async def build_application(
         HttpsOperations(https, is_shared=installation.is_shared),
         CameraControlOperations(controls),
         LayoutOperations(documents),
+        wall_operations(stores, health),
+        overview,
         CameraDeviceOperations(stores.fleet, server.devices),
         CameraCardOperations(stores.fleet, server.devices),
         MachineOperations(MachineAdmin(installation, documents)),
@@ -226,8 +235,9 @@ async def build_application(
         authors=authors, guesses=sign_in.guesses, zone_of=stores.users.zone,
     ).mount(app)  # fmt: skip
     return ApiApplication(
-        app, catalogue, https, notifications, services.limit, servers, clips, health, alerts
-    )
+        app, catalogue, https, notifications, services.limit, servers, clips, health, alerts,
+        overview,
+    )  # fmt: skip
 
 
 def _services(installation: Installation, stores: ApiStores, metrics: Metrics) -> ApiServices:
@@ -359,6 +369,7 @@ async def _operations(
     stack: AsyncExitStack,
     *,
     notifications: NotificationService,
+    health: CameraHealthMonitor,
 ) -> tuple[Sequence[_Operations], EventJudge]:
     """Operations on footage and events in the order for clients, and their picture check."""
     settings, zone = installation.settings, installation.settings.site.zone
@@ -376,7 +387,7 @@ async def _operations(
     answers = await stack.enter_async_context(question_service(settings.llm, settings.site))
     digests = DigestOperations(DigestService(database, zone), fleet, cameras, zone_of=zone_of)
     sources = AnswerSources(
-        fleet=fleet, statuses=stores.statuses, cameras=cameras, events=events,
+        fleet=fleet, statuses=health, cameras=cameras, events=events,
         similarity=similarity, backfills=backfills, hits=hits,
         playback=stores.playback, digests=digests, searches=stores.searches, pictures=pictures,
     )  # fmt: skip

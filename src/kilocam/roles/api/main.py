@@ -102,6 +102,7 @@ async def main(child: RoleProcess) -> None:
             stores.audit_log.run(),
             application.notifications.run(),
             application.health.run(),
+            application.overview.run(),
             _choose_decoder(stores.decoders),
             _warm_up_search(database),
         ]

@@ -18,7 +18,6 @@ import { renewPush } from "./notifications/push";
 import { Route, useRoute } from "./route";
 import { SharedContext, useShared } from "./session";
 import { SharedCase } from "./evidence/SharedCase";
-import { StorageWarning } from "./settings/StorageSettings";
 import { TimeZoneWarning } from "./settings/TimeZoneSettings";
 import { SignInForm } from "./account/SignInForm";
 import { CameraListState, useCameras } from "./useCameras";
@@ -65,7 +64,7 @@ function WithSession({ route }: { route: Route }) {
 
 function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
   const { session } = useShared();
-  const { place, id, query } = route;
+  const { place, id } = route;
   const { silentSince } = fleet;
   const [wanted, want] = useSearch(route);
   useVisitRecord(session);
@@ -113,14 +112,13 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
           {fleet.trouble.message}
         </p>
       )}
-      <StorageWarning />
       {place === "" && <ModelOffer />}
       {isFirst === false && <TimeZoneWarning />}
       <main data-role={place === "camera" && session.operated.includes(id) ? "operator" : session.role}>
         {!session.live_only && <ReviewTabs place={place} />}
         {content() ||
           (fleet.cameras ? (
-            <CameraGrid key={query.get("view")} silentSince={silentSince} view={query.get("view")} />
+            <CameraGrid silentSince={silentSince} />
           ) : (
             <p class="note">{t("Loading…")}</p>
           ))}

@@ -2,6 +2,7 @@
 import { Bell, CircleUser, LogOut, UserCog, UserPlus } from "lucide-preact";
 import { api } from "../api";
 import { attempt } from "../ui/Dialog";
+import { HealthStatus } from "../health/HealthStatus";
 import { IconButton } from "../ui/IconButton";
 import { Logo } from "../ui/Logo";
 import { Menu } from "../ui/Menu";
@@ -36,6 +37,7 @@ export function TopBar({ place, wanted, want, unseen, isFirst }: Given) {
       {isFirst && !!cameras.length && (
         <IconButton icon={UserPlus} label={t("Create your account")} href="#/welcome" showLabel={!isPhone} />
       )}
+      <HealthStatus />
       {session.user && (
         <a href="#/notifications" class="button icon" title={t("Alerts")} data-testid="notifications">
           <Bell aria-hidden="true" />

@@ -8,6 +8,7 @@ import { ChartsPage } from "../charts/ChartsPage";
 import { DigestPage } from "../events/DigestPage";
 import { FollowPage } from "../follow/FollowPage";
 import { SearchPage } from "../events/SearchPage";
+import { HealthPage } from "../health/HealthPage";
 import { NotificationsPage } from "../notifications/NotificationsPage";
 import { Route } from "../route";
 import { SearchInput } from "../events/SearchField";
@@ -37,6 +38,8 @@ export function viewOf({ place, id, query, visit, fleet, wanted, want, inbox }: 
       return <FollowPage key={visit} {...{ id, query }} />;
     case "saved":
       return <CasesPage key={visit} id={id} />;
+    case "health":
+      return <HealthPage />;
     case "system":
       return <AnalysisStatus />;
     case "notifications":
