@@ -49,6 +49,7 @@ from kilocam.api.operations.retention import RetentionOperations
 from kilocam.api.operations.retention_preview import RetentionPreview
 from kilocam.api.operations.review.crops import CropOperations
 from kilocam.api.operations.review.incidents import IncidentOperations
+from kilocam.api.operations.review.seen_events import SeenEventOperations
 from kilocam.api.operations.rules import RuleOperations
 from kilocam.api.operations.searches.alerts_in_words import AlertPlanOperations
 from kilocam.api.operations.searches.by_words import SearchOperations
@@ -413,6 +414,7 @@ async def _operations(
         digests,
         IncidentOperations(ReviewService(database), fleet, cameras, stores.users, digests),
         CropOperations(stores.playback, cameras),
+        SeenEventOperations(ReviewService(database), stores.users),
         RuleOperations(fleet, hits, cameras),
         TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
         PrivacyOperations(fleet),

@@ -1,6 +1,7 @@
 // The five places, and the tabs of Review.
 import { Bookmark, Cctv, GalleryVerticalEnd, Search, Settings } from "lucide-preact";
 import { Logo } from "../ui/Logo";
+import { UnseenBadge } from "../review/UnseenBadge";
 import { isOperator, useShared } from "../session";
 import { t } from "../i18n";
 
@@ -32,6 +33,7 @@ export function Navigation({ place }: { place: string }) {
         <a key={id} href={`#/${id}`} aria-current={id === here && "page"} data-testid={id}>
           <Icon aria-hidden="true" />
           {title}
+          {id === "review" && <UnseenBadge />}
         </a>
       ))}
     </nav>

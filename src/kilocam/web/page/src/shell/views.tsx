@@ -10,6 +10,7 @@ import { FollowPage } from "../follow/FollowPage";
 import { SearchPage } from "../events/SearchPage";
 import { HealthPage } from "../health/HealthPage";
 import { NotificationsPage } from "../notifications/NotificationsPage";
+import { ReviewPage } from "../review/ReviewPage";
 import { Route } from "../route";
 import { SearchInput } from "../events/SearchField";
 import { SettingsPage } from "../settings/SettingsPage";
@@ -27,7 +28,7 @@ export function viewOf({ place, id, query, visit, fleet, wanted, want, inbox }: 
     case "camera":
       return isCameraId(id) && <CameraPage key={visit} {...{ id, query, silentSince }} listed={!!fleet.cameras} />;
     case "review":
-      return <SearchPage {...{ query, wanted, want }} />;
+      return <ReviewPage key={visit} query={query} />;
     case "charts":
       return <ChartsPage key={visit} query={query} />;
     case "day":
