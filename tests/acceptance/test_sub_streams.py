@@ -52,9 +52,12 @@ def test_camera_with_a_squeezed_sub_stream(chromium: Browser, tmp_path: Path) ->
         expect(page.get_by_test_id("stage").locator("video")).to_have_js_property(
             "videoWidth", 1920
         )
+        page.get_by_role("button", name="More", exact=True).click()
         page.get_by_role("button", name="Sub stream").click()
         expect(video).to_have_js_property("videoWidth", 352)
         page.screenshot(path=tmp_path / "camera.png")
+        page.get_by_test_id("stage").dblclick()
+        expect(video).to_have_js_property("videoWidth", 1920)
 
         change = {"detect_url": played.url(99)}
         httpx.patch(

@@ -43,7 +43,7 @@ from kilocam.playback.signed_urls import (
     sign_media_url,
     verify_media_url,
 )
-from kilocam.playback.snapshot import Snapshot, snapshot
+from kilocam.playback.snapshot import Snapshot, key_frame_snapshot, snapshot
 from kilocam.playback.timelapse import timelapse
 from kilocam.playback.timeline import FootageTimeline, footage, newest_moment
 from kilocam.playback.webrtc_sessions import AccessCheck, WebRtcSessions
@@ -244,6 +244,26 @@ class Playback:
         last = await self._read(self._cache.keys.last_before, key, at_us)
         at_us = last.at_us if last else at_us
         return await self.snapshot(key, at_us, max_width=max_width, view=view)
+
+    async def preview(
+        self,
+        key: CameraKey,
+        at_us: int | None,
+        *,
+        max_width: int | None = None,
+        part: PictureRegion | None = None,
+        view: ViewOptions = UNALTERED_VIEW,
+    ) -> Jpeg:
+        """Like `snapshot`, but the last key frame, which does not wait behind exact pictures."""
+
+        def make() -> Jpeg:
+            source, now_us = self._cache.source, self._clock.wall_us()
+            moment_us = newest_moment(source, key, now_us) if at_us is None else at_us
+            taken = key_frame_snapshot(self._cache, key, moment_us, view)
+            jpeg = taken.picture.jpeg(max_width=max_width, part=part)
+            return Jpeg(data=jpeg, taken_us=taken.taken_us)
+
+        return await self._threads.run(self._threads.previewing, make)
 
     async def crop(
         self, key: CameraKey, at_us: int | None, box: PictureRegion, view: ViewOptions

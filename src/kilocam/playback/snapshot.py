@@ -31,6 +31,7 @@ from kilocam.playback.timeline import gap_at
 
 _AFTER_US = 5_000_000
 """Pictures taken before a moment arrive at most this long after it."""
+_MAX_KEY_FRAME_AGE_US = 10_000_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -75,6 +76,18 @@ def snapshot(
         raise _no_picture(key, at_us) from None
     picture = picture.seen(view, library.transcoders.find)
     return Snapshot(picture=picture, taken_us=wanted.wall_us)
+
+
+def key_frame_snapshot(
+    library: FootageCache, key: CameraKey, at_us: int, view: ViewOptions
+) -> Snapshot:
+    """The last key frame up to a moment, which takes one decode; `snapshot` if none is near."""
+    marks = library.source.marks(key, at_us - _MAX_KEY_FRAME_AGE_US, at_us + 1)
+    times = [mark.entry.key_us for mark in marks if 0 < mark.entry.key_us <= at_us]
+    if times and gap_at(library.source, key, at_us) is None:
+        with suppress(NoFootage, NoPicture):
+            return snapshot(library, key, times[-1], view)
+    return snapshot(library, key, at_us, view)
 
 
 def _until(

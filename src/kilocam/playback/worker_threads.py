@@ -34,13 +34,14 @@ class PlaybackLimits:
 
 
 class WorkerThreads:
-    """Runs functions in threads. Each call waits for one of three limits."""
+    """Runs functions in threads. Each call waits for one of four limits."""
 
     def __init__(self, limits: PlaybackLimits) -> None:
         encodes = max(1, int(limits.transcodes))
         self._wait_s = limits.wait_s
-        self._threads = ThreadPoolExecutor(limits.decodes + encodes + limits.reads, "playback")
+        self._threads = ThreadPoolExecutor(2 * limits.decodes + encodes + limits.reads, "playback")
         self.decoding = asyncio.Semaphore(limits.decodes)
+        self.previewing = asyncio.Semaphore(limits.decodes)
         self.encoding = asyncio.Semaphore(encodes)
         self.reading = asyncio.Semaphore(limits.reads)
 

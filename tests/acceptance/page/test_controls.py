@@ -111,7 +111,7 @@ def wait_until(page: Page, condition) -> None:
         if condition():
             return
         page.wait_for_timeout(50)
-    raise AssertionError(page.locator(".camera").inner_text())
+    raise AssertionError(page.locator(".player").inner_text())
 
 
 def test_mouse_and_keys_turn_the_camera_and_a_preset_is_reached(site, tmp_path):

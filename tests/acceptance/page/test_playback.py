@@ -103,6 +103,7 @@ def test_data_saver_uses_low_quality_until_it_is_disabled(
     open_camera(page, system, "cam-2")
     grab(page, "live-cam-2")
     assert not low("/live")
+    page.get_by_role("button", name="More", exact=True).click()
     saver.click()
     eventually(page, lambda: low("/live"))
     assert grab(page, "live-cam-2").number is not None

@@ -42,6 +42,8 @@ MAX_TIMELAPSE_US = 31 * 24 * HOUR_US
 _MAX_GAPS = 20
 _HEADER_CHARACTERS = 1000
 _PRIVATE = {"Cache-Control": "private, no-store"}
+_CACHED = {"Cache-Control": "private, max-age=300", "Vary": "Cookie, Authorization"}
+"""The next user of the same browser may have other masks."""
 
 
 def _moment(value: object) -> object:
@@ -99,6 +101,13 @@ class SnapshotIn(StreamParams, FisheyeParams):
             description="Part of the picture: x,y,width,height as fractions.",
         ),
     ] = ""
+    key_frame: Annotated[
+        bool,
+        Field(
+            description="Take the last key frame, up to 10 s earlier. That is faster, and with "
+            "`at` a browser may cache it for 5 minutes."
+        ),
+    ] = False
 
 
 class TimelapseIn(FisheyeParams, RangeIn):
@@ -206,7 +215,7 @@ class FootageOperations:
 
     async def footage(self, caller: Caller, given: RangeIn) -> FootageOut:
         """Ranges and gaps."""
-        _check_range(given.start, given.end, MAX_FOOTAGE_US)
+        check_range(given.start, given.end, MAX_FOOTAGE_US)
         key = await self._cameras.key(caller.tenant, given.id)
         found = await self._playback.footage(key, given.start, given.end)
         return FootageOut(
@@ -223,7 +232,7 @@ class FootageOperations:
     async def playlist(self, caller: Caller, given: PlaylistIn) -> BinaryAnswer:
         """A playlist; a range without playable footage gives a problem."""
         end = given.start + MAX_PLAYLIST_US if given.end is None else given.end
-        _check_range(given.start, end, MAX_PLAYLIST_US)
+        check_range(given.start, end, MAX_PLAYLIST_US)
         if given.end is None and now_us() - given.start > MAX_PLAYLIST_US:
             hours = MAX_PLAYLIST_US // HOUR_US
             raise Problem(
@@ -247,7 +256,7 @@ class FootageOperations:
             raise Problem(403, "forbidden", "a wall screen sees only the newest picture")
         key, view = await self._cameras.view(caller, given.id)
         at = now_us() if given.at is None else given.at
-        part = _part(given.part) if given.part else None
+        part = check_picture_part(given.part) if given.part else None
         span = None if given.at is None else Span(start_us=at, end_us=at + 1)
         # A part is given in fractions of the main stream.
         wanted = "main" if part and given.stream == "auto" else given.stream
@@ -257,16 +266,16 @@ class FootageOperations:
             )
         )
         async with self._explain_gaps(caller, stream, at, at + 1):
-            picture = await self._playback.snapshot(
-                stream, given.at, max_width=given.width, part=part, view=shown
-            )
+            take = self._playback.preview if given.key_frame else self._playback.snapshot
+            picture = await take(stream, given.at, max_width=given.width, part=part, view=shown)
         await self._cameras.check_view(caller, key, view)  # decoding may have waited in a queue
-        headers = {"Kilocam-Taken": format_time(picture.taken_us), **_PRIVATE}
+        caching = _CACHED if given.key_frame and given.at is not None else _PRIVATE
+        headers = {"Kilocam-Taken": format_time(picture.taken_us), **caching}
         return BinaryAnswer(content_type="image/jpeg", body=picture.data, headers=headers)
 
     async def clip(self, caller: Caller, given: ClipIn) -> BinaryAnswer:
         """An MP4 file, written while it is sent."""
-        _check_range(given.start, given.end, MAX_PLAYLIST_US)
+        check_range(given.start, given.end, MAX_PLAYLIST_US)
         key, view = await self._cameras.view(caller, given.id)
         stream, shown = await self._stream(key, view, given, given.end)
         async with self._explain_gaps(caller, stream, given.start, given.end):
@@ -284,7 +293,7 @@ class FootageOperations:
 
     async def timelapse(self, caller: Caller, given: TimelapseIn) -> BinaryAnswer:
         """An MP4 file, written while it is sent."""
-        _check_range(given.start, given.end, MAX_TIMELAPSE_US)
+        check_range(given.start, given.end, MAX_TIMELAPSE_US)
         key, view = await self._cameras.view(caller, given.id)
         async with self._explain_gaps(
             caller, key, max(given.start, given.end - MAX_FOOTAGE_US), given.end
@@ -361,7 +370,8 @@ def file_headers(what: str, from_us: int, zone: tzinfo = UTC) -> dict[str, str]:
     return {"Content-Disposition": f'inline; filename="{name}.mp4"', **_PRIVATE}
 
 
-def _check_range(from_us: int, to_us: int, longest_us: int) -> None:
+def check_range(from_us: int, to_us: int, longest_us: int) -> None:
+    """Raise 422 for a range that is reversed or too long."""
     check_time_order(from_us, to_us)
     if to_us - from_us > longest_us:
         hours = longest_us // HOUR_US
@@ -378,7 +388,8 @@ def parse_picture_part(text: str) -> tuple[float, float, float, float] | None:
     return (x, y, width, height) if within else None
 
 
-def _part(text: str) -> tuple[float, float, float, float]:
+def check_picture_part(text: str) -> tuple[float, float, float, float]:
+    """Like `parse_picture_part`, but raise 422."""
     part = parse_picture_part(text)
     if part is None:
         raise Problem(

@@ -1,5 +1,6 @@
 // Turning a camera and talking through it, as far as the camera can and the user may.
 import { useRef, useState } from "preact/hooks";
+import { Mic } from "lucide-preact";
 import { api } from "../api";
 import { operates, useShared } from "../session";
 import { Trouble } from "../ui/Form";
@@ -28,7 +29,7 @@ function Controls({ id, isMasked }: { id: string; isMasked: boolean }) {
   const recalls = controls.presets || controls.home;
   if (!turns && !recalls && !controls.talk) return null;
   return (
-    <section class="camera-controls" aria-label={t("Camera controls")}>
+    <section class="card camera-controls" aria-label={t("Camera controls")}>
       {turns && <PtzPad {...{ id, controls, onTrouble }} />}
       {controls.talk && <TalkButton {...{ id, onTrouble }} />}
       {recalls && <Presets {...{ id, controls, onTrouble }} />}
@@ -60,12 +61,13 @@ function TalkButton({ id, onTrouble }: { id: string; onTrouble: (text: string) =
   useRelease(() => stop.current());
   return (
     <HoldButton
-      class="talk"
+      class="talk with-icon"
       pressed={state !== "idle"}
       onPress={start}
       onRelease={() => stop.current()}
       onActivate={() => (state === "idle" ? start() : stop.current())}
     >
+      <Mic aria-hidden="true" />
       {TALK_LABELS[state]}
     </HoldButton>
   );

@@ -1,8 +1,10 @@
 // The positions that a camera has stored: go to one, save the present one, remove one.
+import { BookmarkPlus, House, Trash2 } from "lucide-preact";
 import { api } from "../api";
 import { ControlsOut, PresetOut } from "../operations";
 import { announce, openDialog } from "../ui/Dialog";
 import { Field, Form, Trouble } from "../ui/Form";
+import { IconButton } from "../ui/IconButton";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 
@@ -20,21 +22,23 @@ export function Presets({ id, controls, onTrouble }: Props) {
   };
   return (
     <div class="bar presets" role="group" aria-label={t("Presets")}>
-      {controls.home && <button onClick={() => go(api("go_home", { id }))}>{t("Home position")}</button>}
+      {controls.home && (
+        <IconButton icon={House} label={t("Home position")} onClick={() => go(api("go_home", { id }))} />
+      )}
       {presets.map(({ preset, name }) => (
-        <button key={preset} onClick={() => go(api("go_to_preset", { id, preset }))}>
+        <button key={preset} class="chip" onClick={() => go(api("go_to_preset", { id, preset }))}>
           {name}
         </button>
       ))}
       {controls.presets && (
-        <button class="plain" onClick={() => savePreset(id, reload)}>
-          {t("Save position…")}
-        </button>
+        <IconButton icon={BookmarkPlus} label={t("Save position…")} onClick={() => savePreset(id, reload)} />
       )}
       {presets.length > 0 && (
-        <button class="plain" onClick={() => removePreset(id, presets, reload)}>
-          {t("Remove preset…")}
-        </button>
+        <IconButton
+          icon={Trash2}
+          label={t("Remove preset…")}
+          onClick={() => removePreset(id, presets, reload)}
+        />
       )}
       <Trouble text={trouble} />
     </div>

@@ -1,5 +1,6 @@
 // Buttons that pan, tilt and zoom a camera; with the focus on them, also the arrow keys, + and −.
 import { useMemo, useRef, useState } from "preact/hooks";
+import { ArrowDown, ArrowLeft, ArrowRight, ArrowUp, LucideIcon, ZoomIn, ZoomOut } from "lucide-preact";
 import { api } from "../api";
 import { ControlsOut } from "../operations";
 import { HoldButton, useRelease } from "./HoldButton";
@@ -13,16 +14,16 @@ const SPEEDS: [string, number][] = [
   [t("Fast"), 1],
 ];
 
-type Direction = { name: string; key: string; label: string; sign: string } & Partial<Velocity>;
+type Direction = { name: string; key: string; label: string; icon: LucideIcon } & Partial<Velocity>;
 const TURNS: Direction[] = [
-  { name: "up", key: "ArrowUp", label: t("Tilt up"), sign: "↑", tilt: 1 },
-  { name: "left", key: "ArrowLeft", label: t("Pan left"), sign: "←", pan: -1 },
-  { name: "down", key: "ArrowDown", label: t("Tilt down"), sign: "↓", tilt: -1 },
-  { name: "right", key: "ArrowRight", label: t("Pan right"), sign: "→", pan: 1 },
+  { name: "up", key: "ArrowUp", label: t("Tilt up"), icon: ArrowUp, tilt: 1 },
+  { name: "left", key: "ArrowLeft", label: t("Pan left"), icon: ArrowLeft, pan: -1 },
+  { name: "down", key: "ArrowDown", label: t("Tilt down"), icon: ArrowDown, tilt: -1 },
+  { name: "right", key: "ArrowRight", label: t("Pan right"), icon: ArrowRight, pan: 1 },
 ];
 const ZOOMS: Direction[] = [
-  { name: "in", key: "+", label: t("Zoom in"), sign: "+", zoom: 1 },
-  { name: "out", key: "-", label: t("Zoom out"), sign: "−", zoom: -1 },
+  { name: "in", key: "+", label: t("Zoom in"), icon: ZoomIn, zoom: 1 },
+  { name: "out", key: "-", label: t("Zoom out"), icon: ZoomOut, zoom: -1 },
 ];
 
 function velocityOf(directions: Direction[], speed: number): Velocity {
@@ -78,7 +79,7 @@ export function PtzPad({ id, controls, onTrouble }: Props) {
             onRelease={() => release(each)}
             onActivate={() => step(each)}
           >
-            {each.sign}
+            <each.icon aria-hidden="true" />
           </HoldButton>
         ))}
       </div>

@@ -1,37 +1,59 @@
-// Keeps footage of some cameras in a new or an existing case.
-import { useState } from "preact/hooks";
+// Saves a clip of some cameras into a new or an existing case.
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { api, iso } from "../api";
-import { openDialog } from "../ui/Dialog";
+import { closeDialog, openDialog } from "../ui/Dialog";
 import { Check, Field, Form, Values } from "../ui/Form";
-import { fromInput, toInput, zoneLabel } from "../format";
+import {
+  formatClock,
+  formatDay,
+  formatDuration,
+  formatMinute,
+  fromInput,
+  toInput,
+  zoneLabel,
+} from "../format";
 import { useCameraName } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 
-type Wanted = { cameras: string[]; from: number; to: number; event?: string };
+type Times = { from: number; to: number };
+type Wanted = Times & { cameras: string[]; event?: string };
+type Props = Wanted & { onChange?: (typed: Times) => void; onCancel: () => void };
 
 export const keepFootage = (wanted: Wanted): void =>
-  openDialog(t("Keep this footage"), <KeepFootage {...wanted} to={Math.min(wanted.to, Date.now())} />);
+  openDialog(
+    t("Save a clip"),
+    <ClipForm {...wanted} to={Math.min(wanted.to, Date.now())} onCancel={closeDialog} />,
+  );
 
-function KeepFootage({ cameras, from, to, event }: Wanted) {
+/** No field needs to be filled in: a new case is named after camera and time. */
+export function ClipForm({ cameras, from, to, event, onChange, onCancel }: Props) {
   const cases = useLoad(() => api("list_cases", {})).data?.items ?? [];
   const [id, setId] = useState("");
-  const keep = async ({ text }: Values) => {
-    const kept = await api("keep_footage", {
-      id,
-      cameras,
-      event,
-      name: text("name"),
+  const camera = [...useCameraName()(cameras[0]!)].slice(0, 40).join("");
+  const name = `${camera}, ${formatDay(from)} ${formatMinute(from)}`;
+  const save = async ({ text }: Values) => {
+    const saved = await api("keep_footage", {
+      ...{ id, cameras, event },
+      name: id ? "" : text("name").trim() || name,
       note: text("note"),
       masked: !!text("masked"),
       from: iso(fromInput(text("from"), from)),
       to: iso(fromInput(text("to"), to)),
     });
-    location.hash = `#/saved/${kept.id}`;
+    location.hash = `#/saved/${saved.id}`;
   };
+  const cancel = (
+    <button type="button" onClick={onCancel}>
+      {t("Cancel")}
+    </button>
+  );
   return (
-    <Form submit={t("Keep")} onSubmit={keep}>
-      <p>{t("A copy of {0} stays until somebody deletes it.", cameras.map(useCameraName()).join(", "))}</p>
+    <Form submit={t("Save")} onSubmit={save} beside={cancel}>
+      <p>
+        <b>{t("{0} to {1}", formatClock(from), formatClock(to))}</b>{" "}
+        <small>{formatDuration(to - from)}</small>
+      </p>
       {!!cases.length && (
         <Field
           name="id"
@@ -40,11 +62,42 @@ function KeepFootage({ cameras, from, to, event }: Wanted) {
           onValue={setId}
         />
       )}
-      {!id && <Field name="name" label={t("Name")} required />}
-      <Field name="from" label={t("From")} type="datetime-local" step={1} initial={toInput(from)} hint={zoneLabel()} required />
-      <Field name="to" label={t("Until")} type="datetime-local" step={1} initial={toInput(to)} hint={zoneLabel()} required />
-      <Field name="note" label={t("Note")} type="lines" />
-      <Check name="masked" label={t("Apply masks and blur, as for viewers")} />
+      {!id && <Field name="name" label={t("Name")} placeholder={name} />}
+      <details open={onChange ? undefined : true}>
+        <summary>{t("Times, note and masks")}</summary>
+        <TimeField
+          name="from"
+          label={t("From")}
+          at={from}
+          onTime={(at) => at < to && onChange?.({ from: at, to })}
+        />
+        <TimeField
+          name="to"
+          label={t("Until")}
+          at={to}
+          onTime={(at) => at > from && onChange?.({ from, to: at })}
+        />
+        <Field name="note" label={t("Note")} type="lines" />
+        <Check name="masked" label={t("Apply masks and blur, as for viewers")} />
+      </details>
     </Form>
+  );
+}
+
+type TimeProps = { name: string; label: string; at: number; onTime: (at: number) => void };
+
+/** It follows a handle of the timeline, and moves that when it loses the focus. */
+function TimeField({ name, label, at, onTime }: TimeProps) {
+  const frame = useRef<HTMLDivElement>(null);
+  const input = () => frame.current!.querySelector("input")!;
+  useLayoutEffect(() => void (input().value = toInput(at)), [at]);
+  const leave = () => {
+    if (Date.parse(input().value) > 0) onTime(fromInput(input().value, at));
+    else input().value = toInput(at);
+  };
+  return (
+    <div ref={frame} onFocusOut={leave}>
+      <Field {...{ name, label }} type="datetime-local" step={1} hint={zoneLabel()} required />
+    </div>
   );
 }

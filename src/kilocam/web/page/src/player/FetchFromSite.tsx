@@ -2,7 +2,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { Footage, fetchFootage, fetched } from "../api";
 import { FetchOut } from "../operations";
-import { isInside } from "./FootageTimeline";
+import { isInside } from "./timeline/footage";
 import { formatClock } from "../format";
 import { t } from "../i18n";
 

@@ -1,11 +1,11 @@
 // The past of several cameras on one clock. Each video follows the clock, so a gap of one camera
 // does not move the others.
-import { useEffect, useRef, useState } from "preact/hooks";
-import { Footage } from "../api";
-import { isInside } from "./FootageTimeline";
-import { HlsPlayer } from "./hlsPlayer";
-import { useCameraName } from "../session";
-import { t } from "../i18n";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Footage } from "../../api";
+import { isInside } from "../timeline/footage";
+import { HlsPlayer } from "../hlsPlayer";
+import { useCameraName } from "../../session";
+import { t } from "../../i18n";
 
 const TICK_MS = 200;
 const PICTURE_MS = 40; // a paused video may be so far from the clock
@@ -30,7 +30,7 @@ type Props = {
 export function SyncedVideos({ ids, footage, at, seeks, speed, paused, sound, onTime, onCaughtUp }: Props) {
   const followers = useRef(new Set<Follow>()).current;
   const now = useRef(at);
-  useEffect(() => void (now.current = at), [at, seeks]);
+  useLayoutEffect(() => void (now.current = at), [seeks]);
   useEffect(() => {
     let ticked = performance.now();
     let ready = ticked; // when all videos last had a picture
@@ -46,7 +46,7 @@ export function SyncedVideos({ ids, footage, at, seeks, speed, paused, sound, on
       else onTime(now.current);
     }, TICK_MS);
     return () => clearInterval(timer);
-  }, [at, speed, paused]);
+  }, [seeks, speed, paused]);
   return (
     <>
       {ids.map((id, n) => (
@@ -80,7 +80,9 @@ function SyncedVideo({
       const { gaps = [], at_site = [], away = [] } = known.current ?? {};
       const isAway = away.some((span) => isInside(span, now));
       const inGap = isAway || [...gaps, ...at_site].some((span) => isInside(span, now));
-      setMissing(isAway ? t("The footage of this moment is away") : inGap ? t("No footage of this moment") : "");
+      setMissing(
+        isAway ? t("The footage of this moment is away") : inGap ? t("No footage of this moment") : "",
+      );
       if (inGap || paused) element.pause();
       if (inGap) return true;
       player ??= new HlsPlayer(element, id, now, { trouble: setTrouble, caughtUp: () => undefined });

@@ -1,32 +1,7 @@
-// The past of one camera: as video, and as single pictures while the pointer drags.
-import { useEffect, useRef, useState } from "preact/hooks";
-import { snapshotUrl } from "../api";
-import { HlsPlayer } from "./hlsPlayer";
-import { t } from "../i18n";
-
-/** The exact picture under the pointer; one is asked for at a time. */
-export function ScrubPreview({ id, at }: { id: string; at: number }) {
-  const [shown, setShown] = useState<string | null>(null);
-  const loading = useRef(false);
-  const wanted = useRef(at);
-  wanted.current = at;
-  const load = () => {
-    if (loading.current) return;
-    loading.current = true;
-    const asked = wanted.current;
-    const image = new Image();
-    const done = (url: string | null) => {
-      loading.current = false;
-      setShown(url);
-      if (wanted.current !== asked) load();
-    };
-    image.onload = () => done(image.src);
-    image.onerror = () => done(null);
-    image.src = snapshotUrl(id, asked, 960);
-  };
-  useEffect(load, [at]);
-  return <div>{shown ? <img src={shown} alt="" /> : <span>{t("no picture of this moment")}</span>}</div>;
-}
+// The past of one camera.
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { HlsPlayer } from "../hlsPlayer";
+import { t } from "../../i18n";
 
 type PastProps = {
   id: string;
@@ -57,7 +32,7 @@ export function RecordedVideo({ id, at, seeks, speed, paused, sound, onTime, onC
       made.close();
     };
   }, [id]);
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (done.current !== seeks) player.current?.seek(at);
     done.current = seeks;
   }, [seeks]);

@@ -1,0 +1,1 @@
+"""Operations that the player needs beside footage."""

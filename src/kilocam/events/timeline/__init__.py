@@ -1,0 +1,1 @@
+"""Events for the timeline of the player."""

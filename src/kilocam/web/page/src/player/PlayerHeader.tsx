@@ -1,0 +1,127 @@
+// The camera's name, and what can be done with its footage.
+import * as icons from "lucide-preact";
+import { Camera, clipUrl, snapshotUrl, timelapseUrl } from "../api";
+import { formatBitrate } from "../format";
+import { t } from "../i18n";
+import { CameraStateLabel, isRecording } from "../live/LiveView";
+import { isOperator, useCameraName, useShared } from "../session";
+import { DataSaverButton } from "../ui/DataSaver";
+import { openDialog } from "../ui/Dialog";
+import { IconButton } from "../ui/IconButton";
+import { Menu } from "../ui/Menu";
+import { PHONE, useMedia } from "../ui/useMedia";
+import { showKeys } from "./playerKeys";
+import { Player } from "./usePlayer";
+
+const DAY_MS = 86_400_000;
+
+export function PlayerHeader({ player, silentSince }: { player: Player; silentSince: number | null }) {
+  const { ids, camera, several, clip, video } = player;
+  const showLabel = !useMedia(PHONE);
+  const hasTrouble =
+    camera && (!isRecording(camera) || camera.status.reason || camera.status.sub_stream_problem);
+  return (
+    <div class="player-header">
+      <IconButton icon={icons.ChevronLeft} label={t("All cameras")} href="#/" />
+      <h1>{ids.map(useCameraName()).join(", ")}</h1>
+      {(hasTrouble || silentSince !== null) && <CameraStateLabel {...{ camera, silentSince }} />}
+      <span class="spread" />
+      {!several && (
+        <IconButton
+          icon={icons.ScanSearch}
+          label={t("Who passed here?")}
+          showLabel={showLabel}
+          pressed={player.isDrawing || !!player.area}
+          onClick={player.toggleArea}
+        />
+      )}
+      {player.maySave && (
+        <IconButton
+          icon={icons.Scissors}
+          label={t("Save a clip")}
+          showLabel={showLabel}
+          class={clip ? "" : "main"}
+          pressed={!!clip}
+          onClick={player.toggleClip}
+        />
+      )}
+      <Menu label={t("More")}>
+        {!several && <CameraItems player={player} />}
+        <IconButton
+          icon={icons.ZoomIn}
+          label={t("Zoom the picture")}
+          showLabel
+          onClick={() => player.zoom.enlarge(2)}
+        />
+        <IconButton icon={icons.Keyboard} label={t("Keys")} showLabel onClick={showKeys} />
+        <DataSaverButton saves={video.saves} onChoose={(saves) => video.change({ saves })} />
+      </Menu>
+    </div>
+  );
+}
+
+function CameraItems({ player: { id, camera, clip, video, playback } }: { player: Player }) {
+  const { session } = useShared();
+  const { now, isLive } = playback;
+  const { from, to } = clip ?? { from: now - 30_000, to: now + 30_000 };
+  const files = [
+    [icons.Image, t("Open this picture"), snapshotUrl(id, isLive ? null : now)],
+    [icons.Download, clip ? t("Open the clip as MP4") : t("Open this minute as MP4"), clipUrl(id, from, to)],
+    [icons.FastForward, t("Time-lapse of 24 hours"), timelapseUrl(id, now - DAY_MS, now)],
+  ] as const;
+  return (
+    <>
+      <IconButton icon={icons.ChartColumn} label={t("Charts")} showLabel href={`#/charts?camera=${id}`} />
+      {files.map(([Icon, label, href]) => (
+        <a key={label} href={href} target="_blank">
+          <Icon aria-hidden="true" /> {label}
+        </a>
+      ))}
+      <IconButton icon={icons.Spline} label={t("Rules")} showLabel onClick={showRules} />
+      {camera && isOperator(session) && (
+        <IconButton
+          icon={icons.Settings}
+          label={t("Camera settings")}
+          showLabel
+          href={`#/settings/cameras?camera=${id}`}
+        />
+      )}
+      {camera && (
+        <IconButton
+          icon={icons.Info}
+          label={t("Stream details")}
+          showLabel
+          onClick={() => showDetails(camera)}
+        />
+      )}
+      {camera?.record === "both" && (
+        <IconButton
+          icon={icons.Shrink}
+          label={t("Sub stream")}
+          showLabel
+          pressed={video.sub}
+          onClick={() => video.change({ sub: !video.sub })}
+        />
+      )}
+    </>
+  );
+}
+
+function showRules(): void {
+  const rules = document.querySelector(".player-rules")!;
+  rules.querySelector("button")?.focus();
+  requestAnimationFrame(() => rules.scrollIntoView({ block: "nearest" })); // after the menu has closed
+}
+
+const showDetails = ({ status }: Camera): void =>
+  openDialog(
+    t("Stream details"),
+    <dl class="player-facts">
+      <dt>{t("Bit rate")}</dt>
+      <dd>{formatBitrate(status.bitrate_bps)}</dd>
+      <dt>{t("Frames a second")}</dt>
+      <dd>{Math.round(status.fps)}</dd>
+      <dt>{t("Transport")}</dt>
+      <dd>{status.transport?.toUpperCase() || "–"}</dd>
+    </dl>,
+  );

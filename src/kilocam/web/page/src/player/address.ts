@@ -1,0 +1,71 @@
+// The player's part of the address.
+import { useEffect, useState } from "preact/hooks";
+import { Box, iso } from "../api";
+import { setQuery } from "../route";
+
+export const MAX_CAMERAS = 9;
+const REST_MS = 200; // browsers limit how often the address may change
+
+export type Period = { from: number; to: number };
+
+export const isCameraId = (text: string): boolean => /^[a-z0-9_-]+$/.test(text);
+
+export function parseTime(text: string | null): number | null {
+  const time = /^\d{12,13}$/.test(text ?? "") ? Number(text) : Date.parse(text ?? "");
+  return time > 0 && time < Date.UTC(3000) ? time : null;
+}
+
+function parseClip(text: string | null): Period | null {
+  const [from, to] = (text ?? "").split(",").map(parseTime);
+  return from && to && from < Math.min(to, Date.now()) ? { from, to: Math.min(to, Date.now()) } : null;
+}
+
+function parseBox(text: string | null): Box | null {
+  const parts = (text ?? "").split(",").map(Number);
+  return parts.length === 4 && parts.every((each) => each >= 0 && each <= 1) ? (parts as Box) : null;
+}
+
+/** Write values into the address once they rest. */
+export function useAddress(values: Record<string, string>): void {
+  const [path] = useState(() => location.hash.split("?")[0]);
+  useEffect(() => {
+    const timer = setTimeout(() => location.hash.split("?")[0] === path && setQuery(values), REST_MS);
+    return () => clearTimeout(timer);
+  }, Object.values(values));
+}
+
+export type Selection = {
+  clip: Period | null;
+  words: string;
+  area: Box | null;
+  label: string; // only events of this class
+  isDrawing: boolean; // the area
+};
+export type Select = (change: Partial<Selection>) => void;
+
+export function useSelection(query: URLSearchParams): [Selection, Select] {
+  const [selection, setSelection] = useState<Selection>(() => ({
+    clip: parseClip(query.get("clip")),
+    words: query.get("q") ?? "",
+    area: query.get("with") ? null : parseBox(query.get("box")),
+    label: query.get("class") ?? "",
+    isDrawing: false,
+  }));
+  const { clip, words, area, label } = selection;
+  useAddress({
+    clip: clip ? `${iso(clip.from)},${iso(clip.to)}` : "",
+    q: words,
+    box: area?.join() ?? "",
+    class: label,
+  });
+  return [selection, (change) => setSelection((was) => ({ ...was, ...change }))];
+}
+
+/** The present view with other cameras; `at` is null for live video. */
+export function linkToCameras([first, ...others]: string[], at: number | null): string {
+  const kept = (location.hash.split("?")[1] ?? "")
+    .split("&")
+    .filter((each) => /^(span|q|class|clip)=/.test(each));
+  const query = [at && `at=${iso(at)}`, others.length && `with=${others}`, ...kept].filter(Boolean).join("&");
+  return `#/camera/${first}${query && "?"}${query}`;
+}

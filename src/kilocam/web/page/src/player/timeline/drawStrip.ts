@@ -1,0 +1,133 @@
+// Paints the strip: a lane for each camera with footage, gaps, events and hits, and times below.
+import { Footage, Span } from "../../api";
+import { formatClock, formatDate, formatMinute, fullSteps, midnight } from "../../format";
+import { Period } from "../address";
+import { causeOf, isExpired, isFault } from "./footage";
+import { ListedEvent, Mark, colourOf } from "./timelineEvents";
+import { shareOf } from "./useShownPeriod";
+
+const STEPS_S = [1, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 10_800, 21_600, 43_200, 86_400];
+const LABEL_PX = 70;
+const AXIS_PX = 20;
+const HEAD_PX = 10; // above each bar, for the pins of hits
+const MARK_PX = 5;
+const MIN_HEIGHT_PX = 7;
+const ROWS = ["person", "vehicle", "animal", "other", "bad"];
+
+export const laneHeight = (lanes: number): number => (lanes === 1 ? 54 : lanes < 5 ? 36 : 24);
+export const stripHeight = (lanes: number): number => lanes * laneHeight(lanes) + AXIS_PX;
+
+export type Lane = { footage?: Footage; marks: Mark[]; hits?: ListedEvent[] };
+type Painter = {
+  context: CanvasRenderingContext2D;
+  width: number;
+  height: number; // of a bar
+  x: (time: number) => number;
+  colour: (name: string) => string;
+};
+
+export function drawStrip(canvas: HTMLCanvasElement, shown: Period, lanes: Lane[]): void {
+  const width = canvas.clientWidth;
+  canvas.width = Math.round(width * devicePixelRatio);
+  canvas.height = Math.round(stripHeight(lanes.length) * devicePixelRatio);
+  const context = canvas.getContext("2d");
+  if (!context || !width) return;
+  const style = getComputedStyle(canvas);
+  const colour = (name: string) => style.getPropertyValue(`--${name}`).trim();
+  const height = laneHeight(lanes.length) - HEAD_PX;
+  const painter = { context, width, height, colour, x: (time: number) => shareOf(shown, time) * width };
+  context.scale(devicePixelRatio, devicePixelRatio);
+  context.font = "11px system-ui, sans-serif";
+  context.textAlign = "center";
+  for (const { footage, marks, hits } of lanes) {
+    context.translate(0, HEAD_PX);
+    context.fillStyle = colour("panel");
+    context.fillRect(0, 0, width, height);
+    if (footage) drawFootage(painter, footage);
+    drawMarks(painter, marks, hits ? 0.4 : 1);
+    drawHits(painter, hits ?? []);
+    context.translate(0, height);
+  }
+  drawTimes(painter, shown);
+}
+
+function drawFootage({ context, width, height, x, colour }: Painter, footage: Footage): void {
+  const edges = ({ start, end }: Span) =>
+    [Math.max(0, x(Date.parse(start))), Math.min(width, x(Date.parse(end)))] as const;
+  const fill = (spans: Span[], style: string | CanvasPattern, alpha = 1) => {
+    context.fillStyle = style;
+    context.globalAlpha = alpha;
+    for (const [left, right] of spans.map(edges))
+      if (right > left) context.fillRect(left, 0, Math.max(2, right - left), height);
+  };
+  const faults = footage.gaps.filter(isFault);
+  fill(footage.ranges, colour("recorded"), 0.75);
+  fill(footage.gaps.filter(isExpired), colour("recorded"), 0.25);
+  fill(footage.key_frames_only, stripes(context, colour("panel"), 0));
+  fill(footage.at_site, colour("at-site"));
+  fill(footage.away, colour("away"));
+  fill(faults, stripes(context, colour("gap"), 45));
+  for (const gap of faults) {
+    const [left, right] = edges(gap);
+    const needed = context.measureText(causeOf(gap)).width + 10;
+    if (right - left < needed + 8) continue;
+    context.fillStyle = colour("panel");
+    context.fillRect((left + right - needed) / 2, height / 2 - 7, needed, 14);
+    context.fillStyle = colour("text");
+    context.fillText(causeOf(gap), (left + right) / 2, height / 2 + 4);
+  }
+}
+
+/** Each colour has a row, so a parked car hides nobody. A mark is as high as its events are many. */
+function drawMarks({ context, width, height, x, colour }: Painter, marks: Mark[], alpha: number): void {
+  const rows = ROWS.map((name) => marks.filter(({ label }) => colourOf(label) === name)).filter(
+    (row) => row.length,
+  );
+  const pitch = (height - 3) / rows.length;
+  const least = Math.min(MIN_HEIGHT_PX, pitch - 1);
+  rows.forEach((row, n) => {
+    const most = Math.max(...row.map(({ events }) => events));
+    context.fillStyle = colour(colourOf(row[0]!.label));
+    for (const { from, to, events } of row) {
+      const [left, right] = [Math.max(0, x(from)), Math.min(width, x(to))];
+      const size = least + ((pitch - 1 - least) * events) / most;
+      const top = 2 + n * pitch + (pitch - 1 - size) / 2;
+      context.globalAlpha = 0.4 * alpha;
+      if (right > left) context.fillRect(left, top, right - left, size);
+      context.globalAlpha = alpha;
+      context.fillRect(x(from), top, MARK_PX, size);
+    }
+  });
+  context.globalAlpha = 1;
+}
+
+function drawHits({ context, height, x, colour }: Painter, hits: ListedEvent[]): void {
+  context.fillStyle = colour("text");
+  for (const { at } of hits) {
+    const left = x(Date.parse(at));
+    context.fill(new Path2D(`M${left - 4.5} -8h9l-3.75 7v${height + 1}h-1.5V-1z`));
+  }
+}
+
+function stripes(context: CanvasRenderingContext2D, colour: string, degrees: number): CanvasPattern {
+  const tile = Object.assign(document.createElement("canvas"), { width: 6, height: 6 });
+  const painter = tile.getContext("2d")!;
+  painter.fillStyle = colour;
+  painter.fillRect(0, 0, 2, 6);
+  const pattern = context.createPattern(tile, "repeat")!;
+  pattern.setTransform(new DOMMatrix().rotate(degrees));
+  return pattern;
+}
+
+function drawTimes({ context, width, x, colour }: Painter, { from, to }: Period): void {
+  const least = ((to - from) / width) * LABEL_PX;
+  const step = (STEPS_S.find((s) => s * 1000 >= least) ?? 2 * 86_400) * 1000;
+  context.fillStyle = colour("dim");
+  for (const time of fullSteps(from, to, step)) {
+    context.fillRect(x(time), 0, 1, 4);
+    const label =
+      time === midnight(time) ? formatDate(time) : step < 60_000 ? formatClock(time) : formatMinute(time);
+    const half = context.measureText(label).width / 2;
+    if (x(time) > half && x(time) < width - half) context.fillText(label, x(time), 16);
+  }
+}

@@ -1,0 +1,103 @@
+// The events of the shown time: marks, hits of a search or of a box, and jumps from one to the next.
+import { useRef } from "preact/hooks";
+import { api, iso } from "../../api";
+import { Pictured } from "../../events/EventPicture";
+import { formatWhen, shownZone } from "../../format";
+import { t } from "../../i18n";
+import { classFamily, className } from "../../ui/classes";
+import { announce, attempt } from "../../ui/Dialog";
+import { Period, Selection } from "../address";
+import { FAULT_NAMES } from "../CameraFaults";
+import { Playback } from "../usePlayback";
+import { PeriodLoad, SELDOM_MS, renewalMs, usePeriodLoad } from "./usePeriodLoad";
+import { ShownPeriod } from "./useShownPeriod";
+
+export const MAX_LISTED = 500;
+const LEAD_MS = 1000; // video begins so long before an event
+const SAME_EVENT_MS = 4000; // so long after a jump, the next one counts from its event
+
+export type Mark = Period & { camera: string; label: string; events: number };
+export type ListedEvent = Pictured & { id: string; at: string; end: string; source?: string };
+type Hits = { items: ListedEvent[]; note: string };
+
+/** The name of a CSS variable. */
+export const colourOf = (label: string): string => (label in FAULT_NAMES ? "bad" : classFamily(label));
+export const nameOfClass = (label: string, count = 1): string =>
+  FAULT_NAMES[label] ?? className(label, count);
+
+/** Events by class, the most frequent first. */
+export function countClasses(marks: Mark[]): [string, number][] {
+  const counts = new Map<string, number>();
+  for (const { label, events } of marks) counts.set(label, (counts.get(label) ?? 0) + events);
+  return [...counts].sort((a, b) => b[1] - a[1]);
+}
+
+export const eventRenewalMs = (shown: ShownPeriod): number =>
+  shown.to > Date.now() - SELDOM_MS ? renewalMs(shown) : SELDOM_MS;
+
+export const useMarks = (ids: string[], shown: ShownPeriod): PeriodLoad<Mark[]> =>
+  usePeriodLoad(ids.join(), shown, eventRenewalMs(shown), async (range) => {
+    const steps = Math.ceil(Math.min(400, innerWidth / 4, 1200 / ids.length));
+    const { items } = await api("get_timeline", { camera: ids.join(), steps, ...range });
+    return items.map((mark) => ({
+      ...mark,
+      label: mark.class,
+      from: Date.parse(mark.start),
+      to: Date.parse(mark.end),
+    }));
+  });
+
+/** Searches cost more than marks, so they are repeated only when the period moves or ends now. */
+export function useHits(ids: string[], shown: ShownPeriod, { area, words }: Selection): PeriodLoad<Hits> {
+  const everyMs = shown.to > Date.now() ? 5 * renewalMs(shown) : Infinity;
+  return usePeriodLoad<Hits>(area?.join() ?? words.trim(), shown, everyMs, async (range) => {
+    const wanted = { ...range, limit: MAX_LISTED };
+    if (area) {
+      const { items, more_before } = await api("search_area", { id: ids[0]!, part: area.join(), ...wanted });
+      const note =
+        more_before &&
+        t("Searched back to {0}. Move the timeline for more.", formatWhen(Date.parse(more_before)));
+      return { items, note: note ?? "" };
+    }
+    const found = await api("search", {
+      query: words,
+      cameras: ids,
+      order: "time",
+      timezone: shownZone(),
+      ...wanted,
+    });
+    const items = found.items.map((each) => ({ ...each, id: each.event_id, at: each.start }));
+    const more = found.more ? t("Only {0} are shown. Choose a shorter time.", MAX_LISTED) : "";
+    return {
+      items: items.sort((a, b) => Date.parse(b.at) - Date.parse(a.at)),
+      note: `${found.note} ${more}`.trim(),
+    };
+  });
+}
+
+/** While there are `hits`, which are newest first, the jumps go through them. */
+export function useEventJumps(ids: string[], playback: Playback, label: string, hits?: ListedEvent[]) {
+  const newest = useRef(playback);
+  newest.current = playback;
+  const last = useRef({ at: 0, seeks: -1, madeAt: 0 });
+  const show = (at: number) => {
+    last.current = { at, seeks: newest.current.seeks + 1, madeAt: Date.now() };
+    newest.current.seek(at - LEAD_MS);
+  };
+  const find = async (direction: "next" | "previous", from: number): Promise<string | undefined> => {
+    if (hits && direction === "next") return hits.filter(({ at }) => Date.parse(at) >= from).at(-1)?.at;
+    if (hits) return hits.find(({ at }) => Date.parse(at) < from)?.at;
+    return (await api("get_adjacent_event", { camera: ids.join(), class: label, from: iso(from), direction }))
+      .event?.start;
+  };
+  const jump = async (direction: "next" | "previous") => {
+    const { at, seeks, madeAt } = last.current;
+    const isAtEvent =
+      seeks === playback.seeks && Math.min(playback.now - at, Date.now() - madeAt) < SAME_EVENT_MS;
+    const found = await find(direction, (isAtEvent ? at : playback.now) + Number(direction === "next"));
+    if (found) show(Date.parse(found));
+    else if (hits) announce(t("No further hit in the time shown"));
+    else announce(direction === "next" ? t("No later event") : t("No earlier event"));
+  };
+  return { show, next: attempt(() => jump("next")), previous: attempt(() => jump("previous")) };
+}

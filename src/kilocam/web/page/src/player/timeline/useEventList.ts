@@ -1,0 +1,49 @@
+// The events for the list, newest first. In the past it begins a few events after the moment shown.
+import { useEffect, useState } from "preact/hooks";
+import { api, iso } from "../../api";
+import { t } from "../../i18n";
+import { Player } from "../usePlayer";
+import { ListedEvent, MAX_LISTED, eventRenewalMs } from "./timelineEvents";
+import { usePeriodLoad } from "./usePeriodLoad";
+import { contains } from "./useShownPeriod";
+
+const AHEAD = 4; // events after the moment
+const SLACK_MS = 2000;
+
+/** Where the list stops; 0 if that is the end of the strip. */
+function findEnd({ shown, marks, label }: Player, moment: number): number {
+  if (!contains(shown, moment)) return 0;
+  let count = 0;
+  for (const mark of marks.data ?? []) {
+    if (mark.from <= moment || (label && mark.label !== label)) continue;
+    if (count >= AHEAD && mark.from > moment + SLACK_MS) return mark.from;
+    count += mark.events;
+  }
+  return 0;
+}
+
+/** Loads one event more than `count`, to tell whether there are more. A held list stands still. */
+export function useEventList(player: Player, isWanted: boolean, count: number, isHeld: boolean) {
+  const { ids, shown, label, marks } = player;
+  const { now, isLive, seeks } = player.playback;
+  const [moment, setMoment] = useState(now);
+  const end = isLive ? 0 : findEnd(player, moment);
+  const period = { ...shown, moves: shown.moves + count + end };
+  const everyMs = isHeld ? Infinity : 3 * eventRenewalMs(shown);
+  const subject = isWanted && marks.data ? `class ${label}` : "";
+  const loaded = usePeriodLoad(subject, period, everyMs, async ({ from, to }) => {
+    const wanted = { camera: ids.join(), class: label, limit: Math.min(MAX_LISTED, count + 1) };
+    const { items } = await api("list_events", { ...wanted, from, to: end ? iso(end) : to });
+    return {
+      items: items.map((each): ListedEvent => ({ ...each, at: each.start })),
+      note: items.length === MAX_LISTED ? t("Only {0} are shown. Choose a shorter time.", MAX_LISTED) : "",
+    };
+  });
+  const oldest = loaded.data?.items[count - 1];
+  const isListed = contains({ from: oldest ? Date.parse(oldest.at) - SLACK_MS : 0, to: end || now }, now);
+  const hasPassed = !!end && now > end && !isHeld;
+  useEffect(() => void (isListed || setMoment(now)), [seeks]);
+  useEffect(() => void (hasPassed && setMoment(now)), [hasPassed]);
+  useEffect(() => setMoment(now), [shown.moves]);
+  return { ...loaded, hasNewer: !!end, showNewest: () => setMoment(0) };
+}

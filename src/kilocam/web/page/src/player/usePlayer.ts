@@ -1,0 +1,64 @@
+// The state that the parts of the player share.
+import { useState } from "preact/hooks";
+import { operates, useShared } from "../session";
+import { isDataSaverOn } from "../ui/DataSaver";
+import { MAX_CAMERAS, isCameraId, parseTime, useSelection } from "./address";
+import { useRules } from "./RulesEditor";
+import { usePictureZoom } from "./stage/usePictureZoom";
+import { useFootage } from "./timeline/footage";
+import { useEventJumps, useHits, useMarks } from "./timeline/timelineEvents";
+import { useShownPeriod } from "./timeline/useShownPeriod";
+import { usePlayback } from "./usePlayback";
+
+const HALF_CLIP_MS = 30_000;
+
+export type Player = ReturnType<typeof usePlayer>;
+
+function useVideoState() {
+  // `fetches` counts how often footage came from the camera's site.
+  const [state, setState] = useState(() => ({
+    sound: false,
+    saves: isDataSaverOn(),
+    sub: false,
+    fetches: 0,
+  }));
+  const [playsLive, setPlaysLive] = useState(false);
+  const change = (next: Partial<typeof state>) => setState((was) => ({ ...was, ...next }));
+  return { ...state, change, playsLive, setPlaysLive };
+}
+
+export function usePlayer(id: string, query: URLSearchParams) {
+  const { cameras, session } = useShared();
+  const camera = cameras.find((each) => each.id === id);
+  const others = (query.get("with") ?? "").split(",");
+  const ids = [...new Set([id, ...others])].filter(isCameraId).slice(0, MAX_CAMERAS);
+  const maySave = ids.every((each) => operates(session, each));
+  const [selection, select] = useSelection(query);
+  const clip = maySave ? selection.clip : null;
+  const playback = usePlayback(
+    parseTime(query.get("at")) ?? selection.clip?.from ?? null,
+    camera?.status.fps ?? 0,
+  );
+  const shown = useShownPeriod(query, playback, clip);
+  const footage = useFootage(ids, shown);
+  const marks = useMarks(ids, shown);
+  const hits = useHits(ids, shown, selection);
+  const jumps = useEventJumps(ids, playback, selection.label, hits.data?.items);
+  const toggleClip = () => {
+    if (clip || !maySave) return select({ clip: null });
+    const at = Math.floor(playback.now / 1000) * 1000;
+    const wanted = { from: at - HALF_CLIP_MS, to: Math.min(Date.now(), at + HALF_CLIP_MS) };
+    select({ clip: wanted });
+    shown.frame(wanted);
+  };
+  const toggleArea = () =>
+    select({ area: null, isDrawing: ids.length === 1 && !selection.isDrawing && !selection.area });
+  return {
+    ...{ id, ids, camera, maySave, playback, shown, footage, marks, hits, jumps },
+    ...{ ...selection, clip, select, toggleClip, toggleArea },
+    several: ids.length > 1,
+    video: useVideoState(),
+    zoom: usePictureZoom(),
+    rules: useRules(id),
+  };
+}
