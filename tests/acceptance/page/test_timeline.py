@@ -30,7 +30,7 @@ def button(page: Page, name: str) -> Locator:
 
 def open_paused(page: Page, system: RunningSystem, at_us: int, **query: str) -> Locator:
     """Returns the strip, which shows from 30 s before the moment to 90 s after it."""
-    query = {"at": format_time(at_us), "span": "120", **query}
+    query = {"at": format_time(at_us), "span": "120", "end": format_time(at_us + 90 * S), **query}
     page.goto(f"{system.url}/#/camera/hour?{urlencode(query)}")
     button(page, "Pause").click()
     return page.get_by_test_id("timeline")

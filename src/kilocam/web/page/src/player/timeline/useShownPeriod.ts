@@ -38,7 +38,8 @@ export function useShownPeriod(
   const [state, setState] = useState(() => {
     const span = Number(query.get("span")) * 1000 || SPAN_MS;
     const end = parseTime(query.get("end"));
-    return end ? place(end, 1, span, 0, true) : clip ? around(clip, 0) : place(now, 0.25, span, 0);
+    const share = query.has("span") ? 0.5 : 0.25;
+    return end ? place(end, 1, span, 0, true) : clip ? around(clip, 0) : place(now, share, span, 0);
   });
   const span = state.to - state.from;
   const last = useRef({ now, seeks });
