@@ -178,9 +178,8 @@ def watch_two_cameras(owner):
     seen = owner.page.get_by_test_id("notification").filter(has_text="person · Front door")
     seen.first.get_by_role("link").click()
     owner.sees("More cameras")
-    owner.click("Pause", "More cameras")
-    owner.field("Café").check()
-    owner.click("Show them")
+    owner.click("Pause")
+    owner.page.get_by_role("link", name="Show Café too").click()
     owner.wait_playing(2)
     owner.wait("!document.querySelector('.veil')")  # the second camera was added later
     owner.click("Pause")
@@ -197,10 +196,11 @@ def watch_two_cameras(owner):
 
 
 def keep_and_share(owner, outsider):
-    owner.click("Keep")
+    owner.click("Save a clip")
     owner.field("Name").fill("Visitor")
     owner.check("keep")
-    owner.submit("Keep", {"Note": "Came twice"})
+    owner.page.get_by_text("Times, note and masks").click()
+    owner.submit("Save", {"Note": "Came twice"})
     owner.sees("SHA-256")
     owner.check("case")
     owner.click("Send a link")

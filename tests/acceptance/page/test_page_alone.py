@@ -77,9 +77,10 @@ def test_page_shows_times_of_the_site_and_names_its_zone(opened: Open) -> None:
     expect(cards.nth(1)).to_contain_text("2026-10-25 02:30:00 CEST")
     page.goto(f"{SITE}/#/camera/gate?at=2026-03-29T00:59:30Z")  # half a minute before they go on
     page.get_by_role("button", name="Pause").click()
-    expect(page.get_by_test_id("moment")).to_contain_text("2026-03-29 01:59:30 CET")
+    expect(page.get_by_test_id("moment")).to_contain_text("01:59:30 CET")
     page.keyboard.press("Shift+ArrowRight")
-    expect(page.get_by_test_id("moment")).to_contain_text("2026-03-29 03:00:30 CEST")
+    expect(page.get_by_test_id("moment")).to_contain_text("03:00:30 CEST")
+    expect(page.get_by_test_id("moment")).to_contain_text("Sun, Mar 29")
 
 
 def test_settings_show_the_version_of_the_server_on_a_phone(opened: Open) -> None:
@@ -186,7 +187,7 @@ def test_user_can_choose_the_own_clock(opened: Open) -> None:
 @pytest.mark.parametrize("hour", ["00", "01"])
 def test_keep_takes_the_right_one_of_an_hour_that_occurs_twice(opened: Open, hour: str) -> None:
     page = opened("UTC", "Europe/Berlin", f"#/camera/gate?at=2025-10-26T{hour}:30:00Z")
-    page.get_by_role("button", name="Keep").click()
+    page.get_by_role("button", name="Save a clip").click()
     expect(page.get_by_label("From")).to_have_value("2025-10-26T02:29:30")
     page.get_by_label("Name").fill("Night")
     with page.expect_request(lambda request: request.method == "POST") as sent:

@@ -44,6 +44,7 @@ from kilocam.api.operations.models import ModelOperations
 from kilocam.api.operations.notification_rules import NotificationRuleOperations
 from kilocam.api.operations.outputs import OutputOperations
 from kilocam.api.operations.plate_lists import PlateListOperations
+from kilocam.api.operations.player.timeline import TimelineOperations
 from kilocam.api.operations.privacy import PrivacyOperations
 from kilocam.api.operations.retention import RetentionOperations
 from kilocam.api.operations.retention_preview import RetentionPreview
@@ -84,6 +85,7 @@ from kilocam.events import (
 from kilocam.events.alerts.check_queue import CheckQueue
 from kilocam.events.alerts.checker import AlertChecker, EventJudge
 from kilocam.events.review.service import ReviewService
+from kilocam.events.timeline.event_timeline import EventTimeline
 from kilocam.evidence import ClipFiles
 from kilocam.fleet import (
     AddressCipher,
@@ -395,6 +397,7 @@ async def _operations(
     return (
         SignInLinkOperations(stores.sessions),
         FootageOperations(stores.playback, cameras, zone_of),
+        TimelineOperations(EventTimeline(database), cameras),
         StreamOperations(fleet, stores.statuses, stores.streams),
         TokenOperations(fleet, stores.sessions),
         models,

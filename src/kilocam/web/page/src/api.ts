@@ -1,6 +1,6 @@
 // Requests to the server. `api` calls any operation with the types of operations.ts.
 import { isDataSaverOn } from "./ui/DataSaver";
-import { isSubStreamChosen } from "./ui/SubStream";
+import { chosenStream } from "./player/streamChoice";
 import { AskOut, CameraOut, CameraStateOut, FetchOut, Operations, ROUTES, SavedOut, StepOut } from "./operations";
 import { shownZone } from "./format";
 import { language, t } from "./i18n";
@@ -117,7 +117,8 @@ export const fetched = (id: string): Promise<FetchOut> => call(`/v1/fetches/${id
 
 /** The URL of something that plays, as good as the link may have it. */
 export function withQuality(url: string, id?: string): string {
-  if (isSubStreamChosen(id)) return `${url}&stream=sub`;
+  const stream = chosenStream(id);
+  if (stream) return stream === "sub" ? `${url}&stream=sub` : url;
   return isDataSaverOn() ? `${url}&stream=auto&quality=low` : url;
 }
 
