@@ -50,7 +50,7 @@ _AUDITED_VALUES = frozenset({
     "id", "name", "role", "grants", "enabled", "cameras", "groups", "keep", "clip", "link",
     "expires_in", "query", "question", "mode", "masked", "dry_run", "version", "classes",
     "camera", "group", "keep_events", "keep_key_frames", "before_event", "after_event", "network",
-    "preset", "plates", "routes",
+    "preset", "plates", "routes", "title", "timezone", "reviewed", "seen", "max_bytes",
 })  # fmt: skip
 """Fields whose values the audit log shows. Others may be secret, so it only names them."""
 
@@ -161,6 +161,8 @@ class BinaryAnswer:
     headers: dict[str, str] = field(default_factory=dict)
     sized: Callable[[], Awaitable[SizedBody | None]] | None = None
     """The same file with a known length, for byte ranges; None if it is too long."""
+    name: str = ""
+    """Of the object that it belongs to, for the audit log."""
 
 
 async def close_body(body: AsyncIterable[object]) -> None:
@@ -199,6 +201,7 @@ class Operation(Generic[In, Out]):
             it; all other fields are in the query.
         body_bytes: The largest size of such a body.
         location: The header `Location` of the created object.
+        subject: The name of what the input only identifies, for the audit log.
         stream: Like `call`, as server-sent events for slow operations: pairs of a name and JSON,
             with the answer last. It is cancelled if the client disconnects.
     """
@@ -222,6 +225,7 @@ class Operation(Generic[In, Out]):
     accepts: tuple[str, ...] = ()
     body_bytes: int = MAX_BODY_BYTES
     location: Callable[[Out], str] | None = None
+    subject: Callable[[Out], str] | None = None
     stream: Callable[[Caller, In], AsyncGenerator[tuple[str, str], None]] | None = None
 
     def authorise(self, caller: Caller, given: Mapping[str, object]) -> Caller:
@@ -234,10 +238,11 @@ class Operation(Generic[In, Out]):
     async def run(self, caller: Caller, given: In) -> Out:
         """Call it for an authorised caller, and note a success in the audit log."""
         result = await self.call(caller, given)
-        self.audit(caller, given, getattr(result, "name", ""))
+        subject = self.subject(result) if self.subject else ""
+        self.audit(caller, given, getattr(result, "name", ""), subject)
         return result
 
-    def audit(self, caller: Caller, given: In, title: str = "") -> None:
+    def audit(self, caller: Caller, given: In, title: str = "", subject: str = "") -> None:
         """Note changes, searches, pictures and files, but neither lists nor reports of sites.
 
         `title` is the name of the changed object, whose id may tell a reader nothing.
@@ -249,12 +254,14 @@ class Operation(Generic[In, Out]):
         camera = str(values.pop("id")) if self.reach is Reach.CAMERA else ""
         if title and title != values.get("id"):
             values["name"] = title
-        parts = []
+        parts = [f"subject={to_json(subject).decode()}"] if subject else []
         for name, value in values.items():
             if name in {"start", "end"} and isinstance(value, int):
                 parts.append(f"{name}={format_time(value)}")
             elif name in _AUDITED_VALUES:
                 parts.append(f"{name}={to_json(value).decode()}")
+            elif name == "password":
+                parts += ["password=true"] if value else []
             elif not reads:
                 parts.append(name)
         repeats = reads or (self.tool and not self.writes) or self.repeats

@@ -63,6 +63,8 @@ class ShareLink(BaseModel):
     author_subject: str = ""
     author_tenant: str = ""
     """A token of the installation belongs to another tenant than the case."""
+    created_us: int | None = None
+    """Older links have no date."""
 
 
 class Case(Document):

@@ -7,6 +7,7 @@ import asyncio
 import logging
 import re
 import uuid
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import astuple, dataclass, field
 from itertools import chain
@@ -99,9 +100,16 @@ class AuditLog:
             await transaction.execute(_SQL["drop_old_audit_entries"], tenant)
 
     async def entries(
-        self, tenant: str, *, text: str = "", cursor: str | None = None, limit: int = 100
+        self,
+        tenant: str,
+        *,
+        text: str = "",
+        actions: Sequence[str] = (),
+        span: tuple[int | None, int | None] = (None, None),
+        cursor: str | None = None,
+        limit: int = 100,
     ) -> ListPage[AuditEntry]:
-        """A page of the entries that contain `text`, newest first.
+        """The entries in `span` that contain `text` or have one of `actions`, newest first.
 
         The present name and groups of an entry's camera count as a part of it.
         """
@@ -114,6 +122,7 @@ class AuditLog:
             cameras = await load_camera_names(transaction, tenant) if text else ()
             named = [each.id for each in cameras if each.is_found_by(text)]
             rows = await transaction.fetch(
-                _SQL["audit_entries"], tenant, *before, text, check_limit(limit) + 1, named
-            )
+                _SQL["audit_entries"], tenant, *before, text, check_limit(limit) + 1, named,
+                list(actions), *span,
+            )  # fmt: skip
         return make_page([AuditEntry(**row) for row in rows], limit, lambda e: f"{e.at_us}_{e.id}")

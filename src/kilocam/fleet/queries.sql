@@ -241,11 +241,12 @@ delete from audit_log where tenant = $1 and (at, id) in (
 
 -- name: audit_entries
 -- The newest entries before a position that contain a text, or are about one of some cameras ($6). Changes of
--- a camera have its id in quotation marks in `detail`.
+-- a camera have its id in quotation marks in `detail`. $7 are further actions that count as found.
 select tenant, id::text as id, at as at_us, actor, actor_name, address, action, camera, detail
 from audit_log
 where tenant = $1 and ($2::timestamptz is null or (at, id) < ($2, $3::text::uuid))
-  and (camera = any($6::text[]) or strpos(lower(
+  and at >= coalesce($8, '-infinity'::timestamptz) and at < coalesce($9, 'infinity'::timestamptz)
+  and (camera = any($6::text[]) or action = any($7::text[]) or strpos(lower(
     concat_ws(' ', actor, actor_name, action, replace(action, '_', ' '), camera, detail)
   ), lower($4)) > 0 or cardinality($6) > 0 and string_to_array(detail, '"') && $6)
 order by at desc, audit_log.id desc limit $5;
@@ -257,14 +258,19 @@ where tenant = $1 and data->>'owner' = $2 and data->'shared' is distinct from 't
 
 -- name: zones
 -- All cameras with their zones; a camera without zones has one row without a name.
-select c.id as camera, r.name, r.definition->'classes' as classes from camera c
+select c.id as camera, r.name, r.definition->'classes' as classes, d.data->>'title' as title
+from camera c
 left join rule r on (r.tenant, r.camera) = (c.tenant, c.id) and r.definition->>'kind' = 'zone'
+left join document d on (d.tenant, d.kind, d.id) = (r.tenant, 'rule title', r.camera || '/' || r.name)
 where c.tenant = $1 order by r.name, c.id;
 
 -- name: zone_names
--- Names of the zones of some cameras, or of all.
-select distinct name from rule
-where definition->>'kind' = 'zone' and ($1::text[] = '{}' or camera = any($1));
+-- Names of the zones of some cameras, or of all. A title stands for a name only if all these zones have it.
+select r.name, case when count(distinct lower(coalesce(d.data->>'title', ''))) = 1
+  then min(d.data->>'title') end as title
+from rule r
+left join document d on (d.tenant, d.kind, d.id) = (r.tenant, 'rule title', r.camera || '/' || r.name)
+where r.definition->>'kind' = 'zone' and ($1::text[] = '{}' or r.camera = any($1)) group by r.name;
 
 -- name: camera_classes
 -- Cameras of the tenant with their own choice of objects to detect.

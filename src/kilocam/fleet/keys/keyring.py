@@ -34,7 +34,8 @@ class KeyUse(StrEnum):
     """The single purpose of a key."""
 
     CAMERA = "camera"
-    """Encrypts camera addresses, which contain credentials, and the keys of footage."""
+    """Encrypts camera addresses, which contain credentials, and the keys of footage. The keys that
+    sign exported cases are derived from it."""
     SESSION = "session"
     """Signs sessions and sign-in links."""
     CAPABILITY = "capability"
@@ -83,7 +84,11 @@ class Keyring:
 
     def newest(self, use: KeyUse) -> SecretKey:
         """The key for new data."""
-        return [key for key in self._keys if key.use is use][-1]
+        return self.keys_for(use)[-1]
+
+    def keys_for(self, use: KeyUse) -> list[SecretKey]:
+        """All keys of a use, oldest first."""
+        return [key for key in self._keys if key.use is use]
 
     def find(self, use: KeyUse, key_id: str) -> SecretKey | None:
         """The key with this id, if the file has it."""
