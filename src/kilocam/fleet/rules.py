@@ -23,8 +23,10 @@ from kilocam.core.types.camera_rules import (
     parse_rule,
     rules_using_zone,
 )
+from kilocam.core.types.zone_name import ZoneName
 from kilocam.database import TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
+from kilocam.fleet.documents import Document
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import (
     RULE_PUT,
@@ -48,11 +50,25 @@ class CameraZone:
     camera: str
     name: str
     classes: tuple[str, ...]
+    title: str = ""
+
+
+class RuleTitle(Document):
+    """How people call the rule `CAMERA/NAME`. Events, results and alerts have only its name.
+
+    It is no part of the definition, because earlier releases refuse unknown fields there.
+    """
+
+    KIND = "rule title"
+    MAX_COUNT = 1_000_000
+
+    title: str
 
 
 async def load_zone_names(transaction: Transaction, cameras: Sequence[str]) -> Sequence[str]:
     """The zones of these cameras, or else of all, read in a transaction of their tenant."""
-    return [row["name"] for row in await transaction.fetch(_SQL["zone_names"], cameras)]
+    rows = await transaction.fetch(_SQL["zone_names"], cameras)
+    return [ZoneName(row["name"], row["title"] or "") for row in rows]
 
 
 async def find_cameras_with_rules(
@@ -126,7 +142,7 @@ class CameraRuleStore:
         async with tenant_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(_SQL["zones"], tenant)
         zones = [
-            CameraZone(row["camera"], row["name"], tuple(row["classes"] or ()))
+            CameraZone(row["camera"], row["name"], tuple(row["classes"] or ()), row["title"] or "")
             for row in rows
             if row["name"] is not None
         ]
@@ -195,6 +211,9 @@ class CameraRuleStore:
                     f"rule {name!r} is the zone of {', '.join(users)}: remove them first, or "
                     "set another zone for them"
                 )
+            await transaction.execute(
+                _SQL["drop_document"], tenant, RuleTitle.KIND, f"{camera}/{name}"
+            )
             await _append(
                 transaction, tenant=tenant, camera=camera, name=name, kind=RULE_REMOVED, data={},
                 actor=actor,

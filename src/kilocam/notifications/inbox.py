@@ -11,7 +11,7 @@ from kilocam.notifications.rules import NotificationRule, Occurrence
 
 _SQL = load_queries("kilocam.notifications")
 
-_MAX_GROUP_US = 900_000_000
+MAX_GROUP_US = 900_000_000
 """Steady traffic gives a new message after this time."""
 _MAX_SINGLE_FAULTS = 10
 _FLOOD_QUIET_US = 120_000_000
@@ -63,7 +63,7 @@ class Inbox:
                 joined = quiet_us and await transaction.execute(
                     _SQL["join_group"], tenant, rule.id, each.kind,
                     each.camera if rule.per_camera and not is_flood else None, each.at_us,
-                    each.at_us - quiet_us, each.at_us - _MAX_GROUP_US, each.at_us + quiet_us,
+                    each.at_us - quiet_us, each.at_us - MAX_GROUP_US, each.at_us + quiet_us,
                     each.not_checked,
                 )  # fmt: skip
                 if not joined:

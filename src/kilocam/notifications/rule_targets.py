@@ -20,13 +20,17 @@ class RuleTargets:
     zones: Sequence[CameraZone]
     searches: Sequence[SavedSearch]
 
+    def cameras_of(self, rule: RuleConditions, user: Principal) -> set[str]:
+        """The cameras that a rule of this user watches."""
+        return {camera for camera in self.cameras if self._watches(rule, user, camera)}
+
     def zones_of(self, rule: RuleConditions, user: Principal) -> list[CameraZone]:
         """The zones that a rule can name: those of its cameras."""
         return [zone for zone in self.zones if self._watches(rule, user, zone.camera)]
 
     def find_obstacle(self, rule: RuleConditions, user: Principal) -> Obstacle | None:
         """Why nothing can match a rule of this user, if that is so."""
-        cameras = {camera for camera in self.cameras if self._watches(rule, user, camera)}
+        cameras = self.cameras_of(rule, user)
         if (rule.cameras or rule.groups) and not cameras:
             return "no_camera"
         if rule.trigger == "health":

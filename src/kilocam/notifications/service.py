@@ -167,10 +167,10 @@ class NotificationService:
                 tenant, ChangeCursor.parse(cursor.events), limit=_BATCH
             )
             alerts, last_alert = await self.searches.alerts(tenant, cursor.alerts, limit=_BATCH)
-            found = [*map(_occurrence, events), *map(_alert_occurrence, alerts)]
+            found = [*map(_occurrence, events), *map(alert_occurrence, alerts)]
             found += _faults(events)
             oldest_us = self.clock.wall_us() - _MAX_AGE_US
-            found += await self._arrivals(tenant, events, oldest_us)
+            found += await self.find_arrivals(tenant, events, oldest_us)
             await self._apply(tenant, rules, [each for each in found if each.at_us > oldest_us])
             moved = _Cursor(
                 events=str(events[-1].changed) if events else cursor.events, alerts=last_alert
@@ -180,7 +180,7 @@ class NotificationService:
             if len(events) + len(alerts) < _BATCH:
                 return
 
-    async def _arrivals(
+    async def find_arrivals(
         self, tenant: str, events: Sequence[Event], since_us: int
     ) -> list[Occurrence]:
         """Parked things as they were when they last moved, which these rules may have missed."""
@@ -213,27 +213,35 @@ class NotificationService:
         if not found:
             return
         presence = await self.documents.get_or(tenant, Presence())
-        zone = self.users.zone(tenant)
-        groups = {id_: each.groups for id_, each in self.users.cameras(tenant).items()}
         for rule in rules:
-            if (user := self.users.principal(tenant, rule.user)) is None:
-                continue
-            matching = [
-                each
-                for each in found
-                if user.sees(each.camera)
-                and rule.matches(each, groups.get(each.camera, ()))
-                and rule.is_active(each.at_us, presence, zone)
-                and (
-                    each.checked_box is None
-                    or await self.shows_picture(user, each.camera, each.checked_box)
-                )
-            ]
-            shown = await self.visible(user, [each.event for each in matching if each.event])
-            visible = {each.id for each in shown if rule.accepts_plate(each)}
-            if matching := [each for each in matching if not each.event or each.key in visible]:
+            user = self.users.principal(tenant, rule.user)
+            if user and (matching := await self.select_matches(user, rule, found, presence)):
                 await self.inbox.add(tenant, rule, matching)
                 self.wake(tenant, _SENDING)
+
+    async def select_matches(
+        self,
+        user: Principal,
+        rule: NotificationRule,
+        found: Sequence[Occurrence],
+        presence: Presence,
+    ) -> list[Occurrence]:
+        """The occurrences that a rule asks for, and that its user may know of."""
+        zone, cameras = self.users.zone(user.tenant), self.users.cameras(user.tenant)
+        matching = [
+            each
+            for each in found
+            if user.sees(each.camera)
+            and rule.matches(each, cameras[each.camera].groups if each.camera in cameras else ())
+            and rule.is_active(each.at_us, presence, zone)
+            and (
+                each.checked_box is None
+                or await self.shows_picture(user, each.camera, each.checked_box)
+            )
+        ]
+        shown = await self.visible(user, [each.event for each in matching if each.event])
+        visible = {each.id for each in shown if rule.accepts_plate(each)}
+        return [each for each in matching if not each.event or each.key in visible]
 
 
 def _alert_rule_id(owner: str, search: str) -> str:
@@ -245,7 +253,8 @@ def _belongs_to(rule: NotificationRule, search: str) -> bool:
     return is_for_search and rule.id == _alert_rule_id(rule.owner, search)
 
 
-def _alert_occurrence(alert: Alert) -> Occurrence:
+def alert_occurrence(alert: Alert) -> Occurrence:
+    """The match of a saved search."""
     return replace(
         _occurrence(alert.event), kind="search", search=alert.search,
         not_checked=alert.not_checked, checked_box=alert.checked_box,

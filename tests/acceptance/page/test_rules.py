@@ -9,6 +9,7 @@ from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 import pytest
+from bench.harness.accessibility import find_serious_faults
 from playwright.sync_api import Page, expect
 from tests.acceptance.page.screen import (
     DESKTOP,
@@ -56,7 +57,7 @@ def asked(system: RunningSystem, method: str, path: str, given: object = None) -
 @pytest.fixture(autouse=True)
 def _remove_rules(system: RunningSystem) -> Iterator[None]:
     yield
-    for rule in asked(system, "GET", "rules")["items"]:
+    for rule in sorted(asked(system, "GET", "rules")["items"], key=lambda each: not each["zone"]):
         asked(system, "DELETE", f"rules/{rule['name']}")
 
 
@@ -91,17 +92,27 @@ def click_in_picture(page: Page, *points: tuple[float, float]) -> None:
         page.mouse.click(left + x * width, top + y * height)
 
 
+def add_rule(page: Page, kind: str) -> None:
+    page.get_by_role("button", name="Add a rule").click()
+    page.get_by_test_id(f"draw-{kind}").click()
+
+
+def change_rule(page: Page, title: str) -> None:
+    page.get_by_label(f"More for {title}").click()
+    page.get_by_role("button", name="Change", exact=True).click()
+
+
 def save(page: Page, name: str) -> None:
     page.get_by_label("Name").fill(name)
     page.get_by_role("button", name="Save", exact=True).click()
 
 
 def test_drawn_zone_is_saved_in_picture_coordinates(view: Page, system: RunningSystem) -> None:
-    view.get_by_test_id("draw-zone").click()
+    add_rule(view, "zone")
     corners = [(0.2, 0.3), (0.8, 0.3), (0.7, 0.9)]
     click_in_picture(view, *corners)
     save(view, "hall")
-    expect(view.get_by_test_id("rules")).to_contain_text("hall zone")
+    expect(view.get_by_test_id("rules")).to_contain_text("hall Zone")
     [rule] = asked(system, "GET", "rules")["items"]
     for (x, y), corner in zip(rule["polygon"], corners, strict=True):
         assert (x, y) == pytest.approx(corner, abs=0.01)
@@ -110,7 +121,7 @@ def test_drawn_zone_is_saved_in_picture_coordinates(view: Page, system: RunningS
 
 
 def test_drawn_mask_hides_a_part_from_viewers(view: Page, system: RunningSystem) -> None:
-    view.get_by_test_id("draw-mask").click()
+    add_rule(view, "mask")
     click_in_picture(view, (0.1, 0.1), (0.5, 0.1), (0.5, 0.6), (0.1, 0.6))
     expect(view.get_by_label("Of what")).to_have_count(0)
     save(view, "neighbour")
@@ -119,10 +130,15 @@ def test_drawn_mask_hides_a_part_from_viewers(view: Page, system: RunningSystem)
     assert (rule["kind"], len(rule["polygon"])) == ("mask", 4)
 
 
-def test_one_click_blurs_people_and_vehicles(view: Page, system: RunningSystem) -> None:
-    view.get_by_test_id("blur").click()
-    expect(view.get_by_test_id("rules")).to_contain_text("most people, vehicles blurred")
-    expect(view.get_by_test_id("blur")).to_have_count(0)
+def test_blur_hides_people_and_vehicles_by_default(view: Page, system: RunningSystem) -> None:
+    add_rule(view, "blur")
+    save(view, "Blur")
+    expect(view.get_by_test_id("rules")).to_contain_text(
+        "Mostly blurred for viewers: People, Vehicles"
+    )
+    view.get_by_role("button", name="Add a rule").click()
+    expect(view.get_by_test_id("draw-crowd")).to_be_disabled()  # it needs a zone
+    expect(view.get_by_test_id("draw-blur")).to_have_count(0)
     [rule] = asked(system, "GET", "rules")["items"]
     assert (rule["kind"], rule["hides"]) == ("blur", ["people", "vehicles"])
 
@@ -130,7 +146,7 @@ def test_one_click_blurs_people_and_vehicles(view: Page, system: RunningSystem) 
 def test_self_intersecting_zone_is_refused_and_the_drawing_stays(
     view: Page, system: RunningSystem
 ) -> None:
-    view.get_by_test_id("draw-zone").click()
+    add_rule(view, "zone")
     click_in_picture(view, (0.2, 0.2), (0.8, 0.8), (0.8, 0.2), (0.2, 0.8))
     save(view, "knot")
     expect(view.get_by_test_id("rules")).to_contain_text("crosses")
@@ -142,7 +158,7 @@ def test_self_intersecting_zone_is_refused_and_the_drawing_stays(
 
 
 def test_drawn_line_counts_crossings(view: Page, system: RunningSystem) -> None:
-    view.get_by_test_id("draw-line").click()
+    add_rule(view, "line")
     click_in_picture(view, (0.5, 0.9), (0.5, 0.1))  # upwards: the arrow leads to the right
     save(view, "door")
     count = view.get_by_test_id("count-door")
@@ -169,9 +185,62 @@ def test_drawn_line_counts_crossings(view: Page, system: RunningSystem) -> None:
     expect(count).to_have_text("Today 1 in, 0 out")
 
 
+def test_zone_is_moved_by_touch_and_keys_and_renamed(phone: Page, system: RunningSystem) -> None:
+    night = {
+        "time_zone": "Asia/Tokyo",
+        "hours": [{"days": ["sat"], "from": "22:00", "to": "06:00"}],
+    }
+    zone = {"kind": "zone", "classes": ["dog", "cat"], "schedule": night}
+    asked(system, "PUT", "rules/door", zone | {"polygon": [[0.2, 0.2], [0.6, 0.2], [0.6, 0.6]]})
+    open_picture(phone, system)
+    change_rule(phone, "door")
+    drawing, touch = phone.get_by_test_id("rules-over"), phone.context.new_cdp_session(phone)
+    box = drawing.locator(".draft polygon").bounding_box()
+    assert box is not None
+    for kind, x in (("touchStart", 0.7), ("touchMove", 0.95), ("touchEnd", 0)):
+        finger = {"x": box["x"] + x * box["width"], "y": box["y"] + box["height"] / 3}
+        touch.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": [finger] if x else []})
+    for key in ("Shift+ArrowDown", "Space", "ArrowRight", "ArrowRight"):
+        drawing.press(key)
+    assert find_serious_faults(phone) == []
+    save(phone, "Shop Entrance")
+    expect(drawing).to_have_text("Shop Entrance")
+    chart = f"#/charts?camera={CAMERA}&zone=door"
+    expect(phone.get_by_label("Chart of Shop Entrance")).to_have_attribute("href", chart)
+    [rule] = asked(system, "GET", "rules")["items"]
+    assert rule == rule | zone
+    moved = [[0.3, 0.22], [0.74, 0.22], [0.7, 0.62]]
+    assert rule["polygon"] == [pytest.approx(each, abs=0.015) for each in moved]
+
+
+def test_further_kinds_are_set_in_the_page(view: Page, system: RunningSystem) -> None:
+    square = [(0.2, 0.3), (0.8, 0.3), (0.8, 0.8), (0.2, 0.8)]
+    for kind, title, corners, fields in (
+        ("zone", "入口", square[:3], {}),
+        ("loitering", "Waiting", [], {"For at least": "90"}),
+        ("crowd", "Queue", [], {"this many": "7"}),
+        ("left_object", "Lost bag", [], {"Nobody within": "2"}),
+        ("speed", "Too fast", square, {"Corner 1 to 2": "4.5", "Corner 2 to 3": "12"}),
+    ):
+        add_rule(view, kind)
+        click_in_picture(view, *corners)
+        for label, value in fields.items():
+            view.get_by_label(label).fill(value)
+        save(view, title)
+        expect(view.get_by_label(f"More for {title}")).to_be_visible()
+    assert find_serious_faults(view) == []
+    rules = {each["kind"]: each for each in asked(system, "GET", "rules")["items"]}
+    assert (rules["loitering"]["zone"], rules["loitering"]["seconds"]) == (
+        rules["zone"]["name"],
+        90,
+    )
+    assert (rules["crowd"]["count"], rules["left_object"]["reach"]) == (7, 2)
+    assert rules["speed"]["ground"] == [[0, 0], [4.5, 0], [4.5, 12], [0, 12]]
+
+
 def test_drawing_fits_a_phone(phone: Page, system: RunningSystem) -> None:
     open_camera(phone, system, CAMERA)
-    phone.get_by_test_id("draw-line").click()
+    add_rule(phone, "line")
     expect(phone.get_by_label("Name")).to_be_visible()
     for field in (phone.get_by_label("Name"), phone.get_by_label("Of what")):
         box = field.bounding_box()
@@ -188,7 +257,7 @@ def small(request: pytest.FixtureRequest, new_page: NewPage) -> Page:
 
 def test_refused_drawing_scrolls_to_its_reason(small: Page, system: RunningSystem) -> None:
     open_picture(small, system)
-    small.get_by_test_id("draw-line").click()
+    add_rule(small, "line")
     click_in_picture(small, (0.5, 0.5))
     small.get_by_test_id("rules-over").press("Enter")  # the second end at the same place
     small.evaluate("scrollTo(0, 0)")
@@ -227,7 +296,7 @@ def test_rule_names_are_readable_inside_the_picture_and_do_not_overlap(
         assert beside or abs(one["y"] - other["y"]) > 0.8 * one["height"]
 
 
-def test_remove_button_is_beside_its_rule(small: Page, system: RunningSystem) -> None:
+def test_menu_is_beside_its_rule(small: Page, system: RunningSystem) -> None:
     asked(system, "PUT", "rules/l", {"kind": "line", "line": [[0.1, 0.1], [0.3, 0.4]]})
     open_camera(small, system, CAMERA)
     expect(small.get_by_test_id("count-l")).to_be_visible()
@@ -235,7 +304,7 @@ def test_remove_button_is_beside_its_rule(small: Page, system: RunningSystem) ->
         small.get_by_test_id("rules")
         .locator("li")
         .evaluate("""line => {
-        const [count, remove] = [line.children[2], line.lastChild].map(
+        const [count, remove] = [line.children[1], line.lastChild].map(
             each => each.getBoundingClientRect());
         return remove.y < count.bottom && count.right <= remove.x;
     }""")
@@ -249,8 +318,8 @@ def test_viewers_see_no_buttons_for_rules(
     """The same buttons are there for who may use them."""
     asked(system, "PUT", "rules/l", {"kind": "line", "line": [[0.1, 0.1], [0.3, 0.4]]})
     open_camera(page, system, CAMERA)
-    expect(page.get_by_test_id("draw-mask")).to_be_visible()
-    expect(page.get_by_label("Remove l")).to_be_visible()
+    expect(page.get_by_role("button", name="Add a rule")).to_be_visible()
+    expect(page.get_by_label("More for l")).to_be_visible()
     made = page.request.post(
         f"{system.url}/v1/tokens",
         headers={"Authorization": f"Bearer {system.token}"},
@@ -261,6 +330,5 @@ def test_viewers_see_no_buttons_for_rules(
     assert viewer.request.post(f"{system.url}/v1/session", data={"token": made.json()["token"]}).ok
     open_camera(viewer, system, CAMERA)
     expect(viewer.get_by_test_id("count-l")).to_be_visible()
-    for button in ("draw-zone", "draw-line", "draw-mask", "blur"):
-        expect(viewer.get_by_test_id(button)).to_be_hidden()
-    expect(viewer.get_by_label("Remove l")).to_be_hidden()
+    expect(viewer.get_by_role("button", name="Add a rule")).to_be_hidden()
+    expect(viewer.get_by_label("More for l")).to_be_hidden()

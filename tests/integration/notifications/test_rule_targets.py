@@ -36,7 +36,7 @@ async def test_zone_must_be_on_a_camera_of_the_rule(api):
     ok(await put_rule(ann, "front", zones=["door"], groups=["Front"]))
     ok(await put_rule(await api.user("Cem", role="viewer"), "other", zones=["door"]))
     assert ok(await ann.get("/v1/zones"))["items"] == [
-        {"camera": "gate", "name": "door", "rules": ["front"], "other_rules": 1}
+        {"camera": "gate", "name": "door", "title": "door", "rules": ["front"], "other_rules": 1}
     ]
     assert await listed(ann, "last_fired") == {"front": None}
     await api.see()

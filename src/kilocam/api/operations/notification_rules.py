@@ -28,6 +28,7 @@ from kilocam.notifications import (
     RuleConditions,
     check_service_url,
 )
+from kilocam.notifications.preview import preview_rule
 from kilocam.notifications.rule_targets import Obstacle, RuleTargets
 from kilocam.notifications.rules import RuleLanguage
 
@@ -38,7 +39,7 @@ def _check_language(code: str) -> str:
     return code
 
 
-_Language = Annotated[str, Field(max_length=8), AfterValidator(_check_language)]
+Language = Annotated[str, Field(max_length=8), AfterValidator(_check_language)]
 
 
 class OneNotificationRule(ApiModel):
@@ -59,10 +60,10 @@ class PutNotificationRule(RuleConditions, OneNotificationRule):
         Field(max_length=10, description="Apprise URLs, for administrators. Null: unchanged."),
     ] = None
     language: Annotated[
-        _Language, Field(description="Of the messages, such as `es`. Default: `site.language`.")
+        Language, Field(description="Of the messages, such as `es`. Default: `site.language`.")
     ] = ""
     other_language: Annotated[
-        _Language, Field(description="As in the answer; it replaces the `language` `en`.")
+        Language, Field(description="As in the answer; it replaces the `language` `en`.")
     ] = ""
 
 
@@ -87,6 +88,7 @@ class ZoneOut(ApiModel):
 
     camera: str
     name: str
+    title: Annotated[str, Field(description="Its name for people.")]
     rules: Annotated[list[str], Field(description="Names of the rules that you may change.")]
     other_rules: Annotated[int, Field(description="Number of further rules.")]
 
@@ -109,6 +111,22 @@ class NotificationRuleList(PresenceMode):
 
     items: list[NotificationRuleOut]
     next_cursor: None = None
+
+
+class PreviewNotificationRule(ApiModel):
+    """A rule for events or for a saved search, which need not be stored."""
+
+    rule: RuleConditions
+
+
+class RulePreviewOut(ApiModel):
+    """The messages that you would have got in the last seven days, in either mode."""
+
+    messages: int
+    since: Annotated[
+        str | None,
+        Field(description="Start of a shorter time: there are many events, or the search is new."),
+    ]
 
 
 class DeliveryOut(ApiModel):
@@ -145,12 +163,18 @@ class NotificationRuleOperations:
         add(Operation(
             name="remove_notification_rule", summary="Remove a notification rule.",
             method="DELETE", path=one, needs=Role.VIEWER, reach=Reach.PERMITTED, status=204,
-            takes=OneNotificationRule, gives=Nothing, call=self.remove,
+            takes=OneNotificationRule, gives=RuleConditions, call=self.remove,
         ))  # fmt: skip
         add(Operation(
             name="send_test_notification", summary="Send a test to the receivers of a rule.",
             method="POST", path=f"{one}/test", needs=Role.VIEWER, reach=Reach.PERMITTED,
             takes=OneNotificationRule, gives=DeliveryOut, call=self.send_test,
+        ))  # fmt: skip
+        add(Operation(
+            name="preview_notification_rule", summary="Count a rule's messages for the last week.",
+            method="POST", path="/v1/notification-previews", needs=Role.VIEWER, repeats=True,
+            takes=PreviewNotificationRule, gives=RulePreviewOut, call=self.preview,
+            reach=Reach.PERMITTED,
         ))  # fmt: skip
         add(Operation(
             name="list_zones", summary="List the zones that notification rules can name.",
@@ -190,7 +214,13 @@ class NotificationRuleOperations:
                 names = sorted(rule.name for rule in naming[zone] if _may_change(caller, rule))
                 others = len(naming[zone]) - len(names)
                 items.append(
-                    ZoneOut(camera=zone.camera, name=zone.name, rules=names, other_rules=others)
+                    ZoneOut(
+                        camera=zone.camera,
+                        name=zone.name,
+                        title=zone.title or zone.name,
+                        rules=names,
+                        other_rules=others,
+                    )
                 )
         return ZoneList(items=items)
 
@@ -227,11 +257,26 @@ class NotificationRuleOperations:
         fired = await self._service.inbox.last_fired(caller.tenant, [rule.id])
         return self._out(caller, rule, targets, fired.get(rule.id))
 
-    async def remove(self, caller: Caller, given: OneNotificationRule) -> Nothing:
-        """Remove a rule; its notifications stay."""
-        await self._get(caller, given.id)
+    async def preview(self, caller: Caller, given: PreviewNotificationRule) -> RulePreviewOut:
+        """Apply a rule to stored events, as the caller sees them."""
+        rule = NotificationRule(owner=caller.actor, **dict(given.rule))
+        if rule.trigger == "health":
+            raise InvalidField("rule.trigger", "not all faults are stored: choose event or search")
+        targets = await self._targets(caller.tenant)
+        searches = await self._cameras.visible_searches(caller, targets.searches)
+        _check_conditions(caller, rule, {each.name for each in searches})
+        if not (cameras := targets.cameras_of(rule, caller.principal)):
+            return RulePreviewOut(messages=0, since=None)
+        named = caller.narrow(sorted(cameras) if rule.cameras or rule.groups else ())
+        found = await preview_rule(self._service, caller.principal, rule, named)
+        since = format_time(found.since_us) if found.since_us else None
+        return RulePreviewOut(messages=found.message_count, since=since)
+
+    async def remove(self, caller: Caller, given: OneNotificationRule) -> RuleConditions:
+        """Remove a rule; its notifications stay. The result is for the audit log."""
+        rule = await self._get(caller, given.id)
         await self._documents.remove(caller.tenant, NotificationRule, given.id)
-        return Nothing()
+        return RuleConditions(name=rule.name)
 
     async def send_test(self, caller: Caller, given: OneNotificationRule) -> DeliveryOut:
         """Send a message now, once."""

@@ -8,7 +8,7 @@ from urllib.parse import quote
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.cameras import CameraId
 from kilocam.api.operations.events import Limit, refuse_unknown_cameras
@@ -17,7 +17,8 @@ from kilocam.api.problems import Problem
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
-from kilocam.fleet import Fleet, Role, StoredRule
+from kilocam.fleet import Fleet, OptionalName, Role, StoredRule
+from kilocam.fleet.rules import RuleTitle
 
 Name = Annotated[str, Field(description="Name of the rule, unique for its camera.")]
 Points = Annotated[
@@ -115,12 +116,16 @@ class PutRule(Definition):
 
     id: CameraId
     name: Name
+    title: Annotated[
+        OptionalName, Field(description="Its name for people, in any script. Empty: unchanged.")
+    ] = ""
 
 
 class RuleOut(Definition):
     """A rule; fields that its kind does not have are null."""
 
     name: str
+    title: str
     version: int
     updated: str
 
@@ -237,6 +242,7 @@ class RuleOperations:
 
     def __init__(self, fleet: Fleet, hits: RuleHitStore, cameras: CameraLookup) -> None:
         self._rules = fleet.rules
+        self._documents = fleet.documents
         self._hits = hits
         self._cameras = cameras
 
@@ -261,7 +267,8 @@ class RuleOperations:
         add(Operation(
             name="remove_rule", summary="Remove a rule; its earlier results stay.",
             method="DELETE", path="/v1/cameras/{id}/rules/{name}", needs=Role.OPERATOR, status=204,
-            takes=OneRule, gives=Nothing, call=self.remove, reach=Reach.CAMERA,
+            takes=OneRule, gives=RuleTitle, call=self.remove, reach=Reach.CAMERA,
+            subject=lambda rule: rule.title,
         ))  # fmt: skip
         add(Operation(
             name="evaluate_rule", summary="Apply a rule to earlier events.",
@@ -283,11 +290,12 @@ class RuleOperations:
     async def list(self, caller: Caller, given: RulesOfCamera) -> RuleList:
         """All rules of a camera."""
         stored = await self._rules.rules(caller.tenant, given.id)
-        return RuleList(items=[_rule_out(rule) for rule in stored])
+        return RuleList(items=[*await self._out(caller, stored)])
 
     async def get(self, caller: Caller, given: OneRule) -> RuleOut:
         """One rule."""
-        return _rule_out(await self._rules.rule(caller.tenant, given.id, given.name))
+        rule = await self._rules.rule(caller.tenant, given.id, given.name)
+        return (await self._out(caller, [rule]))[0]
 
     async def put(self, caller: Caller, given: PutRule) -> RuleOut:
         """Create or change a rule."""
@@ -297,13 +305,24 @@ class RuleOperations:
             caller.tenant, given.id, given.name, definition, actor=caller.actor
         )
         await self._cameras.refresh_masks(caller.tenant, given.id)
-        return _rule_out(put)
+        if given.title:
+            title = RuleTitle(id=f"{given.id}/{given.name}", title=given.title)
+            await self._documents.put(caller.tenant, title)
+        return (await self._out(caller, [put]))[0]
 
-    async def remove(self, caller: Caller, given: OneRule) -> Nothing:
-        """Remove a rule; its earlier results stay."""
+    async def _out(self, caller: Caller, rules: Sequence[StoredRule]) -> Sequence[RuleOut]:
+        by_id = {f"{rule.camera}/{rule.name}": rule for rule in rules}
+        found = await self._documents.list(caller.tenant, RuleTitle, [*by_id]) if rules else []
+        titles = {each.id: each.title for each in found}
+        return [_rule_out(rule, titles.get(id_, rule.name)) for id_, rule in by_id.items()]
+
+    async def remove(self, caller: Caller, given: OneRule) -> RuleTitle:
+        """Remove a rule; its earlier results stay. The result is for the audit log."""
+        untitled = RuleTitle(id=f"{given.id}/{given.name}", title=given.name)
+        title = await self._documents.get_or(caller.tenant, untitled)
         await self._rules.remove(caller.tenant, given.id, given.name, actor=caller.actor)
         await self._cameras.refresh_masks(caller.tenant, given.id)
-        return Nothing()
+        return title
 
     async def evaluate(self, caller: Caller, given: EvaluateRule) -> EvaluatedOut:
         """Apply a rule to earlier events."""
@@ -359,13 +378,16 @@ def check_classes(classes: Sequence[str]) -> None:
 
 def _definition(given: PutRule) -> dict[str, Any]:
     """The rule for the database, without empty fields."""
-    fields = given.model_dump(mode="json", by_alias=True, exclude_none=True, exclude={"id", "name"})
+    fields = given.model_dump(
+        mode="json", by_alias=True, exclude_none=True, exclude={"id", "name", "title"}
+    )
     return {field: value for field, value in fields.items() if value != []}
 
 
-def _rule_out(rule: StoredRule) -> RuleOut:
+def _rule_out(rule: StoredRule, title: str) -> RuleOut:
     return RuleOut(
         name=rule.name,
+        title=title,
         version=rule.version,
         updated=format_time(rule.updated_us),
         **rule.definition,

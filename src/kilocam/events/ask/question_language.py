@@ -27,6 +27,7 @@ from kilocam.core.languages.rewrite_rules import (
     join_english,
 )
 from kilocam.core.names import NamedCamera, fold_name, name_spellings
+from kilocam.core.types.zone_name import spell_zone
 from kilocam.events.ask.vocabulary import COMMON_WORDS, word_set
 from kilocam.events.search.query_parser import normalise_characters
 
@@ -97,6 +98,7 @@ def translate_question(
     paths = language_paths()
     dictionaries = {code: load_dictionary(path) for code, path in paths.items()}
     all_names = {*names, *(n for each in cameras for n in (each.id, each.name, *each.groups))}
+    all_names.update(*map(spell_zone, names))
     spellings = {key: name.lower() for name in sorted(all_names) for key in name_spellings(name)}
     english_words = _english_words(*dictionaries.values())
     telling = _telling_words(words, spellings)

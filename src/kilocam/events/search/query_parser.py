@@ -16,6 +16,7 @@ from functools import lru_cache
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT
 from kilocam.core.types.object_classes import CAMERA_GROUPS, OBJECT_GROUPS
+from kilocam.core.types.zone_name import spell_zone
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
 from kilocam.events.search.named_cameras import as_named, find_cameras, unquote_names
@@ -352,17 +353,21 @@ def extract_zones(
 
     A name that also means a camera, a class, a colour or a time needs the word "zone".
     """
-    found = []
-    for name in sorted(names, key=len, reverse=True):
-        parts = split_name(name)
+    meanings: dict[tuple[str, ...], list[str]] = {}
+    for each in names:
+        for spelling in spell_zone(each):
+            meanings.setdefault(tuple(split_name(spelling)), []).append(str(each))
+    found: list[str] = []
+    for parts in sorted(filter(None, meanings), key=lambda each: -len("-".join(each))):
+        name = "-".join(parts)
         if not all(part in text for part in parts):
             continue
         plain = not _has_other_meaning(name, cameras)
         lead = r"(?:zone|in|at|on|into|inside)(?: +the)?" if plain else "zone"
         text, count = re.subn(rf"\b{lead} +{'[ _-]*'.join(parts)}(?: +zone)?(?![\w-])", " ", text)
         if count:
-            found.append(name)
-    return tuple(found), text
+            found += meanings[parts]
+    return tuple(dict.fromkeys(found)), text
 
 
 def _has_other_meaning(name: str, cameras: Sequence[NamedCamera]) -> bool:

@@ -1,23 +1,24 @@
-// The user's notifications, and the rules that cause them.
-import { api, iso, snapshotUrl } from "../api";
-import { announce, attempt, openDialog } from "../ui/Dialog";
-import { Form, Trouble } from "../ui/Form";
-import { NotChecked } from "../events/PictureMatches";
-import { formatMoment } from "../format";
-import { NotificationOut, NotificationRuleOut } from "../operations";
-import { findSubscription, turnPushOff, turnPushOn } from "./push";
-import { FAULTS, MODES, OBSTACLES, RuleForm, putRuleAgain } from "./RuleForm";
-import { describeLastFired, describeRule } from "./ruleText";
-import { isOperator, useCameraName, useShared } from "../session";
+// Alerts: the user's messages, beside the alerts that send them.
+import { useEffect, useRef, useState } from "preact/hooks";
+import { Bell, Check, CheckCheck, TriangleAlert } from "lucide-preact";
+import { api, iso } from "../api";
+import { attempt } from "../ui/Dialog";
+import { classIcon, className } from "../ui/classes";
+import { EmptyState } from "../ui/EmptyState";
+import { EventPicture } from "../events/EventPicture";
+import { FAULTS } from "./RuleForm";
+import { formatWhen } from "../format";
+import { IconButton } from "../ui/IconButton";
 import { Loaded, useLoad } from "../ui/useLoad";
+import { MyAlerts } from "./MyAlerts";
+import { NotChecked } from "../events/PictureMatches";
+import { NotificationOut } from "../operations";
+import { Trouble } from "../ui/Form";
+import { useCameraName } from "../session";
 import { t } from "../i18n";
 
 const LEAD_MS = 4000;
-const PAUSES: [number, string][] = [
-  [1, t("An hour")],
-  [24, t("A day")],
-  [168, t("A week")],
-];
+const FIRST_COUNT = 6; // on a phone the alerts come after the messages
 
 /** Where the kinds without a camera lead. */
 const PAGES: Record<string, string> = { retention: "#/settings/storage", machine_away: "#/settings/machines" };
@@ -25,165 +26,80 @@ const PAGES: Record<string, string> = { retention: "#/settings/storage", machine
 function describeKind(kind: string, label: string): string {
   if (kind === "retention") return t("Too little space for footage");
   if (kind === "machine_away") return t("Machine {0} is away", label);
-  return Object.fromEntries(FAULTS)[kind] ?? label;
+  return Object.fromEntries(FAULTS)[kind] ?? className(label);
 }
 
 export function NotificationsPage({ inbox }: { inbox: Loaded<NotificationOut[]> }) {
-  const nameOf = useCameraName();
-  const acknowledge = (ids: number[]) =>
-    attempt(() => api("acknowledge_notifications", { ids }).then(inbox.reload));
-  const unseen = inbox.data?.filter((each) => !each.acknowledged).map(({ id }) => id) ?? [];
+  const [showsAll, setShowsAll] = useState(false);
+  const messages = inbox.data ?? [];
+  const markSeen = (ids: number[]) => attempt(() => api("acknowledge_notifications", { ids }).then(inbox.reload));
+  const unseen = messages.filter((each) => !each.acknowledged).map(({ id }) => id);
+  const shown = messages.filter((each, n) => showsAll || n < FIRST_COUNT || !each.acknowledged);
   return (
-    <section class="column halves">
+    <section class="column halves alerts-view">
       <div class="form">
         <div class="bar">
-          <h1 class="spread">{t("Notifications")}</h1>
-          {!!unseen.length && <button onClick={acknowledge(unseen)}>{t("Acknowledge all")}</button>}
+          <h1 class="spread">{t("Alerts")}</h1>
+          {!!unseen.length && (
+            <IconButton icon={CheckCheck} label={t("Mark all as seen")} onClick={markSeen(unseen)} showLabel />
+          )}
         </div>
         <Trouble text={inbox.trouble} />
-        {inbox.data?.length === 0 && <p class="dim">{t("No notifications yet.")}</p>}
-        <ul class="rows">
-          {inbox.data?.map(
-            ({ id, rule_name, kind, camera, label, event_id, at, count, acknowledged, problem, not_checked }) => (
-              <li key={id} class={acknowledged ? "" : "new"} data-testid="notification">
-                {event_id && (
-                  <img
-                    class="thumbnail"
-                    loading="lazy"
-                    alt=""
-                    src={snapshotUrl(camera, Date.parse(at), 240)}
-                  />
-                )}
-                <a
-                  class="spread"
-                  href={
-                    PAGES[kind] ??
-                    `#/camera/${camera}${event_id && `?at=${iso(Date.parse(at) - LEAD_MS)}`}`
-                  }
-                  onClick={acknowledge([id])}
-                >
-                  <b>{rule_name}</b> {not_checked && <NotChecked />}
-                  <br />
-                  <small>
-                    {[
-                      describeKind(kind, label),
-                      nameOf(camera),
-                      formatMoment(Date.parse(at)),
-                      count > 1 && t("and {0} more", count - 1),
-                    ]
-                      .filter(Boolean)
-                      .join(" · ")}
-                  </small>
-                </a>
-                {!acknowledged && <button onClick={acknowledge([id])}>{t("Acknowledge")}</button>}
-                {problem && <span class="trouble">{problem}</span>}
-              </li>
-            ),
-          )}
+        {inbox.data?.length === 0 && (
+          <EmptyState icon={Bell} title={t("No messages yet")}>
+            <p>{t("When one of your alerts fires, its message appears here.")}</p>
+          </EmptyState>
+        )}
+        <ul class="alert-cards">
+          {shown.map((each) => (
+            <Message key={each.id} {...each} markSeen={markSeen([each.id])} />
+          ))}
         </ul>
+        {shown.length < messages.length && <button onClick={() => setShowsAll(true)}>{t("Show older ones")}</button>}
       </div>
-      <Rules newest={inbox.data?.[0]} />
+      <MyAlerts newest={messages[0]} />
     </section>
   );
 }
 
-function Rules({ newest }: { newest?: NotificationOut }) {
-  const { session } = useShared();
-  const { data, trouble, reload } = useLoad(() => api("list_notification_rules", {}), [newest?.id, newest?.count]);
-  const push = useLoad(findSubscription);
+function Message({ markSeen, ...message }: NotificationOut & { markSeen: () => void }) {
+  const { rule_name, kind, camera, label, event_id, count, acknowledged, problem, not_checked } = message;
+  const nameOf = useCameraName();
+  const at = Date.parse(message.at);
   return (
-    <div class="form">
-      <div class="bar">
-        <h2 class="spread">{t("My rules")}</h2>
-        <span class="choice" role="group" aria-label={t("Mode")}>
-          {MODES.map(([mode, text]) => (
-            <button
-              key={mode}
-              aria-pressed={data?.mode === mode}
-              disabled={!isOperator(session)}
-              onClick={attempt(() => api("set_mode", { mode: mode as "home" | "away" }).then(reload))}
-            >
-              {text}
-            </button>
-          ))}
+    <li class="card alert-message" data-unseen={!acknowledged} data-testid="notification">
+      <a href={PAGES[kind] ?? `#/camera/${camera}${event_id && `?at=${iso(at - LEAD_MS)}`}`} onClick={markSeen}>
+        <MessagePicture {...message} />
+        <span class="alert-text">
+          <b>{[describeKind(kind, label), nameOf(camera)].filter(Boolean).join(" · ")}</b>
+          <small>
+            {formatWhen(at)} {count > 1 && `· ${t("and {0} more", count - 1)}`}
+          </small>
+          <small>
+            {rule_name} {not_checked && <NotChecked />}
+          </small>
+          {problem && <span class="trouble">{problem}</span>}
         </span>
-        <button onClick={() => openDialog(t("New rule"), <RuleForm reload={reload} />)}>
-          {t("New rule")}
-        </button>
-      </div>
-      <Trouble text={trouble} />
-      <ul class="rows">
-        {data?.items
-          .filter((rule) => rule.user === session.user)
-          .map((rule) => (
-            <RuleRow key={rule.id} {...{ rule, reload }} />
-          ))}
-      </ul>
-      <Form
-        submit={push.data ? t("Turn push off on this device") : t("Turn push on for this device")}
-        onSubmit={() => (push.data ? turnPushOff() : turnPushOn()).then(push.reload)}
-      />
-    </div>
+      </a>
+      {!acknowledged && <IconButton icon={Check} label={t("Mark as seen")} onClick={markSeen} />}
+    </li>
   );
 }
 
-function RuleRow({ rule, reload }: { rule: NotificationRuleOut; reload: () => void }) {
-  const nameOf = useCameraName();
-  const pause = (hours: number) =>
-    attempt(async () => {
-      await putRuleAgain({ ...rule, paused_until: hours ? iso(Date.now() + hours * 3_600_000) : null }).then(
-        reload,
-      );
-      announce(t("Change saved"));
-    });
-  const choosePause = () =>
-    openDialog(
-      t("Pause"),
-      <div class="bar">
-        {PAUSES.map(([hours, text]) => (
-          <button onClick={pause(hours)}>{text}</button>
-        ))}
-      </div>,
-    );
-  const test = async () => {
-    const { reached, problem } = await api("send_test_notification", { id: rule.id });
-    announce(
-      problem ||
-        (reached
-          ? t("The test was sent")
-          : t("This rule has no receiver yet. Turn push on, or add a service.")),
-    );
-  };
+/** The event is fetched when its message comes into sight. Without one, an icon stays. */
+function MessagePicture({ kind, label, event_id: id }: NotificationOut) {
+  const frame = useRef<HTMLSpanElement>(null);
+  const [isWanted, setWanted] = useState(false);
+  useEffect(() => {
+    const observer = new IntersectionObserver((all) => all.some((each) => each.isIntersecting) && setWanted(true));
+    if (id) observer.observe(frame.current!);
+    return () => observer.disconnect();
+  }, []);
+  const { data: event } = useLoad(async () => isWanted && api("get_event", { id }), [isWanted]);
+  const Icon = kind === "event" || kind === "search" ? classIcon(label) : TriangleAlert;
   return (
-    <li data-testid="notification-rule">
-      <div class="whole-row">
-        <b>{rule.name}</b>
-        <br />
-        {describeRule(rule, nameOf)}
-        {rule.obstacle && <p class="trouble">{OBSTACLES[rule.obstacle]}</p>}
-      </div>
-      <small class="spread">
-        {[
-          describeLastFired(rule),
-          rule.paused_until
-            ? t("Paused until {0}", formatMoment(Date.parse(rule.paused_until)))
-            : rule.service_names.join(", "),
-        ]
-          .filter(Boolean)
-          .join(" · ")}
-      </small>
-      {rule.paused_until ? (
-        <button onClick={pause(0)}>{t("Resume")}</button>
-      ) : (
-        <button onClick={choosePause}>{t("Pause")}</button>
-      )}
-      <button onClick={attempt(test)}>{t("Test")}</button>
-      <button
-        aria-label={t("Change {0}", rule.name)}
-        onClick={() => openDialog(rule.name, <RuleForm {...{ rule, reload }} />)}
-      >
-        {t("Change")}
-      </button>
-    </li>
+    <span ref={frame} class="alert-picture">
+      {event ? <EventPicture event={event} /> : <Icon aria-hidden="true" />}
+    </span>
   );
 }

@@ -1,6 +1,7 @@
-// A notification rule: what, where, when, and to which services.
+// An alert, which the API calls a notification rule: what, where, when, and to which services.
 import { useState } from "preact/hooks";
 import { api } from "../api";
+import { AlertPreview } from "./AlertPreview";
 import { announce, attempt } from "../ui/Dialog";
 import { Check, Choices, Field, Form, Option, Values, cameraOptions, newId, plain } from "../ui/Form";
 import { cameraZone, describeClock } from "../format";
@@ -8,6 +9,7 @@ import { LANGUAGES, language, t } from "../i18n";
 import { ActiveHours, NotificationRuleOut, Operations } from "../operations";
 import { FAULT_NAMES } from "../player/CameraFaults";
 import { groupsOf, isOperator, useShared } from "../session";
+import { titleZone } from "../rules/useZoneTitle";
 import { useLoad } from "../ui/useLoad";
 
 type Given = Operations["put_notification_rule"][0];
@@ -48,10 +50,10 @@ export const DAYS = [0, 1, 2, 3, 4, 5, 6].map((day): Option => [
 ]);
 
 export const OBSTACLES: Record<NonNullable<NotificationRuleOut["obstacle"]>, string> = {
-  no_camera: t("This rule cannot fire: it has no camera."),
-  no_zone: t("This rule cannot fire: its zone is gone."),
-  other_objects: t("This rule cannot fire: its zone is for other objects."),
-  no_search: t("This rule cannot fire: its saved search is gone."),
+  no_camera: t("This alert cannot fire: it has no camera."),
+  no_zone: t("This alert cannot fire: its zone is gone."),
+  other_objects: t("This alert cannot fire: its zone is for other objects."),
+  no_search: t("This alert cannot fire: its saved search is gone."),
 };
 
 /** Store a rule as the server has listed it; its services stay. */
@@ -98,6 +100,12 @@ function ruleOf(values: Values): Omit<Given, "id"> {
   };
 }
 
+/** What decides when an alert fires. */
+function conditionsOf(values: Values) {
+  const { services, language, ...conditions } = ruleOf(values);
+  return { ...conditions, name: "preview" };
+}
+
 /** The zones of the chosen cameras and groups, or of all cameras; each with its cameras. */
 export function useZoneOptions(chosen: string[], groups: string[]): Option[] {
   const { cameras } = useShared();
@@ -110,11 +118,11 @@ export function useZoneOptions(chosen: string[], groups: string[]): Option[] {
   );
   const found = new Map<string, string[]>();
   for (const { name, camera } of zones)
-    if (watched.has(camera)) found.set(name, [...(found.get(name) ?? []), watched.get(camera)!]);
-  return [...found].map(([name, at]) => [
-    name,
-    `${name} (${at.length > 2 ? t("{0} cameras", at.length) : at.join(", ")})`,
-  ]);
+    if (watched.has(camera)) found.set(name, [...(found.get(name) ?? []), camera]);
+  return [...found].map(([name, at]) => {
+    const where = at.length > 2 ? t("{0} cameras", at.length) : at.map((id) => watched.get(id)).join(", ");
+    return [name, `${titleZone(zones, name, at)} (${where})`];
+  });
 }
 
 export function RuleForm({
@@ -130,7 +138,6 @@ export function RuleForm({
   const searches = useLoad(() => api("list_searches", {})).data?.items.map(({ name }) => name);
   const [places, setPlaces] = useState({ cameras: rule.cameras ?? [], groups: rule.groups ?? [] });
   const zones = useZoneOptions(places.cameras, places.groups);
-  const spoken = rule.other_language || rule.language || language;
   const { id = newId(), service_names: services = [], hours } = rule;
   const undo = () =>
     (rule.id ? putRuleAgain(rule as NotificationRuleOut) : api("remove_notification_rule", { id })).then(
@@ -164,7 +171,7 @@ export function RuleForm({
       <Field name="name" label={t("Name")} initial={rule.name} required />
       <Field
         name="trigger"
-        label={t("Notify me when")}
+        label={t("Send a message when")}
         options={TRIGGERS}
         initial={trigger}
         onValue={setTrigger}
@@ -247,6 +254,18 @@ export function RuleForm({
         />
         <Check name="per_camera" label={t("A message for each camera")} initial={rule.per_camera} />
       </details>
+      <DeliveryFields {...rule} />
+      <AlertPreview read={(values) => conditionsOf(values)} />
+    </Form>
+  );
+}
+
+function DeliveryFields({ service_names: services = [], ...rule }: Partial<NotificationRuleOut>) {
+  const { session } = useShared();
+  const spoken = rule.other_language || rule.language || language;
+  return (
+    <details>
+      <summary>{t("Language and services")}</summary>
       <Field
         name="language"
         label={t("Language of the messages")}
@@ -266,6 +285,6 @@ export function RuleForm({
           )}
         />
       )}
-    </Form>
+    </details>
   );
 }

@@ -1,5 +1,5 @@
-// A notification rule in words: what it waits for, where and when, and whether it can fire.
-import { cameraZone, formatMoment, zoneLabel } from "../format";
+// An alert in words: what it waits for, where and when, and whether it can fire.
+import { cameraZone, formatWhen, zoneLabel } from "../format";
 import { ActiveHours, NotificationRuleOut } from "../operations";
 import { CLASSES, DAYS, FAULTS, MODES, PLATES } from "./RuleForm";
 import { Option } from "../ui/Form";
@@ -40,8 +40,13 @@ function when({ hours: active, mode = "always" }: NotificationRuleOut): string {
 }
 
 /** `People at Front door in the zone porch, 20:00 to 08:00 (Berlin time).` */
-export function describeRule(rule: NotificationRuleOut, nameOf: (camera: string) => string): string {
-  const { cameras = [], groups = [], zones = [] } = rule;
+export function describeRule(
+  rule: NotificationRuleOut,
+  nameOf: (camera: string) => string,
+  titleOf: (zone: string, cameras: string[]) => string,
+): string {
+  const { cameras = [], groups = [] } = rule;
+  const zones = (rule.zones ?? []).map((zone) => titleOf(zone, groups.length ? [] : cameras));
   const places = [...cameras.map(nameOf), ...groups.map((name) => t("Group {0}", name))];
   const seen = places.length ? t("{0} at {1}", what(rule), listed(places)) : t("{0} at any camera", what(rule));
   const hasZones = zones.length && rule.trigger !== "health";
@@ -49,4 +54,4 @@ export function describeRule(rule: NotificationRuleOut, nameOf: (camera: string)
 }
 
 export const describeLastFired = ({ last_fired }: NotificationRuleOut): string =>
-  last_fired ? t("Last fired: {0}", formatMoment(Date.parse(last_fired))) : t("Has not fired in the last 30 days");
+  last_fired ? t("Last fired: {0}", formatWhen(Date.parse(last_fired))) : t("Has not fired in the last 30 days");

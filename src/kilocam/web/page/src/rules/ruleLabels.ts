@@ -1,5 +1,6 @@
 // Where the names of rules stand in the picture. Their sizes are measured, because fonts differ.
-import { Rule } from "../api";
+import { RuleOut } from "../operations";
+import { pointsOf } from "./kinds";
 
 const NAME_PX = 13; // on the screen, however large the picture is
 const MARGIN_PX = 4; // also holds the outline of the letters
@@ -31,12 +32,12 @@ function fit(name: string, room: number) {
 const within = (value: number, low: number, high: number) => Math.max(low, Math.min(high, value));
 
 /** Names at their rules' first points, inside the picture, none upon another; in screen pixels. */
-export function placeLabels(rules: Rule[], width: number, height: number): Label[] {
+export function placeLabels(rules: RuleOut[], width: number, height: number): Label[] {
   ruler ??= document.createElement("canvas").getContext("2d")!;
   ruler.font = labelFont();
-  const named = rules.flatMap(({ name, polygon, image, line }) => {
-    const corner = (polygon ?? image ?? line)?.[0];
-    return corner ? [{ name, corner, ...fit(name, width - 2 * MARGIN_PX) }] : [];
+  const named = rules.flatMap((rule) => {
+    const corner = pointsOf(rule)[0];
+    return corner ? [{ name: rule.name, corner, ...fit(rule.title, width - 2 * MARGIN_PX) }] : [];
   });
   const above = Math.max(...named.map((each) => each.above));
   const below = Math.max(...named.map((each) => each.below));

@@ -1,0 +1,27 @@
+// Events and alerts have the fixed name of a zone. People read its title.
+import { api } from "../api";
+import { ZoneOut } from "../operations";
+import { useLoad } from "../ui/useLoad";
+
+const FRESH_MS = 30_000;
+let shared: { at: number; zones: Promise<ZoneOut[]> } | undefined;
+
+export const forgetZones = (): void => (shared = undefined);
+
+/** One request serves all cards of a view. */
+function loadZones(): Promise<ZoneOut[]> {
+  if (!shared || Date.now() - shared.at > FRESH_MS)
+    shared = { at: Date.now(), zones: api("list_zones", {}).then(({ items }) => items) };
+  return shared.zones;
+}
+
+/** The titles of the zones with a name, at some cameras or at all. A removed zone has only its name. */
+export function titleZone(zones: ZoneOut[], name: string, cameras: string[] = []): string {
+  const named = zones.filter((each) => each.name === name && (!cameras.length || cameras.includes(each.camera)));
+  return [...new Set(named.map(({ title }) => title))].join(" / ") || name;
+}
+
+export function useZoneTitle(): (name: string, cameras?: string[]) => string {
+  const zones = useLoad(loadZones).data ?? [];
+  return (name, cameras) => titleZone(zones, name, cameras);
+}
