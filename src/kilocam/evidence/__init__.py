@@ -1,6 +1,7 @@
 """Kept footage: cases with clips and notes, their export, and links for outsiders.
 
-Owns: cases, the MP4 files and their copies, share links, the ZIP format with its verifier.
+Owns: cases, the MP4 files and their copies, share links, the ZIP format with its report,
+signature and verifier.
 Never does: read the footage log; decide who may see a case.
 Start reading at: `cases.py`.
 """
@@ -9,20 +10,23 @@ from kilocam.evidence.cases import Case, CaseEvent, CaseNote, KeptClip, ShareLin
 from kilocam.evidence.clip_copies import ClipCopies, ClipUnavailable
 from kilocam.evidence.clip_files import ClipFiles, copy_clips
 from kilocam.evidence.clip_stores import BucketClips, ClipStore, DatabaseClips
-from kilocam.evidence.zip_export import export_zip
+from kilocam.evidence.report import Handover
+from kilocam.evidence.zip_export import CaseExporter, name_zip
 
 __all__ = [
     "BucketClips",
     "Case",
     "CaseEvent",
+    "CaseExporter",
     "CaseNote",
     "ClipCopies",
     "ClipFiles",
     "ClipStore",
     "ClipUnavailable",
     "DatabaseClips",
+    "Handover",
     "KeptClip",
     "ShareLink",
     "copy_clips",
-    "export_zip",
+    "name_zip",
 ]

@@ -3,26 +3,20 @@
 import hashlib
 import io
 import time
+import unicodedata
 import zipfile
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Mapping
 from contextlib import aclosing
 from importlib.resources import files
 
 from typing_extensions import override
 
-from kilocam.evidence.cases import Case
+from kilocam.core.languages import use_language
 from kilocam.evidence.clip_files import ClipFiles
-
-_README = """\
-The MP4 files play in any video player. case.json describes them; its times are UTC.
-
-To check that no file has changed, run one of these commands in this folder:
-    python3 verify.py
-    sha256sum -c SHA256SUMS
-
-The hash of each clip was taken when it was kept. A person who changes a file can change this list,
-too. So compare the hashes with those that the sender's Kilocam shows.
-"""
+from kilocam.evidence.clip_pictures import ClipPictures
+from kilocam.evidence.report import Handover, write_readme, write_report
+from kilocam.evidence.signing import derive_signing_keys
+from kilocam.fleet import Keyring
 
 
 class _Pipe(io.BytesIO):
@@ -38,26 +32,57 @@ class _Pipe(io.BytesIO):
         return data
 
 
-async def export_zip(
-    clips: ClipFiles, tenant: str, case: Case, description: str
-) -> AsyncGenerator[bytes, None]:
-    """The clips, `description` as case.json, their hashes, and a program that checks them."""
-    hashes = {clip.file_name: clip.sha256 for clip in case.clips}
-    hashes["case.json"] = hashlib.sha256(description.encode()).hexdigest()
-    pipe = _Pipe()
-    with zipfile.ZipFile(pipe, "w") as archive:
-        archive.writestr("README.txt", _README)
-        archive.writestr("case.json", description)
-        archive.writestr("SHA256SUMS", "".join(f"{h}  {name}\n" for name, h in hashes.items()))
-        archive.writestr(
-            "verify.py", files("kilocam.evidence").joinpath("verifier.py").read_bytes()
-        )
-        for clip in case.clips:
-            member = zipfile.ZipInfo(clip.file_name, time.localtime()[:6])
-            member.file_size = clip.size  # decides whether it needs ZIP64
-            with archive.open(member, "w") as target:
-                async with aclosing(clips.read(tenant, clip, 0, clip.size)) as chunks:
-                    async for chunk in chunks:
-                        target.write(chunk)
-                        yield pipe.take()
-    yield pipe.take()
+class CaseExporter:
+    """Writes signed ZIP files; `language` is for requests that name none."""
+
+    def __init__(self, clips: ClipFiles, keyring: Keyring, language: str) -> None:
+        self.pictures = ClipPictures(clips)
+        self._clips = clips
+        self._keyring = keyring
+        self._language = language
+
+    def list_fingerprints(self, tenant: str) -> list[str]:
+        """Of the key that signs now, then of earlier keys."""
+        return [key.fingerprint for key in derive_signing_keys(self._keyring, tenant)]
+
+    async def write_zip(self, handover: Handover) -> AsyncGenerator[bytes, None]:
+        """The clips, a report, their signed hashes, and a program that checks them."""
+        tenant, pipe, pictures = handover.tenant, _Pipe(), {}
+        with zipfile.ZipFile(pipe, "w") as archive:
+            for clip in handover.case.clips:
+                member = zipfile.ZipInfo(clip.file_name, time.localtime()[:6])
+                member.file_size = clip.size  # decides whether it needs ZIP64
+                with archive.open(member, "w") as target:
+                    async with aclosing(self._clips.read(tenant, clip, 0, clip.size)) as chunks:
+                        async for chunk in chunks:
+                            target.write(chunk)
+                            yield pipe.take()
+                pictures[clip.id] = await self.pictures.take(tenant, handover.case, clip)
+            for name, content in self._write_documents(handover, pictures).items():
+                archive.writestr(name, content)
+        yield pipe.take()
+
+    def _write_documents(
+        self, handover: Handover, pictures: Mapping[str, bytes | None]
+    ) -> dict[str, bytes]:
+        key = derive_signing_keys(self._keyring, handover.tenant)[0]
+        with use_language(handover.language or self._language):
+            documents = {
+                "README.txt": write_readme(key.fingerprint).encode(),
+                "report.html": write_report(handover, pictures, key.fingerprint).encode(),
+                "case.json": handover.description.encode(),
+                "verify.py": files("kilocam.evidence").joinpath("verifier.py").read_bytes(),
+                "public-key.pem": key.public_key(),
+            }
+        hashes = {clip.file_name: clip.sha256 for clip in handover.case.clips}
+        hashes |= {name: hashlib.sha256(each).hexdigest() for name, each in documents.items()}
+        sums = "".join(f"{digest}  {name}\n" for name, digest in hashes.items()).encode()
+        return documents | {"SHA256SUMS": sums, "SHA256SUMS.sig": key.sign(sums)}
+
+
+def name_zip(handover: Handover) -> str:
+    """`2026-03-01-Theft-at-the-gate.zip`, with the day of the footage; for every file system."""
+    case = handover.case
+    start_us = min((clip.start_us for clip in case.clips), default=case.created_us)
+    words = "".join(e if unicodedata.category(e)[0] in "LMN" else " " for e in case.name[:60])
+    return "-".join([handover.format_time(start_us)[:10], *words.split()]) + ".zip"

@@ -61,6 +61,9 @@ TABLE = [
     (PEOPLE, VIEWERS, """list_incidents count_incidents list_incident_events list_incident_days
         get_review_notes mark_seen get_crop"""),
     (PEOPLE, None, "undo_mark mark_events_seen list_seen_events"),
+    (GATE_OPERATORS, OPERATORS, "get_kept_picture"),
+    ({"admin"}, None, "export_audit_entries"),
+    (PEOPLE, None, "preview_notification_rule"),
     (PEOPLE, None, "get_timezone get_privacy list_zones"),
     (VIEWERS, None, """show_digest list_models plan_operation list_operations get_operation
         follow_operation"""),
@@ -83,6 +86,7 @@ EXPECTED = {name: (gate, yard) for gate, yard, names in TABLE for name in names.
 VALUES = {
     "incident": "gate.1.1",
     **SPAN, "name": str(uuid.UUID(int=2)), "role": "viewer", "url": "rtsp://127.0.0.1:9/",
+    "rule": {"name": "people"},
     "query": "person", "plan": {"intent": "alert", "classes": ["person"]},
     "question": "was anybody here?", "classes": ["person"], "kind": "zone", "mode": "home",
     "version": 1, "listen": "", "key": "", "timezone": "UTC", "machine": str(uuid.UUID(int=1)),

@@ -8,6 +8,7 @@ from pydantic import Field
 
 from kilocam.api.operations.account import Secret
 from kilocam.api.operations.footage import Moment
+from kilocam.api.operations.notification_rules import Language
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.evidence import Case, KeptClip
@@ -31,6 +32,14 @@ class OneCase(ApiModel):
     """A case."""
 
     id: str
+
+
+class ExportCase(OneCase):
+    """A case to export."""
+
+    language: Annotated[Language, Field(description="Of the report. Default: `site.language`.")] = (
+        ""
+    )
 
 
 class AddNote(OneCase):
@@ -122,6 +131,9 @@ class CaseList(ApiModel):
     """Cases, newest first."""
 
     items: list[CaseOut]
+    fingerprints: Annotated[
+        list[str], Field(description="Of the key that signs exports, then of earlier keys.")
+    ]
     next_cursor: None = None
 
 
@@ -129,6 +141,7 @@ class NewShareLinkOut(ApiModel):
     """A new link; only this answer shows it."""
 
     id: str
+    case_name: str
     link: Annotated[str, Field(description="Relative to the server's address.")]
     expires: str
 

@@ -2,10 +2,12 @@
 
 import asyncio
 import secrets
+import unicodedata
 from collections.abc import Callable
 from contextlib import aclosing
 from dataclasses import replace
 from functools import partial
+from urllib.parse import quote
 
 from kilocam.accounts import UserDirectory, hash_password
 from kilocam.api.byte_ranges import SizedBody
@@ -17,6 +19,7 @@ from kilocam.api.operations.case_schemas import (
     AddNote,
     CaseList,
     CaseOut,
+    ExportCase,
     KeepFootage,
     NewShareLinkOut,
     OneCase,
@@ -29,7 +32,17 @@ from kilocam.core import format_time, now_us
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import EventQueries
 from kilocam.events.public_event import event_title
-from kilocam.evidence import Case, CaseEvent, CaseNote, ClipFiles, KeptClip, ShareLink, export_zip
+from kilocam.evidence import (
+    Case,
+    CaseEvent,
+    CaseExporter,
+    CaseNote,
+    ClipFiles,
+    Handover,
+    KeptClip,
+    ShareLink,
+    name_zip,
+)
 from kilocam.fleet import (
     DocumentStore,
     FleetNotFound,
@@ -55,6 +68,7 @@ class CaseOperations:
         *,
         documents: DocumentStore,
         files: ClipFiles,
+        exporter: CaseExporter,
         playback: Playback,
         cameras: CameraLookup,
         events: EventQueries,
@@ -63,6 +77,7 @@ class CaseOperations:
     ) -> None:
         self._documents = documents
         self._files = files
+        self._exporter = exporter
         self._playback = playback
         self._cameras = cameras
         self._events = events
@@ -98,14 +113,20 @@ class CaseOperations:
             takes=OneKeptClip, gives=BinaryAnswer, call=self.clip, reach=Reach.PERMITTED,
         ))  # fmt: skip
         add(Operation(
-            name="export_case", summary="Get a case as a ZIP file with hashes and a verifier.",
+            name="get_kept_picture", summary="Get a picture of a kept clip.", needs=Role.OPERATOR,
+            method="GET", path="/v1/cases/{id}/clips/{clip}/picture.jpg", media_type="image/jpeg",
+            takes=OneKeptClip, gives=BinaryAnswer, call=self.picture, reach=Reach.PERMITTED,
+        ))  # fmt: skip
+        add(Operation(
+            name="export_case", summary="Get a case as a signed ZIP with a report and a verifier.",
             method="GET", path="/v1/cases/{id}/export", needs=Role.OPERATOR, reach=Reach.PERMITTED,
-            takes=OneCase, gives=BinaryAnswer, call=self.export, media_type="application/zip",
+            takes=ExportCase, gives=BinaryAnswer, call=self.export, media_type="application/zip",
         ))  # fmt: skip
         add(Operation(
             name="share_case", summary="Create a link that shows outsiders the clips of a case.",
             method="POST", path="/v1/cases/{id}/links", needs=Role.OPERATOR, reach=Reach.PERMITTED,
             takes=ShareCase, gives=NewShareLinkOut, call=self.share, status=201,
+            subject=lambda link: link.case_name,
         ))  # fmt: skip
         add(Operation(
             name="revoke_share_link", summary="End a link to a case now.",
@@ -187,7 +208,10 @@ class CaseOperations:
         """The cases that the caller may see."""
         cases = await self._documents.list(caller.tenant, Case)
         cases.sort(key=lambda case: -case.created_us)
-        return CaseList(items=[await self._out(e) for e in cases if _may_open(caller, e)])
+        return CaseList(
+            items=[await self._out(e) for e in cases if _may_open(caller, e)],
+            fingerprints=self._exporter.list_fingerprints(caller.tenant),
+        )
 
     async def remove(self, caller: Caller, given: OneCase) -> CaseOut:
         """Delete a case; the result is for the audit log."""
@@ -211,24 +235,38 @@ class CaseOperations:
             self._files, caller.tenant, await self._get(caller, given.id), given.clip
         )
 
-    async def export(self, caller: Caller, given: OneCase) -> BinaryAnswer:
+    async def picture(self, caller: Caller, given: OneKeptClip) -> BinaryAnswer:
+        """A picture from a clip's file."""
+        case = await self._get(caller, given.id)
+        jpeg = await self._exporter.pictures.take(caller.tenant, case, _find_clip(case, given.clip))
+        if jpeg is None:
+            raise FleetNotFound(f"clip {given.clip} begins without a picture: play it instead")
+        headers = _headers("inline", f"{given.clip}.jpg")
+        return BinaryAnswer(content_type="image/jpeg", body=jpeg, headers=headers, name=case.name)
+
+    async def export(self, caller: Caller, given: ExportCase) -> BinaryAnswer:
         """All files."""
         case = await self._get(caller, given.id)
         description = case_out(case).model_dump_json(exclude={"links"}, indent=2)
-        return zip_answer(self._files, caller.tenant, case, description)
+        handover = Handover(
+            tenant=caller.tenant, case=case, description=description, language=given.language,
+            zone=self._users.zone(caller.tenant), sender=_author(caller),
+        )  # fmt: skip
+        return zip_answer(self._exporter, handover)
 
     async def share(self, caller: Caller, given: ShareCase) -> NewShareLinkOut:
         """A link with the secret in its fragment, which reaches no log of a server."""
-        clips = tuple(clip.id for clip in (await self._get(caller, given.id)).clips)
+        shared = await self._get(caller, given.id)
         lifetime_us = parse_duration_field("expires_in", given.expires_in)
         if not 0 < lifetime_us <= _MAX_LINK_US:
             raise InvalidField("expires_in", "a link lasts between a second and 365 days")
         secret = secrets.token_urlsafe(24)
         link = ShareLink(
             name=given.name,
-            clips=clips,
+            clips=tuple(clip.id for clip in shared.clips),
             secret_hash=hash_secret(secret),
             password_hash=given.password and await asyncio.to_thread(hash_password, given.password),
+            created_us=now_us(),
             expires_us=now_us() + lifetime_us,
             author=_author(caller),
             author_subject=caller.actor,
@@ -237,6 +275,7 @@ class CaseOperations:
         await self._change(caller, given.id, lambda case: case.replace(links=(*case.links, link)))
         return NewShareLinkOut(
             id=link.id,
+            case_name=shared.name,
             link=f"/#/shared/{caller.tenant}.{given.id}.{secret}",
             expires=format_time(link.expires_us),
         )
@@ -300,11 +339,16 @@ def _checked(caller: Caller, case: Case) -> Case:
     return case
 
 
-def clip_answer(files: ClipFiles, tenant: str, case: Case, clip_id: str) -> BinaryAnswer:
-    """A clip of a case, in which players can seek."""
+def _find_clip(case: Case, clip_id: str) -> KeptClip:
     clip = next((each for each in case.clips if each.id == clip_id), None)
     if clip is None:
         raise FleetNotFound(f"case {case.id} has no clip {clip_id[:100]!r}")
+    return clip
+
+
+def clip_answer(files: ClipFiles, tenant: str, case: Case, clip_id: str) -> BinaryAnswer:
+    """A clip of a case, in which players can seek."""
+    clip = _find_clip(case, clip_id)
     body = SizedBody(
         size=clip.size, etag=f'"{clip.sha256}"', read=partial(files.read, tenant, clip)
     )
@@ -317,20 +361,25 @@ def clip_answer(files: ClipFiles, tenant: str, case: Case, clip_id: str) -> Bina
         body=body.read(0, clip.size),
         headers=_headers("inline", clip.file_name),
         sized=sized,
+        name=case.name,
     )
 
 
-def zip_answer(files: ClipFiles, tenant: str, case: Case, description: str) -> BinaryAnswer:
-    """The clips of a case with a description in JSON."""
+def zip_answer(exporter: CaseExporter, handover: Handover) -> BinaryAnswer:
+    """The clips of a case with their report."""
     return BinaryAnswer(
         content_type="application/zip",
-        body=export_zip(files, tenant, case, description),
-        headers=_headers("attachment", f"case-{case.id}.zip"),
+        body=exporter.write_zip(handover),
+        headers=_headers("attachment", name_zip(handover)),
+        name=handover.case.name,
     )
 
 
 def _headers(disposition: str, name: str) -> dict[str, str]:
+    """Letters outside ASCII need a second form of the name (RFC 6266, section 4.3)."""
+    plain = quote(unicodedata.normalize("NFD", name).encode("ascii", "ignore"))
+    exact = "" if plain == name else f"; filename*=UTF-8''{quote(name)}"
     return {
-        "Content-Disposition": f'{disposition}; filename="{name}"',
+        "Content-Disposition": f'{disposition}; filename="{plain}"{exact}',
         "Cache-Control": "private, no-store",
     }

@@ -1,4 +1,4 @@
-"""Operations of administrators on users, and the audit log."""
+"""Operations of administrators on users."""
 
 from typing import Annotated, Literal
 
@@ -7,10 +7,9 @@ from pydantic import Field
 from kilocam.accounts import Credentials, Grant, User, UserDirectory, UserRole, user_id
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.link_authors import LinkAuthors
-from kilocam.api.operations.cameras import Limit
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
-from kilocam.fleet import AuditLog, DisplayName, FleetConflict, InvalidField, Role, random_id
+from kilocam.fleet import DisplayName, FleetConflict, InvalidField, Role, random_id
 from kilocam.notifications import Inbox
 
 
@@ -79,33 +78,6 @@ class InvitationOut(UserOut):
     link: Annotated[str, Field(description="Works once. Relative to the server's address.")]
 
 
-class ListAudit(ApiModel):
-    """A page of the audit log."""
-
-    text: Annotated[str, Field(max_length=200, description="Only entries that contain it.")] = ""
-    cursor: str | None = None
-    limit: Limit = 100
-
-
-class AuditEntryOut(ApiModel):
-    """One action."""
-
-    at: str
-    actor: str
-    actor_name: str
-    address: str
-    action: Annotated[str, Field(description="The name of an operation.")]
-    camera: str
-    detail: str
-
-
-class AuditList(ApiModel):
-    """Entries, newest first."""
-
-    items: list[AuditEntryOut]
-    next_cursor: str | None
-
-
 class UserOperations:
     """The operations on users."""
 
@@ -113,7 +85,6 @@ class UserOperations:
         self,
         users: UserDirectory,
         credentials: Credentials,
-        audit_log: AuditLog,
         inbox: Inbox,
         authors: LinkAuthors,
     ) -> None:
@@ -121,7 +92,6 @@ class UserOperations:
         self._inbox = inbox
         self._users = users
         self._credentials = credentials
-        self._audit_log = audit_log
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -150,11 +120,6 @@ class UserOperations:
             name="remove_user", summary="Remove a user with private layouts, rules and links.",
             method="DELETE", path="/v1/users/{id}", needs=Role.ADMIN, status=204,
             takes=OneUser, gives=UserOut, call=self.remove,
-        ))  # fmt: skip
-        add(Operation(
-            name="list_audit_entries", summary="List views, exports and changes, with authors.",
-            method="GET", path="/v1/audit", needs=Role.ADMIN,
-            takes=ListAudit, gives=AuditList, call=self.audit_entries,
         ))  # fmt: skip
 
     async def list(self, caller: Caller, _given: Nothing) -> UserList:
@@ -198,18 +163,6 @@ class UserOperations:
         user = await self._users.remove(caller.tenant, given.id)
         await self._inbox.clear(caller.tenant, f"user/{given.id}")
         return user_out(user)
-
-    async def audit_entries(self, caller: Caller, given: ListAudit) -> AuditList:
-        """A page of entries."""
-        page = await self._audit_log.entries(caller.tenant, **dict(given))
-        items = [
-            AuditEntryOut(
-                at=format_time(each.at_us), actor=each.actor, actor_name=each.actor_name,
-                address=each.address, action=each.action, camera=each.camera, detail=each.detail,
-            )
-            for each in page.items
-        ]  # fmt: skip
-        return AuditList(items=items, next_cursor=page.next_cursor)
 
 
 def _refuse_self(caller: Caller, id_: str) -> None:

@@ -1,4 +1,4 @@
-"""Routes for outsiders with a link to a case. They see its clips, but no notes or authors.
+"""Routes for outsiders with a link to a case. They see its clips and sender, but no notes.
 
 The link's secret and password are exchanged for a cookie, so that neither stands in a URL.
 """
@@ -7,9 +7,10 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import tzinfo
-from typing import Any
+from typing import Annotated, Any
 
 from fastapi import Depends, FastAPI
+from pydantic import Field
 from starlette.requests import Request
 from starlette.responses import Response
 
@@ -21,11 +22,12 @@ from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.operations.account import Secret
 from kilocam.api.operations.case_schemas import KeptClipOut, clip_out
 from kilocam.api.operations.cases import clip_answer, zip_answer
+from kilocam.api.operations.notification_rules import Language
 from kilocam.api.rate_limit import GuessLimit
 from kilocam.api.rest import binary_response
 from kilocam.core import Clock, SystemClock, format_time
 from kilocam.core.types.api_model import ApiModel
-from kilocam.evidence import Case, ClipFiles, ShareLink
+from kilocam.evidence import Case, CaseExporter, ClipFiles, Handover, ShareLink
 from kilocam.fleet import (
     DocumentStore,
     FleetNotFound,
@@ -53,6 +55,9 @@ class SharedOut(ApiModel):
 
     id: str
     name: str
+    sender: Annotated[str, Field(description="Who made the link; empty if it has no name.")]
+    sent: Annotated[str | None, Field(description="Null for links of earlier releases.")]
+    fingerprint: Annotated[str, Field(description="Of the key that signs the ZIP file.")]
     expires: str
     timezone: str
     clips: list[KeptClipOut]
@@ -74,6 +79,7 @@ class ShareLinkRoutes:
     documents: DocumentStore
     authors: LinkAuthors
     files: ClipFiles
+    exporter: CaseExporter
     sessions: SessionManager
     identity: CallerAuthenticator
     guesses: GuessLimit
@@ -128,14 +134,18 @@ class ShareLinkRoutes:
         self._audit(request, shared, "get_shared_clip", camera)
         return await self._send(request, link, answer)
 
-    async def export_shared_case(self, link: str, request: Request) -> Response:
+    async def export_shared_case(
+        self, link: str, request: Request, language: Language = ""
+    ) -> Response:
         """Get the clips of an opened link as a ZIP file."""
         shared = await self._opened(request, link)
-        description = self._out(shared).model_dump_json(indent=2)
+        out = self._out(shared)
+        handover = Handover(
+            tenant=shared.tenant, case=shared.case, description=out.model_dump_json(indent=2),
+            zone=self.zone_of(shared.tenant), language=language, sender=out.sender,
+        )  # fmt: skip
         self._audit(request, shared, "export_shared_case")
-        return await self._send(
-            request, link, zip_answer(self.files, shared.tenant, shared.case, description)
-        )
+        return await self._send(request, link, zip_answer(self.exporter, handover))
 
     async def _send(self, request: Request, link: str, answer: BinaryAnswer) -> Response:
         """A download stops when its link ends."""
@@ -163,9 +173,8 @@ class ShareLinkRoutes:
             raise Unauthenticated(_ENDED)
         if not await self.authors.may_share(case, link):
             raise Unauthenticated(_ENDED)
-        return _Shared(
-            tenant, case.replace(clips=[e for e in case.clips if e.id in link.clips]), link
-        )
+        clips = [each for each in case.clips if each.id in link.clips]
+        return _Shared(tenant, case.replace(clips=clips, notes=(), events=()), link)
 
     def _audit(self, request: Request, shared: _Shared, action: str, camera: str = "") -> None:
         receiver = Principal(
@@ -175,10 +184,14 @@ class ShareLinkRoutes:
         self.identity.caller_for(request, receiver).audit(action, camera, shared.case.name)
 
     def _out(self, shared: _Shared) -> SharedOut:
+        link = shared.link
         return SharedOut(
             id=shared.link.id,
             name=shared.case.name,
-            expires=format_time(shared.link.expires_us),
+            sender="" if link.author == link.author_subject else link.author,
+            sent=format_time(link.created_us) if link.created_us else None,
+            fingerprint=self.exporter.list_fingerprints(shared.tenant)[0],
+            expires=format_time(link.expires_us),
             timezone=str(self.zone_of(shared.tenant)),
             clips=[clip_out(each) for each in shared.case.clips],
         )

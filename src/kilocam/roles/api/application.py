@@ -21,6 +21,7 @@ from kilocam.api.operations.account import AccountOperations
 from kilocam.api.operations.analysis_stats import AnalysisOperations
 from kilocam.api.operations.api_servers import ApiServerOperations
 from kilocam.api.operations.ask import AskOperations
+from kilocam.api.operations.audit.entries import AuditOperations
 from kilocam.api.operations.backfill import BackfillOperations
 from kilocam.api.operations.caller_data import AnswerSources
 from kilocam.api.operations.camera_card import CameraCardOperations
@@ -86,7 +87,7 @@ from kilocam.events.alerts.check_queue import CheckQueue
 from kilocam.events.alerts.checker import AlertChecker, EventJudge
 from kilocam.events.review.service import ReviewService
 from kilocam.events.timeline.event_timeline import EventTimeline
-from kilocam.evidence import ClipFiles
+from kilocam.evidence import CaseExporter, ClipFiles
 from kilocam.fleet import (
     AddressCipher,
     Principal,
@@ -173,6 +174,7 @@ async def build_application(
         footage=stores.playback.footage, is_checker=notifications.checks_health,
     )  # fmt: skip
     clips = open_clip_files(installation, stores.database)
+    exporter = CaseExporter(clips, installation.keyring, installation.settings.site.language)
     controls = open_camera_controls(installation, stores, peers, networks, stack)
     has_several = installation.limits.api_processes > 1
     https = HttpsListener(
@@ -199,8 +201,9 @@ async def build_application(
         *_camera_operations(installation, stores, health, networks),
         *on_events,
         UserOperations(
-            stores.users, sign_in.credentials, stores.audit_log, notifications.inbox, authors
+            stores.users, sign_in.credentials, notifications.inbox, authors
         ),
+        AuditOperations(stores.audit_log, stores.users, documents),
         AccountOperations(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
         HttpsOperations(https, is_shared=installation.is_shared),
         CameraControlOperations(controls),
@@ -217,7 +220,7 @@ async def build_application(
         ),
         CaseOperations(
             documents=documents, files=clips, playback=stores.playback, cameras=stores.cameras,
-            events=stores.events, users=stores.users, authors=authors,
+            events=stores.events, users=stores.users, authors=authors, exporter=exporter,
         ),
         NotificationRuleOperations(notifications, stores.fleet.rules, stores.cameras),
         InboxOperations(notifications.sender),
@@ -235,7 +238,7 @@ async def build_application(
     sign_in.mount(app)
     ShareLinkRoutes(
         documents=documents, files=clips, sessions=stores.sessions, identity=identity,
-        authors=authors, guesses=sign_in.guesses, zone_of=stores.users.zone,
+        authors=authors, guesses=sign_in.guesses, zone_of=stores.users.zone, exporter=exporter,
     ).mount(app)  # fmt: skip
     return ApiApplication(
         app, catalogue, https, notifications, services.limit, servers, clips, health, alerts,

@@ -1,44 +1,14 @@
 // A case for an outsider with a link.
 import { useEffect, useState } from "preact/hooks";
+import { FileArchive } from "lucide-preact";
 import { ApiError, api, urlOf } from "../api";
 import { Field, Form, Trouble } from "../ui/Form";
-import { formatBytes, formatMoment, formatTimeSpan, setTimeZone } from "../format";
-import { KeptClipOut, SharedOut } from "../operations";
+import { ClipList, Signature, formatInFull } from "./CaseParts";
+import { IconButton } from "../ui/IconButton";
+import { setTimeZone } from "../format";
+import { SharedOut } from "../operations";
 import { Welcome } from "../account/SignInForm";
-import { t } from "../i18n";
-
-export function ClipList({ clips, urlOf }: { clips: KeptClipOut[]; urlOf: (clip: string) => string }) {
-  return (
-    <div class="wall clips">
-      {clips.map((clip, n) => (
-        <article key={clip.id} class="tile">
-          <div class="picture">
-            <video
-              src={urlOf(clip.id)}
-              aria-label={clip.camera_name}
-              preload={n < 4 ? "metadata" : "none"}
-              controls
-              playsInline
-            />
-          </div>
-          <b class="title">
-            {clip.camera_name} · {formatTimeSpan(Date.parse(clip.start), Date.parse(clip.end))}
-          </b>
-          <div class="text">
-            {clip.recorded < 0.99 && <p>{t("{0} % recorded", Math.floor(100 * clip.recorded))}</p>}
-            {clip.left_out && <p class="trouble">{clip.left_out}</p>}
-            <small>SHA-256 {clip.sha256}</small>
-          </div>
-          <footer>
-            <a class="link" href={urlOf(clip.id)} download>
-              {t("Download MP4 ({0})", formatBytes(clip.size))}
-            </a>
-          </footer>
-        </article>
-      ))}
-    </div>
-  );
-}
+import { language, t } from "../i18n";
 
 export function SharedCase({ link }: { link: string }) {
   const [shared, setShared] = useState<SharedOut>();
@@ -61,18 +31,29 @@ export function SharedCase({ link }: { link: string }) {
         )}
       </Welcome>
     );
+  return <OpenedCase {...shared} />;
+}
+
+function OpenedCase({ id: link, name, sender, sent, expires, clips, fingerprint }: SharedOut) {
+  const origin = [t("Sent by {0}", sender || location.hostname), sent && formatInFull(sent)];
   return (
     <main class="column">
       <div class="bar">
-        <h1 class="spread">{shared.name}</h1>
-        <a class="button" href={urlOf("export_shared_case", { link: shared.id })}>
-          {t("Download as ZIP")}
-        </a>
+        <div class="case-title">
+          <h1>{name}</h1>
+          <span data-testid="sender">{origin.filter(Boolean).join(" · ")}</span>
+        </div>
+        <IconButton
+          class="main"
+          icon={FileArchive}
+          label={t("Download as ZIP")}
+          href={urlOf("export_shared_case", { link, language })}
+          showLabel
+        />
       </div>
-      <small>
-        {t("This link works until {0}. Each view is logged.", formatMoment(Date.parse(shared.expires)))}
-      </small>
-      <ClipList clips={shared.clips} urlOf={(clip) => urlOf("get_shared_clip", { link: shared.id, clip })} />
+      <ClipList clips={clips} urlOf={(clip) => urlOf("get_shared_clip", { link, clip })} />
+      <small>{t("This link works until {0}. Each view is logged.", formatInFull(expires))}</small>
+      <Signature fingerprints={[fingerprint]} clips={clips} />
     </main>
   );
 }

@@ -1,53 +1,60 @@
-// Who watched, exported or changed what.
-import { useState } from "preact/hooks";
-import { api } from "../api";
-import { Trouble } from "../ui/Form";
-import { formatMoment, humanise, localTimes } from "../format";
-import { useCameraName } from "../session";
-import { useLoad } from "../ui/useLoad";
-import { t } from "../i18n";
+// Who watched, exported or changed what. The address holds the search and the days.
+import { useEffect, useState } from "preact/hooks";
+import { Download } from "lucide-preact";
+import { AuditLines } from "../audit/AuditLines";
+import { IconButton } from "../ui/IconButton";
+import { fromInput } from "../format";
+import { iso, urlOf } from "../api";
+import { language, t } from "../i18n";
+import { setQuery, useRoute } from "../route";
 
-/** The fields of an entry that hold ids of cameras, with their names. */
-function withNames(action: string, detail: string, nameOf: (id: string) => string): string {
-  const named = (field: string) => field.replace(/"([\w.-]+)"/g, (_, id) => `"${nameOf(id)}"`);
-  // Other texts in quotes are matched too, so that nothing inside them is taken for a field.
-  return detail.replace(/(\bcameras?=|"cameras":|\bid=)(\[[^\]]*\]|"[^"]*")|"(?:[^"\\]|\\.)*"/g, (all, field, value) =>
-    field && (field !== "id=" || action.endsWith("_camera")) ? field + named(value) : all,
-  );
+const DAY_MS = 86_400_000;
+const TYPING_MS = 300;
+
+/** When a day, or one some days later, begins on the clock of the page. Half-typed years are no days. */
+function beginOf(day: string, later = 0): string | undefined {
+  const time = Date.parse(day) + later * DAY_MS;
+  return /^20\d\d-\d\d-\d\d$/.test(day) && time ? iso(fromInput(iso(time).slice(0, 19), time)) : undefined;
 }
 
 export function AuditLog() {
-  const [wanted, setWanted] = useState<{ text: string; cursor?: string | null }>({ text: "" });
-  const nameOf = useCameraName();
-  const { data, trouble } = useLoad(() => api("list_audit_entries", wanted), [wanted]);
+  const { query, visit } = useRoute();
+  return <FilteredLog key={visit} query={query} />;
+}
+
+function FilteredLog({ query }: { query: URLSearchParams }) {
+  const read = (name: string) => query.get(name) ?? "";
+  const [typed, setTyped] = useState({ text: read("text"), from: read("from"), to: read("to") });
+  const [{ text, from, to }, setChosen] = useState(typed);
+  useEffect(() => {
+    const timer = setTimeout(() => setChosen(typed), TYPING_MS);
+    return () => clearTimeout(timer);
+  }, [typed]);
+  const field = (name: keyof typeof typed) => ({
+    value: typed[name],
+    onInput: ({ currentTarget: { value } }: { currentTarget: HTMLInputElement }) => {
+      setTyped({ ...typed, [name]: value });
+      setQuery({ [name]: value });
+    },
+  });
+  const wanted = { text, language, from: beginOf(from), to: beginOf(to, 1) };
+  const csv = urlOf("export_audit_entries", wanted);
+  const find = t("Find a person, a camera or an action");
   return (
     <>
-      <input
-        type="search"
-        maxLength={200}
-        aria-label={t("Find a person, a camera or an action")}
-        placeholder={t("Find a person, a camera or an action")}
-        onInput={(event) => setWanted({ text: event.currentTarget.value })}
-      />
-      <Trouble text={trouble} />
-      <ul class="rows">
-        {data?.items.map(({ at, actor, actor_name, address, action, camera, detail }) => (
-          <li>
-            <small>{formatMoment(Date.parse(at))}</small>
-            <b title={actor}>{actor_name || actor}</b>
-            <span title={camera}>
-              {humanise(action)} {nameOf(camera)}
-            </span>
-            <small class="spread">{localTimes(withNames(action, detail, nameOf))}</small>
-            <small>{address}</small>
-          </li>
-        ))}
-      </ul>
-      {data?.next_cursor && (
-        <button onClick={() => setWanted({ ...wanted, cursor: data.next_cursor })}>
-          {t("Show older ones")}
-        </button>
-      )}
+      <div class="bar audit-filter">
+        <input type="search" maxLength={200} aria-label={find} placeholder={find} {...field("text")} />
+        <label>
+          <small>{t("From")}</small>
+          <input type="date" max={typed.to} {...field("from")} />
+        </label>
+        <label>
+          <small>{t("Until")}</small>
+          <input type="date" min={typed.from} {...field("to")} />
+        </label>
+        <IconButton icon={Download} label={t("Export as CSV")} href={csv} download />
+      </div>
+      <AuditLines key={csv} wanted={wanted} />
     </>
   );
 }
