@@ -126,17 +126,17 @@ def ask_for_notifications(owner):
     owner.page.get_by_test_id("tile-front-door").click()
     owner.sees("Rules")
     owner.wait_playing(1)
-    owner.click("Draw a zone")
+    owner.click("Add a rule", "Zone")
     owner.page.keyboard.press("Escape")  # ends the drawing, not the view
-    owner.click("Draw a zone")
+    owner.click("Add a rule", "Zone")
     picture = owner.page.get_by_test_id("rules-over")
     box = picture.bounding_box()
     for x, y in ((0.3, 0.2), (0.75, 0.25), (0.75, 0.8), (0.3, 0.6)):
         picture.click(position={"x": x * box["width"], "y": y * box["height"]})
     owner.check("zone")
     owner.submit("Save", {"Name": "Main Entrance"})
-    owner.click("Notify me")
-    expect(owner.field("main-entrance (Front door)")).to_be_checked()
+    owner.click("New alert for Main Entrance")
+    expect(owner.field("Main Entrance (Front door)")).to_be_checked()
     owner.sees("New York time, now")
     owner.check("rule")
     owner.click("Save", "Settings")
@@ -167,7 +167,7 @@ def invite(owner, colleague):
 
 def watch_two_cameras(owner):
     owner.page.get_by_test_id("notifications").click()
-    owner.sees("person · Front door")
+    owner.sees("Person · Front door")
     rules = owner.page.get_by_test_id("notification-rule")
     expect(rules).to_contain_text(
         ["Any fault at any camera", re.compile("People at Front door in the zone .*Last fired")]
@@ -175,7 +175,7 @@ def watch_two_cameras(owner):
     owner.click("Turn push on for this device")
     expect(owner.page.get_by_role("alert")).to_contain_text("refuses notifications")
     owner.check("notification")
-    seen = owner.page.get_by_test_id("notification").filter(has_text="person · Front door")
+    seen = owner.page.get_by_test_id("notification").filter(has_text="Person · Front door")
     seen.first.get_by_role("link").click()
     owner.sees("More cameras")
     owner.click("Pause")
@@ -214,7 +214,8 @@ def keep_and_share(owner, outsider):
     outsider.check("shared")
     outsider.page.close()
     owner.click("Close", "Settings", "Audit log")
-    owner.sees("get shared clip Café")
+    owner.sees("Insurer (by link) opened the case “Visitor”.")
+    owner.sees(re.compile("opened footage of [^.]*Café"))
     owner.check("audit")
 
 

@@ -102,7 +102,7 @@ def test_times_name_their_zone_only_if_they_occur_twice(opened: Open) -> None:
 
 
 def test_line_counts_start_at_midnight_of_the_site(opened: Open) -> None:
-    line = {"name": "door", "kind": "line", "classes": [], "line": [[0, 0], [1, 1]], "hides": None,
+    line = {"name": "door", "title": "Door", "kind": "line", "classes": [], "line": [[0, 0], [1, 1]], "hides": None,
             "polygon": None, "image": None}  # fmt: skip
     rules = {"items": [line], "next_cursor": None}
     with_rules = {"cameras/gate/rules": rules}
@@ -208,9 +208,10 @@ def test_four_cameras_fill_the_window_and_moving_ones_come_first(opened: Open) -
 
 
 def test_line_is_drawn_by_keyboard_and_replaces_another_only_after_a_question(opened: Open) -> None:
-    rules = {"items": [{"name": "front-door", "kind": "zone"}]}
+    rules = {"items": [{"name": "front-door", "title": "front-door", "kind": "zone"}]}
     page = opened("UTC", "UTC", "#/camera/gate", **{"cameras/gate/rules": rules})
     expect(page.get_by_test_id("rules")).to_contain_text("front-door")
+    page.get_by_role("button", name="Add a rule").press("Enter")
     page.get_by_test_id("draw-line").press("Enter")
     expect(page.get_by_test_id("rules-over")).to_be_focused()
     for key in ("Enter", "Enter", "ArrowLeft", "ArrowUp"):
@@ -251,23 +252,10 @@ def test_removal_of_a_zone_names_its_notification_rules(opened: Open) -> None:
     zones = {"items": [{"camera": "gate", "name": "door", "rules": ["Night"], "other_rules": 2}]}
     page = opened("UTC", "UTC", "#/camera/gate", zones=zones, **rules)
     asked = answer_questions(page)
+    page.get_by_label("More for Door").click()
     with page.expect_event("dialog"):
-        page.get_by_label("Remove door").click()
+        page.get_by_role("button", name="Remove").click()
     assert "Night, 2 of other people" in asked[0]
-
-
-def test_audit_log_shows_names_of_cameras(opened: Open) -> None:
-    entry = {"at": "2026-10-20T12:00:00Z", "actor": "ann", "camera": "gate", "detail": ""}
-    entries = [
-        entry | {"action": "watch_live"},
-        entry | {"action": "search", "camera": "", "detail": 'query="gate" cameras=["gate"]'},
-    ]
-    page = opened(
-        "UTC", "UTC", "#/settings/audit", session=ADMIN, cameras=NAMED, audit={"items": entries}
-    )
-    expect(page.get_by_role("listitem")).to_contain_text(
-        ["watch live Loading bay", 'query="gate" cameras=["Loading bay"]']
-    )
 
 
 def test_shorter_rule_and_import_ask_before_they_delete_footage(opened: Open) -> None:

@@ -325,33 +325,6 @@ export type Digest = {
 export const digest = (day: string, signal: AbortSignal): Promise<Digest> =>
   call(`/v1/digest${day ? `?day=${day}` : ""}`, { signal });
 
-export type Point = [number, number];
-export type Rule = {
-  name: string;
-  kind: string;
-  classes: string[];
-  polygon: Point[] | null;
-  line: Point[] | null;
-  image: Point[] | null;
-  hides: string[] | null;
-};
-export type Count = { rule: string; kind: string; direction: string | null; hits: number };
-
-export const rules = (id: string): Promise<Page<Rule>> => call(`/v1/cameras/${id}/rules`);
-
-export const putRule = (id: string, name: string, rule: object): Promise<Rule> =>
-  call(`/v1/cameras/${id}/rules/${encodeURIComponent(name)}`, {
-    method: "PUT",
-    headers: { "content-type": "application/json" },
-    body: JSON.stringify(rule),
-  });
-
-export const removeRule = (id: string, name: string): Promise<void> =>
-  call(`/v1/cameras/${id}/rules/${encodeURIComponent(name)}`, { method: "DELETE" });
-
-export const countHits = (id: string, from: number, to: number): Promise<Page<Count>> =>
-  call(`/v1/cameras/${id}/counts?${range(from, to)}`);
-
 export type Stage = {
   name: string;
   seen: number;
