@@ -65,7 +65,7 @@ class ClassTally:
     label: str
     event_count: int
     at_once: int
-    """The most that one camera saw at one time."""
+    """The most events of one camera at one time."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

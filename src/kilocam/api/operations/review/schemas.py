@@ -90,7 +90,7 @@ class ClassTallyOut(ApiModel):
 
     label: Annotated[str, Field(alias="class")]
     events: Annotated[int, Field(description="One object can make several events.")]
-    at_once: Annotated[int, Field(description="The most that one camera saw at one time.")]
+    at_once: Annotated[int, Field(description="The most events of one camera at one time.")]
 
 
 class IncidentCardOut(ApiModel):

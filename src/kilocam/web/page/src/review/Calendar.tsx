@@ -44,7 +44,12 @@ export function Calendar({ filters, choose }: { filters: Filters; choose: (day: 
       <div class="bar">
         <IconButton icon={ChevronLeft} label={t("Previous month")} onClick={() => setOffset(offset - 1)} />
         <b aria-live="polite">{nameOf(month.day, { month: "long", year: "numeric" })}</b>
-        <IconButton icon={ChevronRight} label={t("Next month")} disabled={month.day >= today} onClick={() => setOffset(offset + 1)} />
+        <IconButton
+          icon={ChevronRight}
+          label={t("Next month")}
+          disabled={month.day >= today}
+          onClick={() => setOffset(offset + 1)}
+        />
       </div>
       <div class="month" onKeyDown={moveFocus}>
         {WEEK.map((day) => (

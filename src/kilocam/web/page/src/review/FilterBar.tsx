@@ -27,14 +27,29 @@ export function FilterBar(given: Given) {
   };
   return (
     <div class="bar review-filters">
-      <button class="chip" data-testid="calendar" onClick={() => openDialog(t("Choose a day"), <Calendar {...{ filters, choose }} />)}>
+      <button
+        class="chip"
+        data-testid="calendar"
+        onClick={() => openDialog(t("Choose a day"), <Calendar {...{ filters, choose }} />)}
+      >
         <CalendarDays aria-hidden="true" />
         {filters.day ? formatDate(noonOf(filters.day)) : t("Today and yesterday")}
       </button>
-      <button class="chip" aria-pressed={!filters.show} onClick={() => change({ show: filters.show ? "" : "all" })}>
+      <button
+        class="chip"
+        aria-pressed={!filters.show}
+        onClick={() => change({ show: filters.show ? "" : "all" })}
+      >
         {t("Only unseen")}
       </button>
-      {isPhone && <IconButton icon={ListFilter} label={t("Filters")} pressed={isOpen || isNarrowed(filters)} onClick={() => setOpen(!isOpen)} />}
+      {isPhone && (
+        <IconButton
+          icon={ListFilter}
+          label={t("Filters")}
+          pressed={isOpen || isNarrowed(filters)}
+          onClick={() => setOpen(!isOpen)}
+        />
+      )}
       {(isOpen || !isPhone) && <Choices {...given} />}
     </div>
   );
@@ -45,8 +60,10 @@ function Choices({ filters, change, classes }: Given) {
   const { data: zones = [] } = useLoad(async () => (await api("list_zones", {})).items);
   const inGroup = cameras.filter(({ groups }) => !filters.group || groups.includes(filters.group));
   const names = new Map(inGroup.map(({ id, name }) => [id, name]));
-  const drawn = zones.filter(({ camera }) => (filters.camera ? camera === filters.camera : names.has(camera)));
-  const select = (name: keyof Filters, label: string, all: string, values: string[], textOf = (value: string) => value) => {
+  const drawn = zones.filter(({ camera }) => names.has(camera) && ["", camera].includes(filters.camera));
+  const textOf = (name: keyof Filters, value: string) =>
+    name === "class" ? className(value, 2) : (name === "camera" && names.get(value)) || value;
+  const select = (name: keyof Filters, label: string, all: string, values: string[]) => {
     const options = [...new Set([...values, filters[name]])].filter(Boolean);
     const dependent = name === "group" ? { camera: "" } : {};
     return (
@@ -60,7 +77,7 @@ function Choices({ filters, change, classes }: Given) {
           <option value="">{all}</option>
           {options.map((value) => (
             <option key={value} value={value}>
-              {textOf(value)}
+              {textOf(name, value)}
             </option>
           ))}
         </select>
@@ -72,8 +89,8 @@ function Choices({ filters, change, classes }: Given) {
   return (
     <>
       {select("group", t("Group"), t("All groups"), several ? groupsOf(cameras) : [])}
-      {select("camera", t("Camera"), t("All cameras"), several ? [...names.keys()] : [], (id) => names.get(id) ?? id)}
-      {select("class", t("Class"), t("All classes"), [...CLASSES, ...classes], (label) => className(label, 2))}
+      {select("camera", t("Camera"), t("All cameras"), several ? [...names.keys()] : [])}
+      {select("class", t("Class"), t("All classes"), [...CLASSES, ...classes])}
       {select("zone", t("Zone"), t("All zones"), zoneNames)}
     </>
   );

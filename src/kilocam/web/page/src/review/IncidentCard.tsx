@@ -16,7 +16,7 @@ import { t } from "../i18n";
 
 const CLIP_MARGIN_MS = 3000;
 
-/** One person can make several events, so only those who were in the picture together are certain. */
+/** One person can make several events, so only events of the same time count as several. */
 function describeClass({ class: label, events, at_once }: ClassTallyOut): string {
   if (at_once === 1) return className(label);
   return countClass(label, at_once).replace(" ", events > at_once ? "+ " : " ");
@@ -48,7 +48,11 @@ export function IncidentCard(given: Given) {
       data-testid="incident"
       onClick={({ target }) => (target as Element).closest("a") && leave()}
     >
-      <a class="incident-link" href={playerLink(card.cameras, card.start)} onClick={() => seen || mark(card, true)}>
+      <a
+        class="incident-link"
+        href={playerLink(card.cameras, card.start)}
+        onClick={() => seen || mark(card, true)}
+      >
         <span class="incident-pictures">
           {card.pictures.map((event) => (
             <EventPicture key={event.id} event={{ ...event, title: "" }} />
@@ -61,7 +65,9 @@ export function IncidentCard(given: Given) {
               {card.unusual && `${formatDate(Date.parse(card.start))}, `}
               {describeTime(card)}
             </b>{" "}
-            <Icon aria-hidden="true" style={{ color: `var(--${classFamily(label)})` }} /> {what}
+            <span class="incident-classes">
+              <Icon aria-hidden="true" style={{ color: `var(--${classFamily(label)})` }} /> {what}
+            </span>
           </span>{" "}
           <span class="dim">{place}</span>
           <PlateLabel {...best!} />
@@ -88,16 +94,33 @@ function Actions({ card, scope, mark, leave, title }: Given & { title: string })
   return (
     <div class="incident-actions">
       {count > 1 && (
-        <button class="with-icon unfold" aria-label={t("{0} events", count)} title={t("{0} events", count)} onClick={unfold}>
+        <button
+          class="with-icon unfold"
+          aria-label={t("{0} events", count)}
+          title={t("{0} events", count)}
+          onClick={unfold}
+        >
           <Layers aria-hidden="true" />
           {count}
         </button>
       )}
-      {canFollow(best) && <IconButton class="follow-it" icon={Route} label={t("Follow")} href={`#/follow/${best.id}`} />}
-      {!!operated.length && (
-        <IconButton icon={Bookmark} label={t("Save a clip")} href={`${playerLink(operated, card.start)}&clip=${clip}`} />
+      {canFollow(best) && (
+        <IconButton class="follow-it" icon={Route} label={t("Follow")} href={`#/follow/${best.id}`} />
       )}
-      <IconButton class="mark-it" icon={Check} label={t("Mark as seen")} pressed={seen} onClick={() => mark(card, !seen)} />
+      {!!operated.length && (
+        <IconButton
+          icon={Bookmark}
+          label={t("Save a clip")}
+          href={`${playerLink(operated, card.start)}&clip=${clip}`}
+        />
+      )}
+      <IconButton
+        class="mark-it"
+        icon={Check}
+        label={t("Mark as seen")}
+        pressed={seen}
+        onClick={() => mark(card, !seen)}
+      />
     </div>
   );
 }

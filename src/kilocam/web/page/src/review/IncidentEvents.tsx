@@ -36,7 +36,9 @@ export function IncidentEvents({ incident, scope, seen, leave }: Given) {
               <b>{formatMinute(Date.parse(event.start))}</b> {className(event.class)}
               {event.text[0] && <q>{event.text[0]}</q>}
             </a>
-            {canFollow(event) && <IconButton icon={Route} label={t("Follow")} href={`#/follow/${event.id}`} />}
+            {canFollow(event) && (
+              <IconButton icon={Route} label={t("Follow")} href={`#/follow/${event.id}`} />
+            )}
           </li>
         ))}
       </ul>

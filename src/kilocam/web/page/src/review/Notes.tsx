@@ -19,7 +19,8 @@ export function Notes({ listing: { notes, items } }: { listing: Listing }) {
   if (!notes) return <p class="review-note dim">{t("Looking for unusual incidents and gaps…")}</p>;
   if (notes === "failed") return <Warning text={t("Unusual incidents and gaps could not be checked.")} />;
   const describe = ({ camera, cause, share = 1, start, end }: BlindTimeOut) =>
-    `${nameOf(camera)}: ${CAUSES[cause] ?? t("{0} % of its activity not analysed", Math.round(100 * share))}, ` +
+    `${nameOf(camera)}: ` +
+    `${CAUSES[cause] ?? t("{0} % of its activity not analysed", Math.round(100 * share))}, ` +
     formatPeriod(Date.parse(start), Date.parse(end));
   const { missing, missing_cameras, quieter, analysed } = notes;
   return (
@@ -29,7 +30,9 @@ export function Notes({ listing: { notes, items } }: { listing: Listing }) {
         <details class="review-note" data-testid="missing">
           <summary>
             <TriangleAlert aria-hidden="true" />{" "}
-            {missing_cameras > 1 ? t("{0} cameras have gaps in recording or analysis", missing_cameras) : describe(missing[0])}
+            {missing_cameras > 1
+              ? t("{0} cameras have gaps in recording or analysis", missing_cameras)
+              : describe(missing[0])}
             {missing_cameras === 1 && missing.length > 1 && ` · ${t("{0} more", missing.length - 1)}`}
           </summary>
           <ul>

@@ -41,8 +41,16 @@ export function ReviewPage({ query }: { query: URLSearchParams }) {
   const isCurrent = listing?.filters === filters;
   return (
     <div class="review" aria-busy={!isCurrent && !trouble}>
-      <FilterBar {...{ filters, change }} classes={cards.flatMap((card) => card.classes.map((each) => each.class))} />
-      <Head listing={isCurrent ? listing : undefined} unseen={counts?.unseen} fresh={counts?.fresh} reload={reload} />
+      <FilterBar
+        {...{ filters, change }}
+        classes={cards.flatMap((card) => card.classes.map((each) => each.class))}
+      />
+      <Head
+        listing={isCurrent ? listing : undefined}
+        unseen={counts?.unseen}
+        fresh={counts?.fresh}
+        reload={reload}
+      />
       {(trouble || countTrouble) && (
         <p class="trouble" role="alert">
           {trouble || countTrouble}
@@ -112,9 +120,14 @@ function Head({ listing, unseen, fresh, reload }: Counted) {
 function Empty({ filters, change }: { filters: Filters; change: (changed: Partial<Filters>) => void }) {
   const { show, day } = filters;
   return (
-    <EmptyState icon={show ? GalleryVerticalEnd : CheckCheck} title={show ? t("No incidents were found") : t("No unseen incidents")}>
+    <EmptyState
+      icon={show ? GalleryVerticalEnd : CheckCheck}
+      title={show ? t("No incidents were found") : t("No unseen incidents")}
+    >
       {!show && <button onClick={() => change({ show: "all" })}>{t("Show seen incidents")}</button>}
-      {(isNarrowed(filters) || day) && <button onClick={() => change({ ...NO_FILTERS, show })}>{t("Remove the filters")}</button>}
+      {(isNarrowed(filters) || day) && (
+        <button onClick={() => change({ ...NO_FILTERS, show })}>{t("Remove the filters")}</button>
+      )}
       {show && <p>{t("The calendar shows which days have incidents.")}</p>}
     </EmptyState>
   );

@@ -22,7 +22,12 @@ export function UnseenBadge() {
   if (!data?.count) return null;
   // Hidden from screen readers, so that the link keeps its name. Review's heading has the number.
   return (
-    <span class="badge" data-testid="unseen-count" title={t("{0} unseen", formatCount(data))} aria-hidden="true">
+    <span
+      class="badge"
+      data-testid="unseen-count"
+      title={t("{0} unseen", formatCount(data))}
+      aria-hidden="true"
+    >
       {formatCount(data)}
     </span>
   );

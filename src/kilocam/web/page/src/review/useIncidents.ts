@@ -17,7 +17,9 @@ export type Listing = {
 
 /** The list from which a card was opened, so that "back" finds it as it was. */
 let left: Listing | undefined;
-addEventListener("hashchange", () => /^#\/(camera|follow|review|events)/.test(location.hash) || (left = undefined));
+addEventListener("hashchange", () => {
+  if (!/^#\/(camera|follow|review|events)/.test(location.hash)) left = undefined;
+});
 
 function takeLeft(filters: Filters): Listing | undefined {
   const found = JSON.stringify(left?.filters) === JSON.stringify(filters) ? left : undefined;
@@ -30,7 +32,8 @@ async function loadListing(filters: Filters, wanted: Scope) {
   const { items, next_cursor: cursor, as_of, day } = await api("list_incidents", { ...wanted, unseen });
   const scope = { ...wanted, as_of, day };
   const notes = api("get_review_notes", { ...scope, unseen }).catch(() => "failed" as const);
-  const early = await Promise.race([notes, new Promise<undefined>((done) => setTimeout(done, NOTES_WAIT_MS))]);
+  const late = new Promise<undefined>((done) => setTimeout(done, NOTES_WAIT_MS));
+  const early = await Promise.race([notes, late]);
   return { listing: { filters, scope, items, cursor, notes: early }, notes };
 }
 
@@ -49,7 +52,9 @@ export function useIncidents(filters: Filters) {
       if (own !== round.current) return;
       setListing(loaded.listing);
       setTrouble("");
-      void loaded.notes.then((notes) => own === round.current && setListing((was) => was && { ...was, notes }));
+      void loaded.notes.then((notes) => {
+        if (own === round.current) setListing((was) => was && { ...was, notes });
+      });
     } catch (error) {
       if (own !== round.current) return;
       const { message, status } = error as ApiError;

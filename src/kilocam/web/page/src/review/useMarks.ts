@@ -13,14 +13,15 @@ import { useShared } from "../session";
 const EVERY_MS = 15_000;
 type Mark = Pick<IncidentCardOut, "seen" | "seen_by">;
 
-/** What has changed since a card was loaded. It lasts as long as the card, also during a visit of the player. */
+/** What has changed since a card was loaded. It outlasts a visit of the player. */
 const changed = new WeakMap<IncidentCardOut, Mark>();
 export const markOf = (card: IncidentCardOut): Mark => changed.get(card) ?? card;
 const sampleOf = (card: IncidentCardOut): string => card.pictures[0]!.id;
 
 async function loadCounts({ scope, filters }: Listing) {
   const unseen = await api("count_incidents", { ...scope, unseen: true });
-  const fresh = await api("count_incidents", { ...scopeOf(filters), since: scope.as_of, unseen: !filters.show });
+  const later = { ...scopeOf(filters), since: scope.as_of, unseen: !filters.show };
+  const fresh = await api("count_incidents", later);
   return { scope, unseen, fresh };
 }
 
@@ -38,7 +39,8 @@ export function useMarks(listing: Listing | undefined) {
       changed.set(card, { seen: names.has(sampleOf(card)), seen_by: names.get(sampleOf(card)) ?? "" });
     return counts;
   };
-  const { data, trouble, reload } = useLoad(follow, [listing?.items, listing && cardsOf(listing)[0]], EVERY_MS);
+  const shown = [listing?.items, listing && cardsOf(listing)[0]];
+  const { data, trouble, reload } = useLoad(follow, shown, EVERY_MS);
   useEffect(() => data && recountUnseen(), [data?.unseen.count, data?.fresh.count]);
   const mark = (card: IncidentCardOut, seen: boolean) => {
     const before = markOf(card);

@@ -1,0 +1,144 @@
+"""Review: working through incidents, alone and in a team."""
+
+import re
+from datetime import datetime
+from zoneinfo import ZoneInfo
+
+from bench.harness.accessibility import find_serious_faults
+from bench.harness.many_events import EventSeed, seed_installation
+from bench.harness.page_user import REFUSED
+from playwright.sync_api import Page, Route, expect
+from tests.acceptance.page.screen import PHONE, WIDER, NewPage, advance_until, grab, settle
+from tests.acceptance.page.shared_system import RunningSystem, see
+
+from kilocam.core.units import HOUR_US
+from kilocam.fleet import CameraInput
+
+
+def sign_in(page: Page, system: RunningSystem, tenant: str) -> Page:
+    """As a viewer of a tenant with the cameras `door` and `yard`."""
+    cameras = [CameraInput(id=each, url=REFUSED, enabled=False) for each in ("door", "yard")]
+    token = system.set_cameras(tenant, cameras)
+    assert page.request.post(f"{system.url}/v1/session", data={"token": token}).ok
+    return page
+
+
+def visits(
+    system: RunningSystem, tenant: str, what: str, count: int, hours: tuple[int, int]
+) -> EventSeed:
+    """Visits of four events, such as `car at yard`, between two hours after last midnight."""
+    midnight = datetime.now(ZoneInfo(system.timezone)).replace(hour=0, minute=0, second=0)
+    from_us, to_us = (int(midnight.timestamp()) * 1_000_000 + each * HOUR_US for each in hours)
+    label, camera = what.split(" at ")
+    return EventSeed(
+        tenant=tenant,
+        cameras=[camera],
+        labels=[label],
+        count=4 * count,
+        from_us=from_us,
+        to_us=to_us,
+    )
+
+
+def test_night_is_cleared_while_new_incidents_wait(
+    new_page: NewPage, system: RunningSystem
+) -> None:
+    page = sign_in(new_page(signed_in=False), system, "night")
+    seed_installation(system.data, visits(system, "night", "person at door", 30, (-2, 6)))
+    page.clock.install()
+    page.route("**/v1/incidents?*", lambda route: route.fulfill(status=503), times=1)
+    page.goto(f"{system.url}/#/review")
+    cards, badge = page.get_by_test_id("incident"), page.get_by_test_id("unseen-count")
+    advance_until(page, cards.count)  # it asks again
+    expect(badge).to_have_text("30")
+    expect(cards.first).to_contain_text("2+ people")
+    page.get_by_role("button", name="Show more").click()
+    expect(cards).to_have_count(30)
+    for key in "jsse":
+        page.keyboard.press(key)
+    expect(page.get_by_test_id("incident-event")).to_have_count(4)
+    page.keyboard.press("Escape")
+    expect(badge).to_have_text("28")
+    expect(cards.nth(2).get_by_role("link").first).to_be_focused()
+
+    colleague = sign_in(new_page(signed_in=False), system, "night")
+    colleague.goto(page.url)
+    colleague.get_by_role("button", name="Mark as seen").first.click()
+    seed_installation(system.data, visits(system, "night", "car at yard", 5, (1, 2)))
+    fresh = page.get_by_role("button", name="5 new")
+    advance_until(page, lambda: fresh.is_visible() and "Seen" in cards.nth(2).inner_text())
+    expect(cards).to_have_count(30)
+
+    mark_all = page.get_by_role("button", name="Mark all as seen")
+    mark_all.click()
+    page.get_by_role("button", name="Undo").click()
+    expect(page.get_by_role("heading", name="27 unseen")).to_be_visible()
+    mark_all.click()
+    expect(cards).to_have_count(0)
+    expect(badge).to_have_text("5")
+    fresh.click()
+    expect(cards).to_have_count(5)
+    mark_all.click()
+    expect(page.get_by_text("No unseen incidents")).to_be_visible()
+    expect(badge).to_have_count(0)
+
+
+def test_unusual_comes_first_and_filters_are_in_the_address(
+    new_page: NewPage, system: RunningSystem
+) -> None:
+    phone = sign_in(new_page(signed_in=False, **PHONE), system, "week")
+    seed_installation(
+        system.data,
+        visits(system, "week", "car at yard", 18, (-96, 12)),
+        visits(system, "week", "person at yard", 1, (2, 3)),
+        visits(system, "week", "covered at door", 1, (3, 4)),
+    )
+    phone.goto(f"{system.url}/#/review")
+    cards = phone.get_by_test_id("incident")
+    expect(cards.first).to_contain_text("4 people at yard at night, none at that time")
+    expect(cards).to_have_count(7)
+    expect(phone.get_by_test_id("missing")).to_contain_text("door: Covered")
+    phone.get_by_role("button", name="Filters").tap()
+    assert (find_serious_faults(phone), phone.evaluate(WIDER)) == ([], [])
+    phone.get_by_label("Class", exact=True).select_option("person")
+    expect(cards).to_have_count(1)
+    phone.get_by_test_id("calendar").tap()
+    phone.locator("[data-state=unseen]").tap()
+    expect(phone).to_have_url(re.compile(r"class=person&day=\d{4}-"))
+    phone.reload()
+    expect(cards).to_have_count(1)
+    phone.get_by_label("Camera", exact=True).select_option("door")
+    expect(phone.get_by_text("No incidents were found")).to_be_visible()
+
+
+def test_card_previews_and_opens_the_player(page: Page, system: RunningSystem) -> None:
+    see(system, "bear", system.hour.truth.spec.start_us + 3_300_000_000)
+    page.route("**/crop.jpg?*", lambda route: route.fulfill(status=503), times=1)
+    page.goto(f"{system.url}/#/review?class=bear")
+    card = page.get_by_test_id("incident").first
+    expect(card.locator("img")).not_to_have_js_property("naturalWidth", 0)  # it was asked again
+    save = card.get_by_role("link", name="Save a clip")
+    expect(save).to_have_attribute("href", re.compile(r"^#/camera/hour\?at=.+&clip=.+Z,.+Z$"))
+    card.get_by_role("link").first.press("Shift")
+    expect(card.get_by_test_id("preview").locator("circle")).to_be_visible()
+    page.keyboard.press("Enter")
+    assert grab(page, "past").number is not None
+    page.go_back()
+    expect(card.get_by_role("button", name="Mark as seen")).to_have_attribute(
+        "aria-pressed", "true"
+    )
+
+
+def test_late_list_does_not_replace_that_of_a_newer_filter(
+    page: Page, system: RunningSystem
+) -> None:
+    held: list[Route] = []
+    page.route("**/v1/incidents?*", lambda route: held.append(route), times=1)  # noqa: PLW0108
+    with page.expect_request("**/v1/incidents?*"):
+        page.goto(f"{system.url}/#/review?camera=refused")
+    page.get_by_role("button", name="Only unseen").click()
+    expect(page.get_by_text("No incidents were found")).to_be_visible()
+    with page.expect_response("**/notes?*unseen=true*"):
+        held[0].continue_()
+    settle(page)
+    expect(page.get_by_text("No incidents were found")).to_be_visible()
