@@ -15,8 +15,8 @@ import { isOperator, useCameraName, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { language, t } from "../i18n";
 
-/** `query`: what is looked for now, and may be saved; empty: nothing. */
-export function AlertList({ query }: { query: string }) {
+/** `query`: what is looked for now, and may be saved; without `showsAll`, only its alert is shown. */
+export function AlertList({ query, showsAll }: { query: string; showsAll: boolean }) {
   const { session } = useShared();
   const nameOf = useCameraName();
   const rules = useLoad(async () => (session.user ? (await api("list_notification_rules", {})).items : []));
@@ -68,14 +68,16 @@ export function AlertList({ query }: { query: string }) {
     const left = own.length ? (await api("list_notification_rules", {})).items : [];
     for (const { id } of own) if (left.some((rule) => rule.id === id)) await api("remove_notification_rule", { id });
   };
-  if (!saved.length && !query) return null;
+  const shown = saved.filter((each) => showsAll || each.name === name);
+  const matches = found.filter(({ search }) => showsAll || search === name);
+  if (!shown.length && !query) return null;
   return (
     <div class="bar alerts" data-testid="alerts">
       {query && (isSaved ? lacksRule : isOperator(session) && (!!rules.data || !session.user)) && (
         <IconButton class="chip" icon={BellPlus} label={t("Alert me")} showLabel onClick={() => change(alertMe())} />
       )}
-      {!!saved.length && <span class="dim">{t("Saved searches")}</span>}
-      {saved.map((search) => (
+      {!!shown.length && <span class="dim">{t("Saved searches")}</span>}
+      {shown.map((search) => (
         <span key={search.name} class="chip">
           <a href={addressOf(search)}>
             {search.name} <Conditions {...search} />
@@ -93,13 +95,13 @@ export function AlertList({ query }: { query: string }) {
           {trouble}
         </p>
       )}
-      {found.slice(0, opened ? undefined : 1).map(({ id, search, event, not_checked }) => (
+      {matches.slice(0, opened ? undefined : 1).map(({ id, search, event, not_checked }) => (
         <a key={id} class="unmatched" href={`#/camera/${event.camera}?at=${event.start}`}>
           {search}: {t("{0} at {1}", withoutPlace(event, nameOf), nameOf(event.camera))},{" "}
           {formatWhen(Date.parse(event.start))} {not_checked && <NotChecked />}
         </a>
       ))}
-      {found.length > 1 && (
+      {matches.length > 1 && (
         <button class="chip" aria-expanded={opened} onClick={() => setOpened(!opened)}>
           {t("Earlier matches")}
         </button>

@@ -32,7 +32,7 @@ export function DigestPage({ day }: { day: string }) {
   return (
     <>
       <div class="bar">
-        <h1>{t("The day in brief: {0}", named(at))}</h1>
+        <h1 class="day-title">{t("The day in brief: {0}", named(at))}</h1>
         <DayChoice day={at} choose={(next) => (location.hash = `#/day/${next}`)} />
       </div>
       <Summary key={at} day={at} />

@@ -21,8 +21,8 @@ export function SearchFilters({ answer: { from, to, note, facets }, only, choose
         const [chosen, found] = [only[kind], kind === "class" ? facets.classes : facets.cameras];
         if (found.length < 2 && !chosen) return [];
         // A filter that finds nothing keeps its chip, which removes it.
-        const total = found.reduce((sum, { events }) => sum + events, 0);
-        return (chosen ? [{ value: chosen, events: total }] : found.slice(0, MAX_CHIPS)).map(({ value, events }) => {
+        const active = found.find(({ value }) => value === chosen) ?? { value: chosen, events: facets.events };
+        return (chosen ? [active] : found.slice(0, MAX_CHIPS)).map(({ value, events }) => {
           const Icon = kind === "class" ? classIcon(value) : Cctv;
           return (
             <button

@@ -104,7 +104,7 @@ export function SearchPage({ query, wanted, want }: Given) {
       <UncheckedEvents progress={list?.progress} problem={list?.problem} />
       {showsSearch && <Trouble text={trouble} />}
       {isEmpty && <SearchExamples />}
-      {!choice.like && !picture && <AlertList key={newAlerts} query={list?.answer ? words : ""} />}
+      <AlertList key={newAlerts} query={list?.answer ? words : ""} showsAll={isEmpty || newAlerts > 0} />
       <AnalysisWarning />
       {!isEmpty && !list && !trouble && !asked && <p class="note">{t("Loading…")}</p>}
       {list && !asked && !cards.length && !closest.length && <NothingFound />}
