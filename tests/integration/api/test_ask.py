@@ -89,12 +89,12 @@ async def test_answer_has_the_documented_shape(shared: QuestionGateway) -> None:
 @pytest.mark.parametrize(
     ("question", "said", "cites"),
     [
-        ("how many people were at the gate {m}?", "At least 2 people at gate",
+        ("how many people were at the gate {m}?", "2 people at gate",
          [("gate", 0), ("gate", 20)]),
         ("how many people were in the yard {m}?", "1 person at yard", [("yard", 10)]),
         ("how many red cars {m}", "At least 1 red car", [("gate", 30)]),
-        ("how many vehicles {m}", "At least 2 vehicles", [("gate", 30), ("gate", 70)]),
-        ("how many blue or red people {m}", "At least 2 people in blue or red",
+        ("how many vehicles {m}", "2 vehicles", [("gate", 30), ("gate", 70)]),
+        ("how many blue or red people {m}", "2 people in blue or red",
          [("gate", 0), ("gate", 20)]),
         ("find dogs {m}", "1 dog", [("yard", 80)]),
         ("was there a dog in the yard {m}?", "Yes. A dog was at yard", [("yard", 80)]),
@@ -130,6 +130,8 @@ async def test_answer_cites_its_footage(
 ) -> None:
     answer = await shared.ask(question.format(m=MINUTES))
     assert said.replace("{dark}", DARK) in answer["answer"]  # names of tests tell no time
+    if question.startswith("how many") and said.startswith("2 "):  # the gate has a gap
+        assert "as far as I could check" in answer["answer"]
     assert not answer["refused"]
     if cites is not None:
         assert cited(answer) == cites

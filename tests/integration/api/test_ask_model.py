@@ -123,7 +123,8 @@ async def test_model_fills_in_the_plan_and_sees_no_event(
 ) -> None:
     server.will(says(f"There were 999.\n```json\n{json.dumps(PLAN)}\n```"))
     answer = await gateway.ask(FRENCH)
-    assert "At least 2 people at gate" in answer["answer"]
+    assert "2 people at gate" in answer["answer"]
+    assert "as far as I could check" in answer["answer"]
     assert "999" not in answer["answer"]
     assert (answer["answered_by"], len(answer["citations"]), answer["refused"]) == ("m-1", 2, False)
     assert PLAN.items() <= answer["plan"].items()

@@ -150,8 +150,12 @@ def _at_least(amount: str, *, is_exact: bool) -> str:
 
 def _answer_count(found: PlanResult) -> tuple[str, list[Event]]:
     many = len(found.events)
-    count = _at_least(describe_matches(found, many), is_exact=found.has_all and found.is_complete)
+    count, is_exact = describe_matches(found, many), found.has_all and found.is_complete
     note = repeat_note(found) if many > 1 else ""
+    if note and not is_exact:  # with repeats, the number is no lower bound
+        count = translate("{amount}, as far as I could check", amount=count)
+    else:
+        count = _at_least(count, is_exact=is_exact)
     return _with_missing(found, f"{count}.", note, *_describe_shares(found)), list(found.events)
 
 
