@@ -22,7 +22,6 @@ import httpx
 from bench.harness.page_user import (
     CHROMIUM,
     CHROMIUM_ARGUMENTS,
-    PASSWORD,
     SIZES,
     KilocamProcess,
     Person,
@@ -79,8 +78,7 @@ def empty_installation(camera_count: int) -> Iterator[EmptyInstallation]:
 def find_cameras(owner: Person, it: EmptyInstallation) -> None:
     """From the sign-in link to the list of the cameras that answer."""
     owner.page.goto(it.link)
-    owner.submit("Create the administrator", {"Your name": "Owner", "New password": PASSWORD})
-    owner.click("Add your first camera", "Find cameras in the network")
+    owner.click("Continue", "Add your first camera", "Find cameras in the network")
     owner.submit("Search this network", {"Network": it.network})
     owner.sees("Cameras that answer")
 

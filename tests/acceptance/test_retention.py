@@ -6,6 +6,7 @@ import sys
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -13,9 +14,11 @@ from bench.harness.cluster import running_cluster
 from bench.harness.footage import GATE, FootageSpec, store_footage
 from bench.harness.page_user import REFUSED, KilocamProcess
 from bench.harness.postgres import open_directory
+from bench.harness.recorder_harness import wait_until as wait_for
 from bench.harness.sample_windows import T0, VERSION, S, make_contribution, make_result
 from playwright.sync_api import Browser, Page, expect
 
+from kilocam.client import Client
 from kilocam.core import format_time
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
@@ -23,6 +26,7 @@ from kilocam.database import TenantDatabase
 from kilocam.events import WindowWriter
 from kilocam.fleet import load_camera_rules
 from kilocam.installation.installation import Installation
+from kilocam.retention.storage_reports import StorageReport
 
 pytestmark = pytest.mark.full
 
@@ -65,16 +69,17 @@ def retention_processes(data: Path) -> list[Path]:
 
 def set_rule(page: Page, url: str) -> None:
     page.goto(f"{url}/#/settings/storage")
-    page.get_by_role("button", name="Add a rule").click()
-    page.get_by_label("Group or camera").select_option(label="Group Front")
-    page.get_by_label("Days to store everything").fill("1m")
-    page.get_by_label("Days to store events").fill("30")
-    page.get_by_label("Seconds before an event").fill("2")
-    page.get_by_label("Seconds after an event").fill("2")
-    page.get_by_label("Days to store key frames").fill("90")
+    page.get_by_role("button", name="Add an exception").click()
+    form = page.get_by_role("dialog")
+    form.get_by_label("Group or camera").select_option(label="Group Front")
+    form.get_by_label("Days to keep everything").fill("1m")
+    form.get_by_label("Days to keep events").fill("30")
+    form.get_by_label("Seconds before an event").fill("2")
+    form.get_by_label("Seconds after an event").fill("2")
+    form.get_by_label("Days to keep key frames").fill("90")
     with page.expect_event("dialog") as asked:
         page.once("dialog", lambda dialog: dialog.accept())
-        page.get_by_role("button", name="Save").click()
+        form.get_by_role("button", name="Save").click()
     assert "only key frames of 40 s" in asked.value.message
     expect(page.get_by_test_id("retention-rules")).to_contain_text("Key frames: 90 days")
 
@@ -169,5 +174,69 @@ def test_recorder_only_machine_follows_the_rules_of_control(chromium: Browser) -
         assert page.request.post(f"{main.url}/v1/session", data={"token": cluster.token}).ok
         page.goto(f"{main.url}/#/settings/storage")
         expect(page.get_by_test_id("forecast")).to_contain_text("for up to 30 days")
-        expect(page.get_by_test_id("retention-rules")).to_contain_text("Key frames: 30 days")
+        expect(page.get_by_test_id("default-retention")).to_contain_text("Key frames: 30 days")
+        expect(page.get_by_label("Keep footage for")).to_be_disabled()
+        expect(page.get_by_test_id("default-retention")).to_contain_text(
+            "The settings file decides"
+        )
+        page.get_by_text("Size limit, and").click()
+        expect(page.get_by_text("Remove storage.max_size")).to_be_visible()
+        page.get_by_label("Days to keep events").fill("60")
+        page.get_by_role("button", name="Save").click()
+        wait_until(
+            page, lambda: main.call("GET", "/v1/retention")["promised_days"] == 60, "not followed"
+        )
         page.close()
+
+
+@contextmanager
+def running_roles(data: Path, roles: str):
+    arguments = ["up", "--data", str(data), "--http", "127.0.0.1:0", "--roles", roles]
+    kilocam = KilocamProcess(arguments, data.parent / f"{time.time_ns()}.log")
+    try:
+        yield kilocam.wait_line(r"^(ready.*)").split()[-1]
+    finally:
+        kilocam.stop()
+
+
+def test_choices_apply_without_a_restart_and_hold_without_the_database() -> None:
+    with open_directory() as folder:
+        data, limit = folder / "data", 10**8
+
+        def reports() -> list[StorageReport]:
+            return [e for e in StorageReport.read_local(data / "run") if e.capacity_bytes == limit]
+
+        def client(url: str) -> Client:
+            return Client(url, (data / "admin-token").read_text().strip())
+
+        def wait_for_outputs() -> None:
+            metrics = data / "run/metrics/streams-0.prom"
+            metrics.unlink(missing_ok=True)
+            wait_for(
+                lambda: metrics.exists() and "default/lake" in metrics.read_text(), 120, "output"
+            )
+
+        with running_roles(data, "recorder,control,api,streams") as url, client(url) as api:
+            api.add_camera(id=GATE.camera, url=REFUSED)
+            api.change_default_retention(keep="30d", max_bytes=limit)
+            api.add_output(name="lake", kind="parquet")
+            wait_for(reports, 120, "the size limit")
+            wait_for_outputs()
+
+        files = {}
+        for days in (40, 10):
+            start_us = time.time_ns() // 1000 - days * 86_400 * S
+            store_footage(folder / str(days), FootageSpec(start_us=start_us, seconds=4))
+            stored = max((folder / str(days)).rglob("*"), key=lambda each: each.stat().st_size)
+            files[days] = data / "footage" / stored.relative_to(folder / str(days))
+            files[days].parent.mkdir(parents=True, exist_ok=True)
+            stored.rename(files[days])
+        with running_roles(data, "recorder"):
+            wait_for(lambda: not files[40].exists(), 120, "deletion by age")
+        assert files[10].exists()
+
+        with running_roles(data, "recorder,control,api,streams") as url, client(url) as api:
+            wait_for_outputs()
+            assert api.preview_default_retention(keep="7d")["cameras"] == 1
+            api.change_default_retention(keep="7d")
+            wait_for(lambda: not files[10].exists(), 120, "the shorter default")

@@ -54,7 +54,9 @@ def test_cameras_are_found_and_added(chromium, size):
 
 
 def change_options(owner, it):
-    owner.click("Settings", "Change Gate")
+    owner.click("Settings")
+    owner.sees("My account")
+    owner.click("Cameras", "Change Gate")
     owner.front.get_by_text("Streams and functions").click()
     owner.field("Stream to record").select_option("both")
     owner.field("Report trouble, such as a covered lens").select_option("false")

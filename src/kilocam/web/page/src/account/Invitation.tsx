@@ -1,8 +1,8 @@
 // New users: the first administrator, and everybody with an invitation.
+import { ComponentChildren } from "preact";
 import { api } from "../api";
 import { Field, Form, Trouble, Values } from "../ui/Form";
 import { restart } from "../session";
-import { TimeZoneField, saveTimeZone } from "../settings/TimeZoneSettings";
 import { Welcome } from "./SignInForm";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
@@ -18,11 +18,11 @@ export const NewPassword = () => (
   />
 );
 
-async function accept(invitation: string, password: string): Promise<void> {
+async function accept(invitation: string, password: string, next = "#/"): Promise<void> {
   const { tenant } = await api("check_invitation", { invitation });
   await api("accept_invitation", { invitation, password });
   localStorage.setItem("tenant", tenant);
-  restart("#/");
+  restart(next);
 }
 
 export function Invitation({ invitation }: { invitation: string }) {
@@ -44,23 +44,20 @@ export function Invitation({ invitation }: { invitation: string }) {
   );
 }
 
-/** The administrator of the printed link invites herself. */
-export function FirstAdministrator() {
-  const { data: zone } = useLoad(() => api("get_timezone", {}));
+/** The administrator of the printed link invites herself; `next` is the address to go on at. */
+export function FirstAdministrator({ next, beside }: { next?: string; beside?: ComponentChildren }) {
   const create = async ({ text }: Values) => {
-    if (zone) await saveTimeZone(text("timezone"), zone);
     const { id, link } = await api("invite_user", { name: text("name"), role: "admin" });
-    await accept(link.split("/").at(-1)!, text("password")).catch(async (error) => {
+    await accept(link.split("/").at(-1)!, text("password"), next).catch(async (error) => {
       await api("remove_user", { id });
       throw error;
     });
   };
   return (
-    <Form submit={t("Create the administrator")} onSubmit={create}>
+    <Form submit={t("Create the administrator")} onSubmit={create} beside={beside}>
       <p>{t("Choose the name and the password with which you sign in from now on.")}</p>
       <Field name="name" label={t("Your name")} autocomplete="username" required />
       <NewPassword />
-      {zone && <TimeZoneField present={zone} />}
     </Form>
   );
 }

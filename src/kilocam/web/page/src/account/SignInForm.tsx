@@ -48,7 +48,7 @@ export function SignInForm({ refused }: { refused: boolean }) {
         </a>
       )}
       {hasUsers && !byToken ? (
-        <PasswordForm enter={enter} />
+        <PasswordForm enter={enter} hasTenants={options.data!.has_tenants} />
       ) : (
         (options.data || options.trouble) && <TokenForm enter={enter} />
       )}
@@ -64,7 +64,7 @@ export function SignInForm({ refused }: { refused: boolean }) {
   );
 }
 
-function PasswordForm({ enter }: { enter: () => void }) {
+function PasswordForm({ enter, hasTenants }: { enter: () => void; hasTenants: boolean }) {
   const [needsCode, setNeedsCode] = useState(false);
   const signIn = async ({ text }: Values) => {
     const tenant = text("tenant") || undefined;
@@ -96,10 +96,14 @@ function PasswordForm({ enter }: { enter: () => void }) {
           required
         />
       )}
-      <details>
-        <summary>{t("This server has several tenants")}</summary>
-        <Field name="tenant" label={t("Tenant")} initial={localStorage.getItem("tenant") ?? ""} />
-      </details>
+      {hasTenants && (
+        <Field
+          name="tenant"
+          label={t("Tenant")}
+          initial={localStorage.getItem("tenant") ?? ""}
+          hint={t("Leave it empty unless you were given one.")}
+        />
+      )}
     </Form>
   );
 }

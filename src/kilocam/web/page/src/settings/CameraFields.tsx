@@ -15,7 +15,7 @@ export const GroupsField = ({ initial }: { initial?: string }) => (
 export const KeepField = (props: { initial?: string; hint?: string; onValue?: (value: string) => void }) => (
   <Field
     name="keep"
-    label={t("Days to store footage")}
+    label={t("Days to keep footage")}
     inputMode="decimal"
     placeholder={t("Default")}
     {...props}

@@ -8,7 +8,7 @@ import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 import "./models.css";
 
-const ANSWERED = "model-offer";
+export const ANSWERED = "model-offer";
 
 export function ModelOffer() {
   const { session } = useShared();

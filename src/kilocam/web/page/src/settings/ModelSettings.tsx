@@ -23,7 +23,7 @@ const STEPS: Record<string, string> = {
   trying: t("Trying it on a known sample"),
 };
 /** The server's texts are English; a model that is missing here shows them. */
-const PURPOSES: Record<string, string> = {
+export const PURPOSES: Record<string, string> = {
   "yolox-nano": t("Finds people, vehicles and animals; better than the built-in detector."),
   "detr-resnet-50": t("Takes a second look at motion without an object; finds more people at night."),
   "siglip2-base": t("Searches by description, and finds the same person on other cameras."),

@@ -1,9 +1,10 @@
 // The last step of adding cameras: see their pictures, and name them.
-import { useRef } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { ApiError, api } from "../api";
 import { GroupsField, KeepField, NEW_OPTIONS, OptionFields, keepOf, optionsOf } from "./CameraFields";
 import { announce } from "../ui/Dialog";
 import { Field, Form, Values } from "../ui/Form";
+import { FOR_EVER_DAYS, daysOf, inWords } from "./storage/durations";
 import { formatBitrate, formatBytes } from "../format";
 import { FoundStreamsOut, Operations, TrackOut } from "../operations";
 import { useShared } from "../session";
@@ -24,8 +25,24 @@ const FEATURES: Record<string, string> = {
   card: t("SD card"),
 };
 
+/** The usual names of codecs whose names in RTP say little. */
+const CODECS: Record<string, string> = {
+  h264: "H.264",
+  h265: "H.265",
+  "mp4v-es": "MPEG-4",
+  "mpeg4-generic": "AAC",
+  "mp4a-latm": "AAC",
+  pcma: "G.711",
+  pcmu: "G.711",
+};
+
 const facts = ({ codec, width, height, fps, bitrate_bps }: TrackOut): string =>
-  [codec, width && `${width}×${height}`, fps && `${Math.round(fps)} fps`, formatBitrate(bitrate_bps)]
+  [
+    CODECS[codec] ?? codec.toUpperCase(),
+    width && `${width}×${height}`,
+    fps && `${Math.round(fps)} fps`,
+    formatBitrate(bitrate_bps),
+  ]
     .filter(Boolean)
     .join(" · ");
 
@@ -56,10 +73,34 @@ function Finding({ found }: { found: FoundStreamsOut }) {
   );
 }
 
+/** Warns if the new cameras do not fit beside the present ones. */
+function KeepWithForecast({ bytesPerDay }: { bytesPerDay: number }) {
+  const usual = useLoad(() => api("get_default_retention", {})).data?.rule.keep;
+  const space = useLoad(() => api("forecast_default_retention", {})).data;
+  const [typed, setTyped] = useState("");
+  const days = daysOf(keepOf(typed) ?? usual);
+  const needed = days < FOR_EVER_DAYS && bytesPerDay ? days * bytesPerDay + (space?.needed_bytes ?? 0) : 0;
+  const room = space && !space.has_object_store ? space.capacity_bytes : 0;
+  const hint = [
+    bytesPerDay && t("{0} a day", formatBytes(bytesPerDay)),
+    usual && `${t("Default")}: ${inWords(usual)}`,
+  ];
+  return (
+    <>
+      <KeepField onValue={setTyped} hint={hint.filter(Boolean).join(" · ")} />
+      {!!room && needed > room && (
+        <p class="warning" role="status">
+          {t("That does not fit.")}{" "}
+          {t("All cameras would need about {0} of {1}, so old footage will go early.", formatBytes(needed), formatBytes(room))}
+        </p>
+      )}
+    </>
+  );
+}
+
 /** `failures` has a line for each chosen camera that does not play. */
 export function NameCameras({ cameras, failures = [] }: { cameras: NewCamera[]; failures?: string[] }) {
   const { reloadCameras } = useShared();
-  const storage = useLoad(() => api("get_storage", {})).data;
   const added = useRef(new Map<number, { id: string; name: string }>()).current; // survives a refusal
   const single = cameras.length === 1;
   const fieldOf = (n: number) => (single ? "name" : `name-${n}`);
@@ -114,18 +155,7 @@ export function NameCameras({ cameras, failures = [] }: { cameras: NewCamera[]; 
         </>
       ))}
       <GroupsField />
-      <KeepField
-        hint={
-          bytesPerDay && storage?.max_bytes
-            ? t(
-                "A day takes about {0}; {1} are free. The default is {2}.",
-                formatBytes(bytesPerDay),
-                formatBytes(storage.free_bytes),
-                storage.keep,
-              )
-            : undefined
-        }
-      />
+      <KeepWithForecast bytesPerDay={bytesPerDay} />
       <OptionFields initial={{ ...NEW_OPTIONS, ...streamsOf(cameras[0]!) }} single={single} />
     </Form>
   );

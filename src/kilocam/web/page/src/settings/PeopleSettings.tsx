@@ -1,9 +1,11 @@
 // Users and wall screens: invite them, and choose their cameras.
 import { useState } from "preact/hooks";
+import { Monitor, Pencil, UserPlus } from "lucide-preact";
 import { api } from "../api";
 import { announce, attempt, openDialog } from "../ui/Dialog";
 import { Check, Choices, Field, Form, Option, Trouble, Values, cameraOptions, plain } from "../ui/Form";
-import { formatMoment } from "../format";
+import { IconButton } from "../ui/IconButton";
+import { formatWhen } from "../format";
 import { LinkToSend } from "../ui/LinkToSend";
 import { Grant, InvitationOut, UserOut } from "../operations";
 import { groupsOf, useCameraName, useShared } from "../session";
@@ -16,6 +18,11 @@ const ROLES: Option[] = [
   ["operator", t("Operates all cameras")],
   ["admin", t("Administrator")],
 ];
+export const ROLE_HINTS: Record<string, string> = {
+  viewer: t("Watches and searches, and changes no settings."),
+  operator: t("Also changes cameras, and can delete footage by shortening how long it is kept."),
+  admin: t("Can do everything, also delete footage and invite people."),
+};
 const GRANTED = ["viewer", "operator"] as const;
 
 const showInvitation = ({ name, link, invited_until }: InvitationOut) =>
@@ -23,7 +30,7 @@ const showInvitation = ({ name, link, invited_until }: InvitationOut) =>
     t("Invitation for {0}", name),
     <LinkToSend
       path={link}
-      note={t("This link works once, until {0}.", formatMoment(Date.parse(invited_until!)))}
+      note={t("This link works once, until {0}.", formatWhen(Date.parse(invited_until!)))}
     />,
   );
 
@@ -43,24 +50,34 @@ export function PeopleSettings() {
   return (
     <>
       <div class="bar">
-        <button class="main" onClick={() => open(t("Invite a person"), "person")}>
-          {t("Invite a person")}
-        </button>
-        <button onClick={() => open(t("Add a wall screen"), "screen")}>{t("Add a wall screen")}</button>
+        <IconButton
+          icon={UserPlus}
+          label={t("Invite a person")}
+          class="main"
+          onClick={() => open(t("Invite a person"), "person")}
+          showLabel
+        />
+        <IconButton
+          icon={Monitor}
+          label={t("Add a wall screen")}
+          onClick={() => open(t("Add a wall screen"), "screen")}
+          showLabel
+        />
       </div>
       <Trouble text={trouble} />
       <ul class="rows">
         {data?.items.map((user) => (
           <li key={user.id}>
-            <b>{user.name}</b>
-            <small class="spread">{factsOf(user).filter(Boolean).join(" · ")}</small>
+            <div class="row-text">
+              <b>{user.name}</b>
+              <small>{factsOf(user).filter(Boolean).join(" · ")}</small>
+            </div>
             {user.id !== session.user && (
-              <button
-                aria-label={t("Change {0}", user.name)}
+              <IconButton
+                icon={Pencil}
+                label={t("Change {0}", user.name)}
                 onClick={() => open(user.name, user.kind, user)}
-              >
-                {t("Change")}
-              </button>
+              />
             )}
           </li>
         ))}
@@ -136,11 +153,13 @@ function UserForm({ kind, user, reload }: { kind: string; user?: UserOut; reload
             options={ROLES.slice(0, kind === "screen" ? 2 : 4)}
             initial={role}
             onValue={setRole}
+            hint={kind === "person" ? ROLE_HINTS[role] : undefined}
           />
           {!role && <GrantChoices role="viewer" grants={grants} />}
           {kind === "person" && ["", "viewer"].includes(role) && (
             <details>
-              <summary>{t("May also draw zones, see behind masks and keep clips of…")}</summary>
+              <summary>{t("May also draw zones, see behind masks and save clips of…")}</summary>
+              <p class="dim">{ROLE_HINTS.operator}</p>
               <GrantChoices role="operator" grants={grants} />
             </details>
           )}

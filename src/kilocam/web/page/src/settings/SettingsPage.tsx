@@ -1,51 +1,79 @@
 // The settings that the user's role allows.
+import * as icons from "lucide-preact";
 import { AccountSettings } from "../account/AccountSettings";
 import { AuditLog } from "./AuditLog";
 import { CameraSettings } from "./CameraSettings";
+import { IconButton } from "../ui/IconButton";
 import { MachineSettings } from "./MachineSettings";
 import { ModelSettings } from "./ModelSettings";
+import { OutputSettings } from "./programs/OutputSettings";
+import { PHONE, useMedia } from "../ui/useMedia";
 import { PeopleSettings } from "./PeopleSettings";
+import { PhoneSettings } from "./PhoneSettings";
 import { PlateSettings } from "./PlateSettings";
 import { PrivacySettings } from "./PrivacySettings";
 import { StorageSettings } from "./StorageSettings";
 import { TimeZoneSettings } from "./TimeZoneSettings";
+import { SessionOut } from "../operations";
+import { TokenSettings } from "./programs/TokenSettings";
 import { isOperator, ownsInstallation, useShared } from "../session";
 import { t } from "../i18n";
+import "./settings.css";
 
+function partsFor(session: SessionOut) {
+  const [operates, isAdmin] = [isOperator(session), session.role === "admin"];
+  const parts = [
+    ["cameras", t("Cameras"), icons.Cctv, CameraSettings, operates],
+    ["storage", t("Storage"), icons.HardDrive, StorageSettings, operates],
+    ["plates", t("Number plates"), icons.Car, PlateSettings, operates],
+    ["models", t("Models"), icons.ScanEye, ModelSettings, isAdmin && ownsInstallation(session)],
+    ["people", t("People"), icons.Users, PeopleSettings, isAdmin],
+    ["privacy", t("Privacy"), icons.EyeOff, PrivacySettings, isAdmin],
+    ["time", t("Time zone"), icons.Clock, TimeZoneSettings, isAdmin],
+    ["outputs", t("Outputs"), icons.Webhook, OutputSettings, isAdmin],
+    ["tokens", t("Tokens"), icons.KeyRound, TokenSettings, isAdmin],
+    // Users belong to a tenant; machines are for the administrator of the installation.
+    ["machines", t("Machines"), icons.Server, MachineSettings, isAdmin && !session.user],
+    ["audit", t("Audit log"), icons.ScrollText, AuditLog, isAdmin],
+    ["account", t("My account"), icons.CircleUser, AccountSettings, true],
+    ["phone", t("Phone"), icons.Smartphone, PhoneSettings, true],
+  ] as const;
+  return parts.flatMap(([id, title, Icon, Content, allowed]) => (allowed ? [{ id, title, Icon, Content }] : []));
+}
+
+/** A phone shows either the list or one part. */
 export function SettingsPage({ part }: { part: string }) {
   const { session } = useShared();
-  const isAdmin = session.role === "admin";
-  const parts = [
-    { id: "cameras", title: t("Cameras"), Content: CameraSettings, allowed: isOperator(session) },
-    { id: "storage", title: t("Storage"), Content: StorageSettings, allowed: isOperator(session) },
-    { id: "plates", title: t("Number plates"), Content: PlateSettings, allowed: isOperator(session) },
-    // Users belong to a tenant; machines are for the administrator of the installation.
-    { id: "machines", title: t("Machines"), Content: MachineSettings, allowed: isAdmin && !session.user },
-    { id: "models", title: t("Models"), Content: ModelSettings, allowed: isAdmin && ownsInstallation(session) },
-    { id: "people", title: t("People"), Content: PeopleSettings, allowed: isAdmin },
-    { id: "privacy", title: t("Privacy"), Content: PrivacySettings, allowed: isAdmin },
-    { id: "time", title: t("Time zone"), Content: TimeZoneSettings, allowed: isAdmin },
-    { id: "audit", title: t("Audit log"), Content: AuditLog, allowed: isAdmin },
-    { id: "account", title: t("My account"), Content: AccountSettings, allowed: true },
-  ].filter(({ allowed }) => allowed);
-  const shown = parts.find(({ id }) => id === part) ?? parts[0]!;
+  const isPhone = useMedia(PHONE);
+  const parts = partsFor(session);
+  const shown = parts.find(({ id }) => id === part) ?? (isPhone ? undefined : parts[0]);
   return (
-    <section class="column">
-      <div class="bar">
-        <h1 class="spread">{t("Settings")}</h1>
-        <span class="dim" data-testid="version">
-          Kilocam {session.version}
-        </span>
-      </div>
-      <nav class="tabs" aria-label={t("Settings")}>
-        {parts.map(({ id, title }) => (
-          <a key={id} href={`#/settings/${id}`} aria-current={id === shown.id && "page"}>
-            {title}
+    <div class="settings">
+      {!shown && <h1>{t("Settings")}</h1>}
+      {!(isPhone && shown) && (
+        <nav class="settings-list" aria-label={t("Settings")}>
+          {parts.map(({ id, title, Icon }) => (
+            <a key={id} href={`#/settings/${id}`} aria-current={id === shown?.id && "page"}>
+              <Icon aria-hidden="true" />
+              {title}
+            </a>
+          ))}
+          <a href="#/health">
+            <icons.HeartPulse aria-hidden="true" />
+            {t("Health")}
           </a>
-        ))}
-        <a href="#/system">{t("System")}</a>
-      </nav>
-      <shown.Content />
-    </section>
+          <small data-testid="version">Kilocam {session.version}</small>
+        </nav>
+      )}
+      {shown && (
+        <section class="form settings-part" key="part">
+          <div class="bar">
+            {isPhone && <IconButton icon={icons.ChevronLeft} label={t("All settings")} href="#/settings" />}
+            <h1>{shown.title}</h1>
+          </div>
+          <shown.Content />
+        </section>
+      )}
+    </div>
   );
 }

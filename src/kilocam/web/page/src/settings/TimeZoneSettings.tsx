@@ -1,17 +1,19 @@
 // The clock at the cameras: confirmed at first run, and changed in the settings.
+import { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { api } from "../api";
-import { Field, Form, Option, Trouble } from "../ui/Form";
+import { Field, Form, Option, Trouble, Values } from "../ui/Form";
 import { BROWSER_ZONE, describeClock, differsFromBrowser, ianaName, zoneLabel } from "../format";
+import { FromFile } from "./FromFile";
 import { TimeZoneOut } from "../operations";
-import { restart, useShared } from "../session";
+import { ownsInstallation, restart, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 
 /** Where nobody has named a zone, the browser's is the better guess: servers often have UTC. */
 const proposed = ({ source, timezone }: TimeZoneOut): string => (source === "machine" ? BROWSER_ZONE : timezone);
 
-export function TimeZoneField({ present }: { present: TimeZoneOut }) {
+function TimeZoneField({ present }: { present: TimeZoneOut }) {
   const [zone, setZone] = useState(proposed(present));
   const names = [...Intl.supportedValuesOf("timeZone").map(ianaName), "UTC", BROWSER_ZONE];
   const options = [...new Set([...names, present.timezone, present.default])]
@@ -30,23 +32,38 @@ export function TimeZoneField({ present }: { present: TimeZoneOut }) {
 }
 
 /** The zone of the settings file is not stored, so that a change of the file still applies. */
-export const saveTimeZone = (zone: string, { default: fallback, is_default_set }: TimeZoneOut) =>
+const saveTimeZone = (zone: string, { default: fallback, is_default_set }: TimeZoneOut) =>
   api("set_timezone", { timezone: is_default_set && zone === fallback ? "" : zone });
 
-export function TimeZoneSettings() {
+/** The settings file decides for the owner's cameras; those of further tenants may be elsewhere. */
+export function TimeZoneForm({ next, beside }: { next?: string; beside?: ComponentChildren }) {
+  const { session } = useShared();
   const { data: present, trouble } = useLoad(() => api("get_timezone", {}));
   if (!present) return <Trouble text={trouble} />;
+  const isFixed = present.source === "settings" && ownsInstallation(session);
+  const content = (
+    <>
+      <p>{t("Alerts, searches and questions follow this clock. Now it is {0}.", zoneLabel(present.timezone))}</p>
+      {isFixed ? <FromFile setting="site.timezone" /> : <TimeZoneField present={present} />}
+    </>
+  );
+  if (isFixed && !next) return content;
+  const save = async ({ text }: Values) => {
+    if (!isFixed) await saveTimeZone(text("timezone"), present);
+    restart(next);
+  };
   return (
-    <div class="narrow form">
-      <Form submit={t("Save")} onSubmit={({ text }) => saveTimeZone(text("timezone"), present).then(() => restart())}>
-        <p>
-          {t("Notification rules, searches, questions and the day follow this clock. Now it is {0}.", zoneLabel(present.timezone))}
-        </p>
-        <TimeZoneField present={present} />
-      </Form>
-    </div>
+    <Form submit={next ? t("Continue") : t("Save")} onSubmit={save} beside={beside}>
+      {content}
+    </Form>
   );
 }
+
+export const TimeZoneSettings = () => (
+  <div class="narrow form">
+    <TimeZoneForm />
+  </div>
+);
 
 /** A line on every page for administrators, while the zone is only the server's and not theirs. */
 export function TimeZoneWarning() {
@@ -56,7 +73,7 @@ export function TimeZoneWarning() {
   if (data?.source !== "machine") return null;
   return (
     <p class="trouble banner" data-testid="zone-warning">
-      {t("Rules and answers follow the server's clock: {0}.", zoneLabel(data.timezone))}{" "}
+      {t("Alerts and answers follow the server's clock: {0}.", zoneLabel(data.timezone))}{" "}
       <a href="#/settings/time">{t("Confirm the time zone")}</a>
     </p>
   );

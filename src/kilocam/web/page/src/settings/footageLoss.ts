@@ -27,7 +27,18 @@ export function describeLoss({ cameras, deleted_s, thinned_s, about_bytes, is_up
 export async function confirmLoss(changes: Changes): Promise<void> {
   for (let first = 0; first < changes.length; first += MAX_CHANGES) {
     const loss = await api("preview_retention", { changes: changes.slice(first, first + MAX_CHANGES) });
-    if (loss.cameras && !confirm(`${describeLoss(loss)}\n\n${t("Delete this footage?")}`))
-      throw new Error(t("Nothing was changed."));
+    ask(describeLoss(loss));
   }
+}
+
+/** The same for the default and the size limit. */
+export async function confirmDefaultLoss(change: Operations["preview_default_retention"][0]): Promise<void> {
+  const loss = await api("preview_default_retention", change);
+  const over = loss.over_limit_bytes;
+  const bySize = over ? t("The size limit deletes the oldest {0} from the disks.", formatBytes(over)) : "";
+  ask(`${describeLoss(loss)} ${bySize}`.trim());
+}
+
+function ask(loss: string): void {
+  if (loss && !confirm(`${loss}\n\n${t("Delete this footage?")}`)) throw new Error(t("Nothing was changed."));
 }

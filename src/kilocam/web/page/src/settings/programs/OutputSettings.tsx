@@ -1,0 +1,84 @@
+// The outputs that send events to other programs, with their state.
+import { Pencil, Plus, Webhook } from "lucide-preact";
+import { api } from "../../api";
+import { EmptyState } from "../../ui/EmptyState";
+import { FromFile } from "../FromFile";
+import { IconButton } from "../../ui/IconButton";
+import { KINDS, OutputForm } from "./OutputForm";
+import { OutputOut, StreamOut } from "../../operations";
+import { Trouble } from "../../ui/Form";
+import { className } from "../../ui/classes";
+import { formatWhen } from "../../format";
+import { openDialog } from "../../ui/Dialog";
+import { useLoad } from "../../ui/useLoad";
+import { t } from "../../i18n";
+
+const RENEW_MS = 3000;
+const STATES: Record<StreamOut["state"], [text: string, mood: string]> = {
+  ok: [t("Delivering"), "good"],
+  idle: [t("Nothing to send yet"), ""],
+  failing: [t("Failing, tries again"), "bad"],
+  stopped: [t("No machine sends it"), "bad"],
+};
+
+export function OutputSettings() {
+  const { data, trouble, reload } = useLoad(() => api("list_outputs", {}), [], RENEW_MS);
+  if (!data) return <Trouble text={trouble} />;
+  const edit = (output?: OutputOut) =>
+    openDialog(output?.name ?? t("New output"), <OutputForm {...{ output, reload }} kinds={data.kinds} />);
+  const offer = <IconButton icon={Plus} label={t("New output")} class="main" onClick={() => edit()} showLabel />;
+  const purpose = t("An output sends events to Home Assistant or to another program as they happen.");
+  if (!data.items.length)
+    return (
+      <EmptyState icon={Webhook} title={t("No outputs yet")}>
+        <p>{purpose}</p>
+        {offer}
+      </EmptyState>
+    );
+  return (
+    <>
+      <div class="bar">
+        <p class="row-text dim">{purpose}</p>
+        {offer}
+      </div>
+      <Trouble text={trouble} />
+      <ul class="rows">
+        {data.items.map((output) => (
+          <li key={output.name} data-testid="output">
+            <div class="row-text">
+              <b>{output.name}</b>
+              <small>{factsOf(output)}</small>
+              {output.status && <OutputState status={output.status} />}
+            </div>
+            {output.in_settings ? (
+              <FromFile />
+            ) : (
+              <IconButton icon={Pencil} label={t("Change {0}", output.name)} onClick={() => edit(output)} />
+            )}
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}
+
+const factsOf = ({ kind, target, alerts, classes = [] }: OutputOut): string =>
+  [kind && KINDS[kind]!.title, target, alerts && t("Alerts"), ...classes.map((each) => className(each, 2))]
+    .filter(Boolean)
+    .join(" · ");
+
+function OutputState({ status }: { status: StreamOut }) {
+  const { state, delivered, last_delivered, dead_letters, last_error } = status;
+  const [text, mood] = STATES[state];
+  return (
+    <div class="bar">
+      <span class={`state ${mood}`}>
+        <i />
+        {text}
+      </span>
+      {last_delivered && <small>{t("Sent: {0}. Last: {1}.", delivered, formatWhen(Date.parse(last_delivered)))}</small>}
+      {!!dead_letters && <small>{t("Refused by the receiver: {0}.", dead_letters)}</small>}
+      {state === "failing" && <small>{last_error}</small>}
+    </div>
+  );
+}
