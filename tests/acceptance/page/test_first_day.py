@@ -66,8 +66,10 @@ def test_first_day(chromium, empty_kilocam, size, tmp_path):
             Person(stack.enter_context(chromium.new_context(**browser)), size, faults)
             for _ in range(3)
         )
-        create_administrator(owner, link)
-        add_cameras(owner, cameras)
+        confirm_time_zone(owner, link)
+        add_first_camera(owner, cameras)
+        finish_first_run(owner)
+        import_cameras(owner, cameras)
         ask_for_notifications(owner)
         invite(owner, colleague)
         watch_two_cameras(owner)
@@ -79,17 +81,15 @@ def test_first_day(chromium, empty_kilocam, size, tmp_path):
     install_app_and_get_a_push(chromium, link.partition("/v1")[0], tmp_path)
 
 
-def create_administrator(owner, link):
+def confirm_time_zone(owner, link):
     owner.page.goto(link)
     owner.sees("Welcome to Kilocam")
     expect(owner.field("Time zone of the cameras")).to_have_value("America/New_York")
-    owner.check("administrator")
-    owner.submit("Create the administrator", {"Your name": "Owner", "New password": "short"})
-    owner.is_refused_at("New password", "too short")
-    owner.submit("Create the administrator", {"New password": PASSWORD})
+    owner.check("welcome")
+    owner.click("Continue")
 
 
-def add_cameras(owner, urls):
+def add_first_camera(owner, urls):
     owner.click("Add your first camera")
     owner.submit("Test the camera", {"Address": "127.0.0.1:9/stream"})
     owner.is_refused_at("Address", "refuses")
@@ -104,8 +104,37 @@ def add_cameras(owner, urls):
     owner.check("add-camera")
     owner.submit("Add the camera", {"Name": "Front door", "Groups": "Shop"})
     owner.wait_playing(1)
+    owner.check("first-camera")
+    owner.click("Add a camera")
+    owner.submit("Test the camera", {"Address": urls[0]})
+    owner.is_refused_at("Address", "already, as “Front door”")
+    owner.click("Close")
+    owner.click("Continue")
+
+
+def finish_first_run(owner):
+    for _ in range(2):
+        owner.field("Keep footage for").press("ArrowRight")
+    owner.sees("for up to 14 days")
+    owner.check("retention")
+    owner.click("Continue")
+    owner.sees("Searches by description")
+    owner.check("models")
+    owner.click("Skip")
+    owner.sees("Your name")
+    owner.check("administrator")
+    owner.submit("Create the administrator", {"Your name": "Owner", "New password": "short"})
+    owner.is_refused_at("New password", "too short")
+    owner.submit("Create the administrator", {"New password": PASSWORD})
+    owner.sees("Turn HTTPS on")
+    owner.check("phone")
+    owner.click("Finish")
+    owner.wait_playing(1)
     owner.check("live")
-    owner.click("Settings", "Import a list")
+
+
+def import_cameras(owner, urls):
+    owner.click("Settings", "Cameras", "Import a list")
     rows = f"Cameras\nName;URL;User;Password\nCafé;{urls[1]};me;p@ss/word\n<b>Office;rtsp://127.0.0.1:9/"
     owner.field("CSV file").set_input_files(
         {"name": "a.csv", "mimeType": "text/csv", "buffer": rows.encode("cp1252")}
@@ -115,10 +144,6 @@ def add_cameras(owner, urls):
     owner.check("import")
     owner.click("Import")
     owner.sees("<b>Office")
-    owner.click("Add a camera")
-    owner.submit("Test the camera", {"Address": urls[0]})
-    owner.is_refused_at("Address", "already, as “Front door”")
-    owner.click("Close")
 
 
 def ask_for_notifications(owner):
@@ -220,16 +245,16 @@ def keep_and_share(owner, outsider):
 
 
 def change_and_undo(owner):
-    owner.click("Settings")
+    owner.click("Settings", "Cameras")
     owner.field("Choose all").check()
     owner.click("Change the chosen ones")
     with owner.page.expect_event("dialog") as asked:
         owner.page.once("dialog", lambda dialog: dialog.dismiss())
-        owner.submit("Save", {"Days to store footage": "1s"})
+        owner.submit("Save", {"Days to keep footage": "1s"})
     assert "This deletes" in asked.value.message
     owner.sees("Nothing was changed")
-    owner.submit("Save", {"Days to store footage": "30"})
-    changed = owner.page.get_by_role("listitem").filter(has_text="30d")
+    owner.submit("Save", {"Days to keep footage": "30"})
+    changed = owner.page.get_by_role("row").filter(has_text="30 days")
     expect(changed).to_have_count(3)
     owner.click("Undo")
     expect(changed).to_have_count(0)
@@ -246,7 +271,7 @@ def change_and_undo(owner):
         (["Day"], "Yesterday|events"),
         (["Saved"], "Visitor"),
         (["Settings", "Time zone"], "Now it is New York time"),
-        (["Settings", "System"], "Stage"),
+        (["Settings", "Storage"], "for up to 14 days"),
     ):
         owner.click(*names)
         owner.sees(re.compile(text))

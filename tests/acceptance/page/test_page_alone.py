@@ -269,8 +269,8 @@ def test_shorter_rule_and_import_ask_before_they_delete_footage(opened: Open) ->
     page = opened("UTC", "UTC", "#/settings/storage", cameras=NAMED, **answers)
     asked, changes = answer_questions(page), []
     page.on("request", lambda sent: sent.method == "GET" or changes.append(sent.url))
-    page.get_by_role("button", name="Add a rule").click()
-    page.get_by_label("Days to store everything").fill("1")
+    page.get_by_role("button", name="Add an exception").click()
+    page.get_by_label("Days to keep everything").fill("1")
     page.get_by_role("button", name="Save").click()
     expect(page.get_by_role("dialog")).to_contain_text("Nothing was changed")
     page.goto(f"{SITE}/#/settings/cameras")

@@ -10,7 +10,7 @@ import { CameraGrid } from "./live/CameraGrid";
 import { Overlays } from "./ui/Dialog";
 import { setTimeZone } from "./format";
 import { language, t } from "./i18n";
-import { FirstAdministrator, Invitation } from "./account/Invitation";
+import { Invitation } from "./account/Invitation";
 import { LiveVideo } from "./live/LiveView";
 import { ModelOffer } from "./settings/ModelOffer";
 import { SessionOut } from "./operations";
@@ -18,6 +18,7 @@ import { renewPush } from "./notifications/push";
 import { Route, useRoute } from "./route";
 import { SharedContext, useShared } from "./session";
 import { SharedCase } from "./evidence/SharedCase";
+import { WelcomePage, hasFinishedWelcome } from "./welcome/WelcomePage";
 import { TimeZoneWarning } from "./settings/TimeZoneSettings";
 import { SignInForm } from "./account/SignInForm";
 import { CameraListState, useCameras } from "./useCameras";
@@ -89,15 +90,7 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
       );
     const view = viewOf({ ...route, fleet, wanted, want, inbox });
     if (view) return view;
-    return (
-      isFirst &&
-      fleet.cameras?.length === 0 && (
-        <div class="sign-in">
-          <h1>{t("Welcome to Kilocam")}</h1>
-          <FirstAdministrator />
-        </div>
-      )
-    );
+    return isFirst && fleet.cameras?.length === 0 && !hasFinishedWelcome() && <WelcomePage step="" />;
   };
   return (
     <div class={session.live_only ? undefined : "shell"}>
@@ -112,7 +105,7 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
           {fleet.trouble.message}
         </p>
       )}
-      {place === "" && <ModelOffer />}
+      {place === "" && !!fleet.cameras?.length && <ModelOffer />}
       {isFirst === false && <TimeZoneWarning />}
       <main data-role={place === "camera" && session.operated.includes(id) ? "operator" : session.role}>
         {!session.live_only && <ReviewTabs place={place} />}

@@ -34,8 +34,8 @@ export function TopBar({ place, wanted, want, unseen, isFirst }: Given) {
           {siteTimeLabel()}
         </span>
       )}
-      {isFirst && !!cameras.length && (
-        <IconButton icon={UserPlus} label={t("Create your account")} href="#/welcome" showLabel={!isPhone} />
+      {isFirst && place !== "welcome" && !!cameras.length && (
+        <IconButton icon={UserPlus} label={t("Create your account")} href="#/welcome/account" showLabel={!isPhone} />
       )}
       <HealthStatus />
       {session.user && (

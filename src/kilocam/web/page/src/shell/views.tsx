@@ -14,6 +14,7 @@ import { ReviewPage } from "../review/ReviewPage";
 import { Route } from "../route";
 import { SearchInput } from "../events/SearchField";
 import { SettingsPage } from "../settings/SettingsPage";
+import { WelcomePage } from "../welcome/WelcomePage";
 
 type Given = Route & {
   fleet: CameraListState;
@@ -47,5 +48,7 @@ export function viewOf({ place, id, query, visit, fleet, wanted, want, inbox }: 
       return <NotificationsPage inbox={inbox} />;
     case "settings":
       return <SettingsPage part={id} />;
+    case "welcome":
+      return <WelcomePage step={id} />;
   }
 }
