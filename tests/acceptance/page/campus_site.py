@@ -35,6 +35,11 @@ _LABELS = Path(__file__).parents[3] / "bench/labels/campus.json"
 
 
 @dataclass(frozen=True)
+class CampusSite(RunningServer):
+    client: Client
+
+
+@dataclass(frozen=True)
 class Visit:
     """A camera shows the film from `at_us` on; the people of two of its seconds are events."""
 
@@ -98,14 +103,13 @@ def _settings() -> str:
     return f'[site]\ntimezone = "Etc/GMT{behind:+d}"\n[storage]\nkeep = "99999d"\n'
 
 
-def _add_cameras(site: RunningServer, cameras) -> None:
+def _add_cameras(client: Client, cameras) -> None:
     ids = [*VIEWS, *(f"gate-{n}" for n in range(1, cameras.count - len(VIEWS) + 1))]
     rows = "".join(
         f"{id_},{id_.replace('-', ' ').capitalize()},{cameras.url(n)},"
         f"{'Office' if n < 40 else 'Harbour'}\n"
         for n, id_ in enumerate(ids)
     )
-    client = Client(site.url, site.token)
     client.import_cameras(body=f"id,name,url,groups\n{rows}".encode())
 
     def are_recorded() -> bool:
@@ -116,7 +120,7 @@ def _add_cameras(site: RunningServer, cameras) -> None:
 
 
 @contextmanager
-def campus_site(visits: Sequence[Visit], camera_count: int = 3) -> Iterator[RunningServer]:
+def campus_site(visits: Sequence[Visit], camera_count: int = 3) -> Iterator[CampusSite]:
     """All cameras are recorded; the first three have the footage of `visits`."""
     films = [_film(camera, 1, shrink=2) for camera in VIEWS]
     groups = [CameraGroup(source=films[n % len(films)]) for n in range(camera_count)]
@@ -132,9 +136,10 @@ def campus_site(visits: Sequence[Visit], camera_count: int = 3) -> Iterator[Runn
         )  # fmt: skip
         try:
             link = kilocam.wait_line(r"^sign in: (\S+)")
-            site = RunningServer(kilocam.wait_line(r"^ready (\S+)"), link, data)
-            _add_cameras(site, cameras)
-            yield site
+            url = kilocam.wait_line(r"^ready (\S+)")
+            with Client(url, (data / "admin-token").read_text().strip()) as client:
+                _add_cameras(client, cameras)
+                yield CampusSite(url, link, data, client)
         finally:
             kilocam.stop()
 

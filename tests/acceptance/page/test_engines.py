@@ -1,4 +1,4 @@
-"""Live view and playback in three browser engines, of cameras that make it hard."""
+"""Live view, Review and playback in three browser engines, of cameras that make it hard."""
 
 import time
 from collections.abc import Iterator
@@ -7,6 +7,7 @@ import pytest
 from bench.harness.browsers import ENGINES, Browser, open_browser
 from bench.harness.live_cameras import FPS, live_cameras
 from bench.harness.live_view import NUMBER_OF, open_wall, wait_for
+from bench.harness.many_events import EventSeed, seed_installation
 from bench.harness.recorder_harness import simulated_cameras
 from tests.acceptance.page.shared_system import RunningSystem
 
@@ -57,6 +58,14 @@ NUMBER = f"return ({NUMBER_OF})(document.querySelector('[data-testid=%s]'))"
 SHOWS = "return document.querySelector('[data-testid=%s]')?.readyState >= 2"
 GET = "return (await fetch('%s')).json()"
 HEARD = "return document.querySelector('[data-testid=past]').webkitAudioDecodedByteCount"
+HAS_PICTURE = "return document.querySelector('%s')?.naturalWidth"
+POINT = """
+    const strip = document.querySelector("[data-testid=timeline]");
+    const { top, height } = strip.getBoundingClientRect();
+    const { left, width } = document.querySelector("[data-testid=playhead]").getBoundingClientRect();
+    strip.dispatchEvent(new PointerEvent("pointermove",
+        { bubbles: true, pointerType: "mouse", clientX: left + width / 2, clientY: top + height / 2 }));
+"""
 LOOP = FPS * LOOP_S
 
 
@@ -105,6 +114,34 @@ def wait_recorded(browser: Browser, camera: str, seconds: int) -> tuple[int, str
     found = wait_for(recorded, f"{seconds} s are recorded")
     assert found is not None
     return found
+
+
+def test_incident_leads_from_review_to_the_timeline(
+    browser: Browser, system: RunningSystem
+) -> None:
+    start_us, _ = wait_recorded(browser, "jitter", 12)
+    label = f"{browser.engine}_fox"
+    seed = EventSeed(
+        tenant="engines", cameras=["jitter"], labels=[label], count=1,
+        from_us=start_us + 4_000_000, to_us=start_us + 4_001_000,
+    )  # fmt: skip
+    seed_installation(system.data, seed)
+    review = f"{system.url}/#/review?class={label}"
+    browser.open(review)
+    wait_for(lambda: browser.run(HAS_PICTURE % "[data-testid=incident] img"), "a cropped picture")
+    browser.run("document.querySelector('[data-testid=incident] a').click()")
+    drawn = "return document.querySelector('[data-testid=timeline]')?.dataset.events > 0"
+    wait_for(lambda: browser.run(drawn), "events in the timeline")
+    wait_for(lambda: browser.run(SHOWS % "past"), "recorded video")
+    first = browser.run(NUMBER % "past")
+    wait_for(lambda: browser.run(NUMBER % "past") != first, "further pictures")
+    browser.run("document.querySelector('[data-testid=pause]').click()")
+    hovered = POINT + HAS_PICTURE % "[data-testid=hover-picture]"
+    wait_for(lambda: browser.run(hovered), "a picture under the pointer")
+    browser.open(review)
+    heading = "return document.querySelector('h1')?.textContent"
+    wait_for(lambda: browser.run(heading) == "0 unseen", "the incident is seen")
+    browser.open(f"{system.url}/#/")
 
 
 @pytest.mark.parametrize("browser", ["chromium", "firefox"], indirect=True)

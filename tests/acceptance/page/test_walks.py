@@ -1,0 +1,190 @@
+"""The daily work of an owner and of a guard, with counted taps; axe checks each screen.
+
+With KILOCAM_PICTURES=FOLDER, each step leaves a picture there, as in docs/how-to/daily-work.md.
+"""
+
+import io
+import re
+from contextlib import ExitStack
+
+import cv2
+import numpy as np
+import pytest
+from bench.harness.page_user import PASSWORD, Person
+from bench.harness.ports import free_port
+from PIL import Image, ImageDraw
+from playwright.sync_api import expect
+from tests.acceptance.page.campus_site import VIEWS, Visit, campus_site, store_events
+from tests.acceptance.page.screen import PHONE
+
+from kilocam.core import CameraKey, now_us, parse_time
+from kilocam.core.types.reported_events import FaultVerdict
+from kilocam.events import CameraFaultStore
+
+pytestmark = pytest.mark.timeout(600)
+MINUTE_US = 60_000_000
+COUNT_CLICKS = (
+    "addEventListener('pointerdown', () => (window.clicks = (window.clicks ?? 0) + 1), true)"
+)
+PICTURES = """(() => {
+    const shown = [...document.querySelectorAll("main img")].filter(
+        (each) => each.checkVisibility() && each.getBoundingClientRect().top < innerHeight);
+    return shown.length && shown.every((each) => each.naturalWidth);
+})()"""
+BLACK_COAT = "p10"
+"""An identity in the labels of the film."""
+
+
+@pytest.fixture
+def new_person(chromium):
+    faults = []
+    with ExitStack() as stack:
+
+        def new_person(site, name, **options):
+            zone = site.client.get_timezone()["timezone"]
+            context = stack.enter_context(chromium.new_context(timezone_id=zone, **options))
+            context.add_init_script(COUNT_CLICKS)
+            return Person(context, name, faults)
+
+        yield new_person
+    assert not faults, "\n".join(faults)
+
+
+def join(person, site, name, role):
+    invitation = site.client.invite_user(name=name, role=role)
+    person.page.goto(site.url + invitation["link"])
+    with person.page.expect_event("load"):
+        person.submit("Start", {"New password": PASSWORD})
+
+
+def minutes_ago(minutes):
+    return (now_us() // MINUTE_US - minutes) * MINUTE_US
+
+
+def scan_code(desk):
+    """Turn HTTPS on, and read the QR code from the screen."""
+    desk.click("Settings", "Phone")
+    desk.submit("Turn HTTPS on", {"Address and port": f"127.0.0.1:{free_port()}"})
+    code = Image.open(io.BytesIO(desk.page.get_by_alt_text("QR code").screenshot())).convert("L")
+    desk.check("https")
+    desk.page.close()
+    return cv2.QRCodeDetectorAruco().detectAndDecode(np.asarray(code))[0]
+
+
+def test_owner_clears_a_night_on_a_phone_and_saves_a_clip(new_person):
+    evening_us = minutes_ago(9 * 60)
+    night = [
+        Visit([*VIEWS][n % 3], evening_us + n * 13 * MINUTE_US, (4 * n + later) % 16)
+        for n in range(40)
+        for later in (0, 2)
+    ]
+    with campus_site(night) as site:
+        assert store_events(site, night, most=300) == 300
+        desk = new_person(site, "desk", device_scale_factor=2)
+        join(desk, site, "Owner", "admin")
+        owner = new_person(
+            site, "owner", ignore_https_errors=True, device_scale_factor=1.5, **PHONE
+        )
+        page = owner.page
+        page.goto(scan_code(desk))
+        assert page.url.startswith("https:")
+        assert all(cookie["secure"] for cookie in page.context.cookies())
+        unseen = page.get_by_test_id("review").locator(".badge")
+        expect(unseen).to_contain_text(re.compile(r"[34]\d"))
+        owner.wait_playing(3)
+        owner.check("live")
+
+        page.get_by_test_id("review").tap()
+        card = page.get_by_test_id("incident").nth(1)
+        card.wait_for()
+        owner.wait(PICTURES)
+        owner.check("review")
+        card.get_by_role("link", name="Save a clip").tap()
+        owner.wait("document.querySelector('[data-testid=past]')?.readyState > 1")
+        owner.check("clip")
+        with page.expect_response(lambda it: it.request.method == "POST" and "/cases" in it.url):
+            page.get_by_role("button", name="Save", exact=True).tap()
+        owner.sees("SHA-256")
+        page.get_by_test_id("review").tap()
+        page.get_by_role("button", name="Mark all as seen").tap()
+        owner.sees("No unseen incidents")
+        expect(unseen).to_have_count(0)
+        owner.check("done")
+
+        print("taps:", taps := page.evaluate("clicks"))
+        assert taps <= 15
+        page.reload()
+        expect(page.get_by_role("heading", level=1)).to_have_text("0 unseen")
+        [case] = site.client.list_cases()["items"]
+        [clip] = case["clips"]
+        assert any(shows(clip, visit) for visit in night)
+        page.close()
+
+
+def shows(clip, visit):
+    start_us, end_us = parse_time(clip["start"]), parse_time(clip["end"])
+    return clip["camera"] == visit.camera and start_us <= visit.start_us + 1_000_000 < end_us
+
+
+def add_site_plan(client):
+    plan, file = Image.new("RGB", (900, 520), "#dfe8d8"), io.BytesIO()
+    draw = ImageDraw.Draw(plan)
+    draw.line([(0, 400), (450, 330), (900, 380)], "#f7f7f4", 70)
+    for building in ((60, 60, 330, 300), (400, 60, 560, 200), (640, 90, 860, 290)):
+        draw.rectangle(building, "#c9ccd2", "#7d8490", 3)
+    plan.save(file, "PNG")
+    places = dict(zip(VIEWS, ([0.2, 0.62], [0.52, 0.5], [0.83, 0.66]), strict=True))
+    client.put_layout(id="office", name="Grounds", cameras=[*VIEWS], shared=True, positions=places)
+    client.put_plan(id="office", body=file.getvalue())
+
+
+def test_guard_finds_the_frozen_camera_and_follows_a_person_into_a_case(new_person):
+    route = [
+        Visit(camera, minutes_ago(ago), second)
+        for camera, ago, second in zip(VIEWS, (40, 34, 27), (8, 10, 14), strict=True)
+    ]
+    strangers = [Visit("car-park", minutes_ago(90 - 8 * second), second) for second in (0, 2, 4)]
+    with campus_site(strangers + route, camera_count=200) as site:
+        client = site.client
+        store_events(site, strangers + route)
+        add_site_plan(client)
+        frozen = FaultVerdict(
+            key=CameraKey("default", "gate-137"), label="frozen", is_present=True,
+            since_us=now_us(), at_us=now_us(),
+        )  # fmt: skip
+        site.write(lambda database, _: CameraFaultStore(database).apply("default", [frozen]))
+        guard = new_person(site, "guard", viewport={"width": 1440, "height": 810})
+        page = guard.page
+        join(guard, site, "Guard", "operator")
+
+        first = page.get_by_test_id(re.compile("^tile-")).first
+        expect(first).to_contain_text("Gate 137", timeout=90_000)
+        guard.sees("199 of 200")
+        guard.wait(PICTURES)
+        guard.check("wall")
+        page.get_by_test_id("health-status").click()
+        problem = page.get_by_test_id("problem-frozen")
+        expect(problem).to_contain_text("Gate 137", timeout=90_000)
+        guard.check("health")
+        problem.get_by_role("link", name="Fix").click()
+        expect(page).to_have_url(re.compile("gate-137"))
+        assert page.evaluate("clicks") == 2
+
+        page.get_by_test_id("review").click()
+        card = page.get_by_test_id("incident").filter(has_text="Front door")
+        card.wait_for()
+        guard.wait(PICTURES)
+        guard.check("review")
+        card.get_by_role("link", name="Follow").click()
+        expect(page).to_have_url(re.compile(str(route[0].people()[BLACK_COAT].event_id)))
+        page.mouse.move(0, 0)  # no preview
+        stops = page.get_by_test_id("stop")
+        expect(stops).to_contain_text(["Front door", "Yard", "Car park"], timeout=120_000)
+        guard.wait(PICTURES)
+        guard.check("follow")
+        guard.click("Save as a case")
+        guard.sees("SHA-256")
+        guard.check("case")
+        [case] = client.list_cases()["items"]
+        assert all(shows(*pair) for pair in zip(case["clips"], route, strict=True))
+        page.close()
