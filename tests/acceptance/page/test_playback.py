@@ -112,6 +112,7 @@ def test_data_saver_uses_low_quality_until_it_is_disabled(
     assert low("/index.m3u8")
     page.goto(f"{system.url}/#/")
     page.reload()
+    page.get_by_role("button", name="Wall options").click()
     expect(saver).to_have_attribute("aria-pressed", "true")
     page.wait_for_function(
         "() => document.querySelector('[data-testid=tile-cam-2] img')?.naturalWidth > 0"
