@@ -15,6 +15,7 @@ from kilocam.events.store.active_cameras import load_active_cameras
 from kilocam.fleet.reports import ReportReader
 from kilocam.installation.installation import Installation
 from kilocam.outputs import OutputStatus, OutputStatusReader, cursor_name
+from kilocam.outputs.stored_outputs import StoredOutput
 from kilocam.retention.storage_reports import StorageReport
 from kilocam.retention.store_reports import StoreReport
 from kilocam.roles.api.machine_admin import MachineAdmin
@@ -58,8 +59,14 @@ def wall_operations(stores: ApiStores, statuses: CameraStatusSource) -> WallOper
 async def _wanted_outputs(
     installation: Installation, stores: ApiStores, tenant: str
 ) -> list[OutputStatus]:
-    """A removed output stays in the database as `stopped`, and is no problem."""
+    """A removed output stays in the database as `stopped`, and is no problem.
+
+    One that has never begun is not there, and counts as stopped.
+    """
     configured = installation.settings.stream
     names = {cursor_name(each) for each in configured if each.tenant == tenant}
+    names |= {each.status_name for each in await stores.fleet.documents.list(tenant, StoredOutput)}
     found = await OutputStatusReader(stores.database, configured).statuses(tenant)
-    return [each for each in found if each.state != "stopped" or each.name in names]
+    wanted = {name: OutputStatus(name=name, delivered=0, letters=0, updated_us=0) for name in names}
+    wanted |= {each.name: each for each in found if each.state != "stopped"}
+    return [wanted[name] for name in sorted(wanted)]

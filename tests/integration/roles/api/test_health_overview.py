@@ -103,6 +103,14 @@ async def test_retries_and_restarts_do_not_move_the_start_of_a_problem(api):
     assert await starts(server) == [format_time(T0 + 420 * S)] * 2
 
 
+async def test_answer_names_the_start_of_an_outage(api):
+    report(api, {GATE: DEAD})
+    given = {"question": "which cameras are offline?", "timezone": "UTC"}
+    answer = ok(await api.admin().post("/v1/ask", json=given))["answer"]
+    assert format_time(DEAD.last_packet_us)[11:16] in answer
+    assert format_time(DEAD.since_us)[11:16] not in answer
+
+
 async def test_all_is_well_needs_every_report_and_recent_analysis(api):
     clock = FakeClock(T0)
     notice = "a detects objects in place of b: it is not installed; run kilocam models add b"

@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { ArrowLeft } from "lucide-preact";
 import { IconButton } from "../ui/IconButton";
 import { Analysis, Stage, analysis, api } from "../api";
-import { useCameraName } from "../session";
+import { isOperator, ownsInstallation, useCameraName, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { language, t } from "../i18n";
 
@@ -74,6 +74,7 @@ export function AnalysisStatus() {
         <p>{analysedWords(shown)}</p>
         {trouble && <p class="trouble">{trouble}</p>}
         {notice && <p data-testid="model-notice">{notice}</p>}
+        <Remedies />
         <p data-testid="missed">{missedWords(shown)}</p>
         <label>
           {t("Of")}{" "}
@@ -104,6 +105,25 @@ export function AnalysisStatus() {
         </table>
       </section>
     </>
+  );
+}
+
+/** "Fix" on the page Health leads here. */
+function Remedies() {
+  const { session } = useShared();
+  if (!isOperator(session)) return null;
+  return (
+    <p class="bar">
+      {t("If time is short, give cameras a sub stream. If nothing is analysed, check the models.")}
+      <a class="button" href="#/settings/cameras">
+        {t("Cameras")}
+      </a>
+      {session.role === "admin" && ownsInstallation(session) && (
+        <a class="button" href="#/settings/models">
+          {t("Models")}
+        </a>
+      )}
+    </p>
   );
 }
 
