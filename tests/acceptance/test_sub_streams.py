@@ -40,7 +40,7 @@ def test_camera_with_a_squeezed_sub_stream(chromium: Browser, tmp_path: Path) ->
             in subprocess.run(argv, capture_output=True, text=True, check=True).stdout
         )
 
-        context = chromium.new_context(viewport={"width": 800, "height": 800})
+        context = chromium.new_context(viewport={"width": 700, "height": 800})
         assert context.request.post(f"{it.url}/v1/session", data={"token": it.token}).ok
         page = context.new_page()
         page.goto(it.url)

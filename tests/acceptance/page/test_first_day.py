@@ -281,7 +281,7 @@ def change_and_undo(owner):
 def place_cameras_on_a_plan(owner):
     owner.page.get_by_test_id("notifications").click()
     owner.sees("Matches of “person” at any camera")
-    owner.click("Cameras", "Movement first", "Save a layout")
+    owner.click("Live", "Wall options", "Save a layout")
     owner.field("Site plan, if you have one").set_input_files(PLAN)
     owner.submit("Save", {"Name": "Ground floor"})
     owner.wait("document.querySelector('.plan img')?.naturalWidth")

@@ -195,13 +195,12 @@ def test_keep_takes_the_right_one_of_an_hour_that_occurs_twice(opened: Open, hou
     assert sent.value.post_data_json["from"] == f"2025-10-26T{hour}:29:30.000Z"
 
 
-def test_four_cameras_fill_the_window_and_moving_ones_come_first(opened: Open) -> None:
+def test_four_cameras_fill_the_window_and_a_moving_one_is_marked(opened: Open) -> None:
     status = {"state": "recording", "reason": ""}
     four = {"items": [{"id": id_, "status": status} for id_ in "abcd"], "next_cursor": None}
-    moving = {"items": [{"camera": "c", "text": []}, {"camera": "b", "text": [], "still": True}]}
-    page = opened("UTC", "UTC", "", cameras=four, status=four, events=moving)
-    page.get_by_role("button", name="Movement first").click()
-    expect(page.locator(".tile b")).to_have_text(list("cabd"))
+    moving = {"active-cameras": {"items": ["c"]}}
+    page = opened("UTC", "UTC", "", cameras=four, status=four, **moving)
+    expect(page.locator(".tile.active b")).to_have_text(["c"])
     page.set_viewport_size({"width": 1920, "height": 1080})
     page.wait_for_function("document.querySelector('.picture').clientWidth > 740")
     expect(page.get_by_test_id("tile-d")).to_be_in_viewport(ratio=0.99)
