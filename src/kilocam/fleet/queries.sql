@@ -258,7 +258,7 @@ where tenant = $1 and data->>'owner' = $2 and data->'shared' is distinct from 't
 
 -- name: zones
 -- All cameras with their zones; a camera without zones has one row without a name.
-select c.id as camera, r.name, r.definition->'classes' as classes, d.data->>'title' as title
+select c.id as camera, r.name, r.definition->'classes' as classes, d.data->>'title' as title, r.updated
 from camera c
 left join rule r on (r.tenant, r.camera) = (c.tenant, c.id) and r.definition->>'kind' = 'zone'
 left join document d on (d.tenant, d.kind, d.id) = (r.tenant, 'rule title', r.camera || '/' || r.name)

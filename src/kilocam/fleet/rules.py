@@ -26,7 +26,7 @@ from kilocam.core.types.camera_rules import (
 from kilocam.core.types.zone_name import ZoneName
 from kilocam.database import TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
-from kilocam.fleet.documents import Document
+from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import (
     RULE_PUT,
@@ -51,6 +51,7 @@ class CameraZone:
     name: str
     classes: tuple[str, ...]
     title: str = ""
+    updated_us: int = 0
 
 
 class RuleTitle(Document):
@@ -63,6 +64,15 @@ class RuleTitle(Document):
     MAX_COUNT = 1_000_000
 
     title: str
+
+
+async def load_rule_titles(
+    documents: DocumentStore, tenant: str, rules: Sequence[StoredRule]
+) -> Mapping[str, str]:
+    """The titles of some rules of one camera by name, as far as they have one."""
+    names = {f"{rule.camera}/{rule.name}": rule.name for rule in rules}
+    found = await documents.list(tenant, RuleTitle, list(names)) if names else []
+    return {names[each.id]: each.title for each in found}
 
 
 async def load_zone_names(transaction: Transaction, cameras: Sequence[str]) -> Sequence[str]:
@@ -142,7 +152,13 @@ class CameraRuleStore:
         async with tenant_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(_SQL["zones"], tenant)
         zones = [
-            CameraZone(row["camera"], row["name"], tuple(row["classes"] or ()), row["title"] or "")
+            CameraZone(
+                row["camera"],
+                row["name"],
+                tuple(row["classes"] or ()),
+                row["title"] or "",
+                row["updated"],
+            )
             for row in rows
             if row["name"] is not None
         ]

@@ -64,6 +64,7 @@ from kilocam.events.picture_checks.types import (
 from kilocam.events.public_event import clip_url, snapshot_url
 from kilocam.events.rules.stays import ZoneVisits
 from kilocam.fleet import Camera, Fleet
+from kilocam.fleet.rules import load_rule_titles
 from kilocam.playback import Playback
 
 _MAX_CAMERAS = _MAX_EVENTS = 5_000
@@ -262,8 +263,14 @@ class PermittedData:
             self._caller.for_camera(camera)
             found = await self._sources.fleet.rules.rules(self._tenant, camera)
             summary.count(found)
+        titles = await load_rule_titles(self._sources.fleet.documents, self._tenant, found)
         return [
-            CameraRule(camera=camera, name=each.name, kind=each.definition["kind"])
+            CameraRule(
+                camera=camera,
+                name=each.name,
+                kind=each.definition["kind"],
+                title=titles.get(each.name, ""),
+            )
             for each in found
         ]
 

@@ -18,7 +18,7 @@ from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
 from kilocam.fleet import Fleet, OptionalName, Role, StoredRule
-from kilocam.fleet.rules import RuleTitle
+from kilocam.fleet.rules import RuleTitle, load_rule_titles
 
 Name = Annotated[str, Field(description="Name of the rule, unique for its camera.")]
 Points = Annotated[
@@ -311,10 +311,8 @@ class RuleOperations:
         return (await self._out(caller, [put]))[0]
 
     async def _out(self, caller: Caller, rules: Sequence[StoredRule]) -> Sequence[RuleOut]:
-        by_id = {f"{rule.camera}/{rule.name}": rule for rule in rules}
-        found = await self._documents.list(caller.tenant, RuleTitle, [*by_id]) if rules else []
-        titles = {each.id: each.title for each in found}
-        return [_rule_out(rule, titles.get(id_, rule.name)) for id_, rule in by_id.items()]
+        titles = await load_rule_titles(self._documents, caller.tenant, rules)
+        return [_rule_out(rule, titles.get(rule.name, rule.name)) for rule in rules]
 
     async def remove(self, caller: Caller, given: OneRule) -> RuleTitle:
         """Remove a rule; its earlier results stay. The result is for the audit log."""

@@ -89,6 +89,7 @@ class CameraRule:
     camera: str
     name: str
     kind: str
+    title: str = ""
 
 
 class CallerData(Protocol):

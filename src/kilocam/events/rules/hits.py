@@ -9,7 +9,7 @@ contributions and rules, so the order and number of writes do not matter.
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import groupby
 from uuid import UUID
 
@@ -125,6 +125,26 @@ class RuleHitStore:
         """When these events were in which zones."""
         async with self._for(tenant) as transaction:
             return await load_zone_visits(transaction, tenant, {e.id: e.start_us for e in events})
+
+    async def try_zones(
+        self, tenant: str, events: Sequence[Event], names: Sequence[str]
+    ) -> list[Event]:
+        """Those events that entered one of these zones as drawn now, in their first five minutes.
+
+        They have only these zones. Nothing is stored.
+        """
+        found: list[Event] = []
+        for camera in {each.camera for each in events}:
+            own = {each.id: each for each in events if each.camera == camera}
+            starts = [each.start_us for each in own.values()]
+            async with self._for(tenant) as transaction:
+                rules = await self._rules_of(transaction, tenant, camera)
+                rows = await transaction.fetch(_SQL["first_sights_of"], tenant, list(own), starts)
+            zones = [rule for rule in rules if rule.kind == "zone" and rule.name in names]
+            hits = await asyncio.to_thread(_track_hits, rows, zones, {})
+            for id_, visits in groupby(hits, lambda hit: str(hit.event)):
+                found.append(replace(own[id_], zones=tuple({hit.rule for hit in visits})))
+        return found
 
     async def evaluate(
         self, tenant: str, camera: str, rule: str, *, from_us: int, to_us: int

@@ -74,3 +74,14 @@ group by rule, kind, direction, label order by rule, kind, direction, label;
 -- When some events were in which zones.
 select event::text as event, rule as zone, at as from_us, value as seconds from rule_hit
 where tenant = $1 and event = any($2::text[]::uuid[]) and kind = 'zone' and at >= $3;
+
+-- name: first_sights_of
+-- Like `sights_of`, for the first windows of each event: a parked car has thousands.
+select wanted.id::text as event, c.label, c.sights
+from unnest($2::text[]::uuid[], $3::timestamptz[]) wanted (id, start), lateral (
+  select label, sights, start from contribution
+  where tenant = $1 and event = wanted.id and sense in ('seen', 'sought')
+    and start between wanted.start - interval '1 minute' and wanted.start + interval '5 minutes'
+  order by start
+) c
+order by wanted.id, c.start;

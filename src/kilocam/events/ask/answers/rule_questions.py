@@ -40,7 +40,7 @@ async def find_rule(
     """
     rules = [rule for camera in cameras[:MAX_CAMERAS] for rule in await _fetch_rules(data, camera)]
     words = set(plan.words)
-    matching = [rule for rule in rules if set(split_name(rule.name)) <= words]
+    matching = [rule for rule in rules if _words_of(rule, words) <= words]
     if not matching:  # "front lawn", where "Front" is also a camera or a group
         parts = ((rule, set(split_name(rule.name)) - plan.place_words) for rule in rules)
         matching = [rule for rule, rest in parts if rest and rest <= words]
@@ -53,9 +53,9 @@ async def find_rule(
     if not matching:
         return plan, (), None
     matching = [
-        each for each in matching if not any(_is_part_of(each, other) for other in matching)
+        each for each in matching if not any(_is_part_of(each, other, words) for other in matching)
     ]
-    rule_words = {part for rule in matching for part in split_name(rule.name)}
+    rule_words = {part for rule in matching for part in _words_of(rule, words)}
     plan = remove_words(plan, rule_words.union(filter(_RULE_WORDS.fullmatch, plan.remainder)))
     rule = max(matching, key=lambda each: len(each.name))
     if all(each.kind == "zone" for each in matching):
@@ -65,7 +65,7 @@ async def find_rule(
             translate(
                 "of the rule '{rule}' I only tell how often it found something, for one "
                 "camera: 'how many people crossed {rule} at {camera} today?'",
-                rule=rule.name,
+                rule=rule.title or rule.name,
                 camera=format_camera(rule.camera),
             )
         )
@@ -91,7 +91,7 @@ async def answer_rule(
         raise UnsupportedQuestion(
             translate(
                 "of the rule '{rule}' I know classes and directions, not {words}",
-                rule=rule.name,
+                rule=rule.title or rule.name,
                 words=quote_all([*plan.words, *plan.colours, *plan.phrases], "and"),
             )
         )
@@ -112,7 +112,8 @@ async def answer_rule(
     text = translate(
         "{count} at the {kind} {rule} of {camera} by {classes} {when}",
         count=sum(each.hits for each in counts), kind=translate_term("rule", rule.kind),
-        rule=rule.name, camera=format_camera(rule.camera), classes=classes or translate("anything"),
+        rule=rule.title or rule.name, camera=format_camera(rule.camera),
+        classes=classes or translate("anything"),
         when=format_period(from_us, to_us, now_us),
     )  # fmt: skip
     text += f" ({'; '.join(parts)})." if parts else "."
@@ -131,14 +132,20 @@ async def _fetch_rules(data: CallerData, camera: str) -> Sequence[CameraRule]:
     return [rule for rule in rules if rule.kind not in REDACTION_KINDS]  # masks have no hits
 
 
-def _is_part_of(rule: CameraRule, other: CameraRule) -> bool:
+def _words_of(rule: CameraRule, asked: set[str]) -> set[str]:
+    """The words of its title if the question has them all, or else those of its name."""
+    title = set(re.findall(r"[\w']+", rule.title.lower()))
+    return title if title and title <= asked else set(split_name(rule.name))
+
+
+def _is_part_of(rule: CameraRule, other: CameraRule, asked: set[str]) -> bool:
     """Whether the name of `other` contains this one, as "front lawn" contains "front"."""
-    return set(split_name(rule.name)) < set(split_name(other.name))
+    return _words_of(rule, asked) < _words_of(other, asked)
 
 
 def _unknown_rule_text(rules: Sequence[CameraRule]) -> str:
     shown = [
-        at_camera(f"{rule.name} ({translate_term('rule', rule.kind)})", rule.camera)
+        at_camera(f"{rule.title or rule.name} ({translate_term('rule', rule.kind)})", rule.camera)
         for rule in rules[:12]
     ]
     choices = translate("there are {rules}", rules=join_words(shown))

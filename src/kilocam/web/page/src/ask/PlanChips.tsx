@@ -4,10 +4,12 @@ import { closeDialog, openDialog } from "../ui/Dialog";
 import { Form, Values } from "../ui/Form";
 import { Plan } from "../operations";
 import { PARTS, Part, changePlan } from "./planParts";
+import { useZoneTitle } from "../rules/useZoneTitle";
 import { useCameraName } from "../session";
 import { t } from "../i18n";
 
 export function PlanChips({ plan, askPlan }: { plan: Plan; askPlan: (plan: Plan) => void }) {
+  const titleOf = useZoneTitle();
   const nameOf = useCameraName();
   const group = useRef<HTMLDivElement>(null);
   const shown = PARTS.filter((part) => part.describe(plan, nameOf));
@@ -44,7 +46,7 @@ export function PlanChips({ plan, askPlan }: { plan: Plan; askPlan: (plan: Plan)
   return (
     <div ref={group} class="bar chips" role="group" aria-label={t("How it was understood")} data-testid="plan">
       {shown.map((part) => {
-        const text = part.describe(plan, nameOf);
+        const text = part.describe(plan, nameOf, titleOf);
         return (
           <span key={part.label} class="chip">
             {part.Fields ? (

@@ -13,7 +13,7 @@ type NameOf = (camera: string) => string;
 export type Part<P = Plan> = {
   label: string;
   /** Empty if the plan lacks the part. */
-  describe: (plan: P, nameOf: NameOf) => string;
+  describe: (plan: P, nameOf: NameOf, titleOf?: (zone: string, cameras?: string[]) => string) => string;
   /** Without them, the part can only be removed. */
   Fields?: (props: { plan: P }) => ComponentChildren;
   read?: (values: Values, plan: P) => Partial<P>;
@@ -152,7 +152,8 @@ const CAMERAS: Part<PlanPart> = {
 
 const ZONES: Part = {
   label: t("Zones"),
-  describe: ({ zones = [] }) => (zones.length ? t("Zone {0}", listed(zones)) : ""),
+  describe: ({ zones = [], cameras }, _, titleOf = String) =>
+    zones.length ? t("Zone {0}", listed(zones.map((zone) => titleOf(zone, cameras)))) : "",
   Fields: ({ plan }) => (
     <>
       <Choices name="zones" label={t("Only in these zones")} options={useZoneOptions(plan.cameras ?? [], [])} initial={plan.zones} />

@@ -41,7 +41,11 @@ export function CaseView(given: Given) {
           </small>
         </div>
         <IconButton class="main" icon={Send} label={t("Send a link")} onClick={share} showLabel />
-        <IconButton icon={FileArchive} label={t("Download as ZIP")} href={urlOf("export_case", { id, language })} />
+        <IconButton
+          icon={FileArchive}
+          label={t("Download as ZIP")}
+          href={urlOf("export_case", { id, language })}
+        />
         <IconButton icon={NotebookPen} label={t("Add a note")} onClick={addNote} />
         <Menu label={t("More for {0}", name)}>
           <IconButton icon={Trash2} label={t("Delete")} onClick={attempt(remove)} showLabel />
@@ -107,7 +111,8 @@ function CaseRecords({ id, events, notes, links, reload }: Given) {
 }
 
 function NoteForm({ id, reload }: Given) {
-  const add = ({ text }: Values) => api("add_case_note", { id, text: text("text") }).then(reload).then(closeDialog);
+  const add = ({ text }: Values) =>
+    api("add_case_note", { id, text: text("text") }).then(reload).then(closeDialog);
   return (
     <Form submit={t("Add the note")} onSubmit={add}>
       <Field name="text" label={t("Note")} type="lines" required />
@@ -125,7 +130,12 @@ function LinkForm({ id, reload }: Given) {
   };
   return (
     <Form submit={t("Create the link")} onSubmit={create}>
-      <Field name="name" label={t("Receiver")} hint={t("The audit log shows each view under this name.")} required />
+      <Field
+        name="name"
+        label={t("Receiver")}
+        hint={t("The audit log shows each view under this name.")}
+        required
+      />
       <Field name="expires_in" label={t("Valid for")} options={LIFETIMES} initial="7d" />
       <Field
         name="password"

@@ -27,7 +27,8 @@ export function MyAlerts({ newest }: { newest?: NotificationOut }) {
   const { session } = useShared();
   const { data, trouble, reload } = useLoad(() => api("list_notification_rules", {}), [newest?.id, newest?.count]);
   const add = () => openDialog(t("New alert"), <RuleForm reload={reload} />);
-  if (!session.user) return <p class="dim">{t("Alerts are personal. Sign in with your name to set one up.")}</p>;
+  if (!session.user)
+    return <p class="dim">{t("Alerts are personal. Sign in with your name to set one up.")}</p>;
   return (
     <div class="form">
       <div class="bar">

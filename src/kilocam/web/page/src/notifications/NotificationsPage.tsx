@@ -32,7 +32,8 @@ function describeKind(kind: string, label: string): string {
 export function NotificationsPage({ inbox }: { inbox: Loaded<NotificationOut[]> }) {
   const [showsAll, setShowsAll] = useState(false);
   const messages = inbox.data ?? [];
-  const markSeen = (ids: number[]) => attempt(() => api("acknowledge_notifications", { ids }).then(inbox.reload));
+  const markSeen = (ids: number[]) =>
+    attempt(() => api("acknowledge_notifications", { ids }).then(inbox.reload));
   const unseen = messages.filter((each) => !each.acknowledged).map(({ id }) => id);
   const shown = messages.filter((each, n) => showsAll || n < FIRST_COUNT || !each.acknowledged);
   return (
@@ -41,7 +42,12 @@ export function NotificationsPage({ inbox }: { inbox: Loaded<NotificationOut[]> 
         <div class="bar">
           <h1 class="spread">{t("Alerts")}</h1>
           {!!unseen.length && (
-            <IconButton icon={CheckCheck} label={t("Mark all as seen")} onClick={markSeen(unseen)} showLabel />
+            <IconButton
+              icon={CheckCheck}
+              label={t("Mark all as seen")}
+              onClick={markSeen(unseen)}
+              showLabel
+            />
           )}
         </div>
         <Trouble text={inbox.trouble} />
@@ -55,7 +61,9 @@ export function NotificationsPage({ inbox }: { inbox: Loaded<NotificationOut[]> 
             <Message key={each.id} {...each} markSeen={markSeen([each.id])} />
           ))}
         </ul>
-        {shown.length < messages.length && <button onClick={() => setShowsAll(true)}>{t("Show older ones")}</button>}
+        {shown.length < messages.length && (
+          <button onClick={() => setShowsAll(true)}>{t("Show older ones")}</button>
+        )}
       </div>
       <MyAlerts newest={messages[0]} />
     </section>

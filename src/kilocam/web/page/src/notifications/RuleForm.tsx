@@ -72,7 +72,12 @@ export function HoursFields({ hours, zone }: { hours?: ActiveHours | null; zone:
     <>
       <Field name="start" label={t("From")} type="time" initial={hours?.start} hint={clock} />
       <Field name="end" label={t("Until")} type="time" initial={hours?.end} hint={clock} />
-      <Choices name="days" label={t("Days")} options={DAYS} initial={hours?.days?.map(String) ?? DAYS.map(([day]) => day)} />
+      <Choices
+        name="days"
+        label={t("Days")}
+        options={DAYS}
+        initial={hours?.days?.map(String) ?? DAYS.map(([day]) => day)}
+      />
     </>
   );
 }

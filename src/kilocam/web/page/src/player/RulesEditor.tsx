@@ -33,7 +33,9 @@ export function RulesEditor(given: Rules & { camera: string }) {
             <h2 class="spread">{t("Rules")}</h2>
             {mayChange && isLoaded && <AddMenu {...given} />}
           </div>
-          {isLoaded && !rules.length && <small>{t("Count who enters a zone or crosses a line, or hide a part of the picture.")}</small>}
+          {isLoaded && !rules.length && (
+            <small>{t("Count who enters a zone or crosses a line, or hide a part of the picture.")}</small>
+          )}
           <ul class="rule-list">
             {rules.map((rule) => (
               <RuleRow key={rule.name} {...given} rule={rule} />

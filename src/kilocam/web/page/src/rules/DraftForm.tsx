@@ -52,7 +52,12 @@ export function DraftForm(given: Given) {
           <KindFields {...given.draft} rules={given.rules} />
         </div>
         {kind === "blur" && (
-          <Choices name="hides" label={t("Of what")} options={BLURRED} initial={rule?.hides ?? ["people", "vehicles"]} />
+          <Choices
+            name="hides"
+            label={t("Of what")}
+            options={BLURRED}
+            initial={rule?.hides ?? ["people", "vehicles"]}
+          />
         )}
         {!hidesParts(kind) && <Times rule={rule} />}
       </Form>
@@ -69,7 +74,11 @@ function Tools({ draft, draw }: Given) {
         {t("Cancel")}
       </button>
       {!!points.length && (
-        <IconButton icon={Eraser} label={t("Remove the chosen corner")} onClick={() => draw(removeCorner(draft))} />
+        <IconButton
+          icon={Eraser}
+          label={t("Remove the chosen corner")}
+          onClick={() => draw(removeCorner(draft))}
+        />
       )}
       {kind === "line" && points.length === 2 && (
         <IconButton
@@ -100,7 +109,9 @@ function KindFields({ kind, rule, rules }: Draft & { rules: RuleOut[] }) {
   const seconds = (most: number) => number("seconds", t("For at least (s)"), rule?.seconds ?? 60, 1, most);
   return (
     <>
-      {KINDS[kind].needsZone && <Field name="zone" label={t("Zone")} options={zones} initial={rule?.zone ?? undefined} />}
+      {KINDS[kind].needsZone && (
+        <Field name="zone" label={t("Zone")} options={zones} initial={rule?.zone ?? undefined} />
+      )}
       {kind === "loitering" && seconds(86_400)}
       {kind === "crowd" && number("count", t("At least this many"), rule?.count ?? 5, 2, 1000, "1")}
       {kind === "left_object" && [
@@ -118,7 +129,8 @@ function KindFields({ kind, rule, rules }: Draft & { rules: RuleOut[] }) {
 
 function Times({ rule }: { rule?: RuleOut }) {
   const hours = hoursOf(rule?.schedule);
-  if (rule?.schedule?.hours?.[1]) return <small>{t("Its times were set through the API, and they stay.")}</small>;
+  if (rule?.schedule?.hours?.[1])
+    return <small>{t("Its times were set through the API, and they stay.")}</small>;
   return (
     <details open={!!hours}>
       <summary>{t("Only at certain times")}</summary>

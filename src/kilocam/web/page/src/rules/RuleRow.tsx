@@ -16,7 +16,8 @@ export function RuleRow({ camera, rule, rules, counts, draw, reload }: Rules & {
   const { session } = useShared();
   const { name, title, kind } = rule;
   const { icon: Icon, name: kindName } = KINDS[kind];
-  const alert = { name: title, cameras: [camera], zones: [name], ...(rule.classes?.length && { classes: rule.classes }) };
+  const classes = rule.classes?.length ? rule.classes : undefined;
+  const alert = { name: title, cameras: [camera], zones: [name], classes };
   const remove = async () => {
     const users = rules.filter(({ zone }) => zone === name).map((each) => each.title);
     if (users.length) return announce(t("First remove the rules that use this zone: {0}.", users.join(", ")));
@@ -33,7 +34,11 @@ export function RuleRow({ camera, rule, rules, counts, draw, reload }: Rules & {
         </small>
       </span>
       {(kind === "zone" || kind === "line") && (
-        <IconButton icon={ChartColumn} label={t("Chart of {0}", title)} href={`#/charts?camera=${camera}&${kind}=${name}`} />
+        <IconButton
+          icon={ChartColumn}
+          label={t("Chart of {0}", title)}
+          href={`#/charts?camera=${camera}&${kind}=${name}`}
+        />
       )}
       {session.user && kind === "zone" && (
         <IconButton

@@ -94,7 +94,8 @@ function useDrawing(svg: RefObject<SVGSVGElement>, picture: Picture, draft: Draf
       if (!held.current || !event.isPrimary) return;
       const [{ from, before, isCorner }, to] = [held.current, pointOf(event)];
       held.current.hasMoved ||= !!before.points.length && pixels(from, to) > TAP_PX;
-      if (held.current.hasMoved) draw((isCorner ? moveCorner : moveShape)(before, [to[0] - from[0], to[1] - from[1]]));
+      if (held.current.hasMoved)
+        draw((isCorner ? moveCorner : moveShape)(before, [to[0] - from[0], to[1] - from[1]]));
     },
     onPointerUp: () => {
       const was = held.current;

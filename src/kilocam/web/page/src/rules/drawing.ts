@@ -9,7 +9,8 @@ const STEPS: Record<string, Point> = {
   ArrowDown: [0, 0.02],
 };
 
-const inside = (point: Point) => point.map((n) => Math.round(Math.min(1, Math.max(0, n)) * 1e4) / 1e4) as Point;
+const inside = (point: Point) =>
+  point.map((n) => Math.round(Math.min(1, Math.max(0, n)) * 1e4) / 1e4) as Point;
 export const distance = (a: number[], b: number[]): number => Math.hypot(a[0]! - b[0]!, a[1]! - b[1]!);
 
 export function moveCorner(draft: Draft, [dx, dy]: Point): Draft {
