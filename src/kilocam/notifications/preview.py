@@ -1,21 +1,22 @@
 """Applies a rule to the last week, to tell how many messages it would have sent."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import tzinfo
 from itertools import groupby
 
-from kilocam.core.units import DAY_US
-from kilocam.events import Event, EventFilter
+from kilocam.core.units import DAY_US, MINUTE_US
+from kilocam.events import Event, EventFilter, RuleHitStore
 from kilocam.fleet import Principal
 from kilocam.notifications.inbox import MAX_GROUP_US
 from kilocam.notifications.rules import NotificationRule, Occurrence, Presence
 from kilocam.notifications.service import NotificationService, alert_occurrence
 
 _WEEK_US = 7 * DAY_US
-_MINUTE_US = 60_000_000
 _PAGE = 500
 _MAX_EVENTS = 10_000
+_TRACK_COST = 3
+"""An event whose track is read counts as this many further ones."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,40 +27,65 @@ class RulePreview:
     since_us: int | None
 
 
-async def preview_rule(
-    service: NotificationService, user: Principal, rule: NotificationRule, cameras: Sequence[str]
-) -> RulePreview:
-    """Judge the stored events of `cameras`, or of all. Past modes are unknown, so all count."""
-    rule = rule.replace(active_from_us=0, mode="always")
-    now_us = service.clock.wall_us()
-    load = _load_alerts if rule.trigger == "search" else _load_events
-    found, since_us = await load(service, user, rule, cameras, range(now_us - _WEEK_US, now_us))
-    return RulePreview(_count_messages(rule, found), since_us)
+@dataclass(frozen=True, slots=True)
+class RuleTrial:
+    """Judges the stored events of `cameras`, or of all. Past modes are unknown, so all count."""
 
+    service: NotificationService
+    hits: RuleHitStore
+    user: Principal
+    cameras: tuple[str, ...]
+    drawn_us: int
+    """When a zone of the rule was last drawn. Earlier events lack it, so their tracks decide."""
 
-async def _load_events(
-    service: NotificationService,
-    user: Principal,
-    rule: NotificationRule,
-    cameras: Sequence[str],
-    week: range,
-) -> tuple[list[Occurrence], int | None]:
-    found: list[Occurrence] = []
-    read_count = 0
-    wanted = EventFilter(cameras=tuple(cameras), labels=rule.classes, zones=rule.zones)
-    for from_us, to_us in _active_times(rule, week, service.users.zone(user.tenant)):
-        wanted, cursor = replace(wanted, from_us=from_us, to_us=to_us), None
-        while True:
-            page = await service.events.events(user.tenant, wanted, cursor=cursor, limit=_PAGE)
-            arrivals = await service.find_arrivals(user.tenant, page.items, from_us)
-            new = [*(_first_sight(each, from_us) for each in page.items), *arrivals]
-            found += await service.select_matches(user, rule, new, Presence())
-            read_count += len(page.items)
-            if (cursor := page.next_cursor) is None:
-                break
-            if read_count >= _MAX_EVENTS:
-                return found, max(from_us, page.items[-1].start_us)
-    return found, None
+    async def run(self, rule: NotificationRule) -> RulePreview:
+        """The messages of the last week."""
+        rule = rule.replace(active_from_us=0, mode="always")
+        now_us = self.service.clock.wall_us()
+        load = self._load_alerts if rule.trigger == "search" else self._load_events
+        found, since_us = await load(rule, range(now_us - _WEEK_US, now_us))
+        return RulePreview(_count_messages(rule, found), since_us)
+
+    async def _load_events(
+        self, rule: NotificationRule, week: range
+    ) -> tuple[list[Occurrence], int | None]:
+        service, tenant = self.service, self.user.tenant
+        found: list[Occurrence] = []
+        cost = 0
+        for from_us, to_us in _active_times(rule, week, service.users.zone(tenant)):
+            wanted = EventFilter(
+                cameras=self.cameras, labels=rule.classes, from_us=from_us, to_us=to_us,
+                zones=rule.zones if self.drawn_us < from_us else (),
+            )  # fmt: skip
+            cursor = None
+            while True:
+                page = await service.events.events(tenant, wanted, cursor=cursor, limit=_PAGE)
+                earlier = [each for each in page.items if each.end_us < self.drawn_us]
+                events = [each for each in page.items if each.end_us >= self.drawn_us]
+                events += await self.hits.try_zones(tenant, earlier, rule.zones)
+                new = [_first_sight(each, from_us) for each in events]
+                new += await service.find_arrivals(tenant, events, from_us)
+                found += await service.select_matches(self.user, rule, new, Presence())
+                cost += len(page.items) + _TRACK_COST * len(earlier)
+                if (cursor := page.next_cursor) is None:
+                    break
+                if cost >= _MAX_EVENTS:
+                    return found, max(from_us, page.items[-1].start_us)
+        return found, None
+
+    async def _load_alerts(
+        self, rule: NotificationRule, week: range
+    ) -> tuple[list[Occurrence], int | None]:
+        """A search has matches only from the time when it was saved."""
+        store, tenant = self.service.searches, self.user.tenant
+        alerts = await store.alerts_between(
+            tenant, week.start, week.stop, self.cameras, limit=_PAGE
+        )
+        starts = [e.created_us for e in await store.list_searches(tenant) if e.name == rule.search]
+        starts += [self.drawn_us, *(each.event.start_us for each in alerts[_PAGE - 1 :])]
+        new = [alert_occurrence(each) for each in alerts if each.event.end_us >= self.drawn_us]
+        found = await self.service.select_matches(self.user, rule, new, Presence())
+        return found, max((each for each in starts if each > week.start), default=None)
 
 
 def _first_sight(event: Event, from_us: int) -> Occurrence:
@@ -67,29 +93,13 @@ def _first_sight(event: Event, from_us: int) -> Occurrence:
     return Occurrence(kind="event", camera=event.camera, event=event, at_us=at_us)
 
 
-async def _load_alerts(
-    service: NotificationService,
-    user: Principal,
-    rule: NotificationRule,
-    cameras: Sequence[str],
-    week: range,
-) -> tuple[list[Occurrence], int | None]:
-    """A search has matches only from the time when it was saved."""
-    store = service.searches
-    alerts = await store.alerts_between(user.tenant, week.start, week.stop, cameras, limit=_PAGE)
-    starts = [e.created_us for e in await store.list_searches(user.tenant) if e.name == rule.search]
-    starts += [each.event.start_us for each in alerts[_PAGE - 1 :]]
-    found = await service.select_matches(user, rule, [*map(alert_occurrence, alerts)], Presence())
-    return found, max((each for each in starts if each > week.start), default=None)
-
-
 def _active_times(rule: NotificationRule, week: range, zone: tzinfo) -> Iterator[tuple[int, int]]:
     """The ranges within a rule's hours, newest first: a rule for nights reads no busy day."""
-    minutes = range(week.stop - week.stop % _MINUTE_US, week.start, -_MINUTE_US)
+    minutes = range(week.stop - week.stop % MINUTE_US, week.start, -MINUTE_US)
     for is_active, group in groupby(minutes, lambda at_us: rule.hours.include(at_us, zone)):
         if is_active:
             times = list(group)
-            yield times[-1], times[0] + _MINUTE_US
+            yield times[-1], times[0] + MINUTE_US
 
 
 def _count_messages(rule: NotificationRule, found: Sequence[Occurrence]) -> int:

@@ -37,8 +37,13 @@ async def test_preview_counts_what_the_rule_sends_of_the_cameras_of_its_user(api
 
     counts = [(await ask(ann, **rule))["messages"] for rule in rules.values()]
     assert counts == [sent.count(name) for name in rules] == [1, 2, 3, 1, 0, 1]
-    halves = ({"start": "03:17", "end": "15:17"}, {"start": "15:17", "end": "03:17"})
+    early, late = (f"{hour}:{(T0 // S // 60 + 22) % 60:02}" for hour in (10, 22))  # not at T0
+    halves = ({"start": early, "end": late}, {"start": late, "end": early})
     assert sum([(await ask(ann, quiet_s=0, hours=each))["messages"] for each in halves]) == 3
+    corner = {"polygon": [[0.9, 0], [1, 0], [1, 0.05]]}
+    for zone, count in ((ZONE, 2), (ZONE | corner, 0)):  # drawn after the events
+        ok(await ann.put("/v1/cameras/gate/rules/door", json=zone))
+        assert (await ask(ann, quiet_s=0, zones=["door"]))["messages"] == count
     monkeypatch.setattr(preview, "_PAGE", 2)
     monkeypatch.setattr(preview, "_MAX_EVENTS", 2)
     assert (await ask(ann))["since"]
@@ -59,6 +64,11 @@ async def test_renamed_zone_keeps_its_alerts_and_events_and_is_found_by_its_titl
     assert len(await inbox(api, ann)) == 1
     found = ok(await ann.post("/v1/search", json={"query": "person in the Shop Entrance"}))
     assert [each["event_id"] for each in found["items"]] == [event]
+    line = {"kind": "line", "line": [[0.5, 0], [0.5, 1]]}
+    for name, title in (("one", "Big Barrier"), ("two", "Turnstile")):
+        ok(await ann.put(f"/v1/cameras/gate/rules/{name}", json=line | {"title": title}))
+    asked = await ann.post("/v1/ask", json={"question": "how many people crossed big barrier?"})
+    assert '"rule":"one"' in asked.text, asked.text
     ok(await ann.delete(path))
     assert "removed the rule “Shop (Entrance”" in (await api.audit())[0]["sentence"]
     assert ok(await ann.put(path, json=ZONE))["title"] == "door"

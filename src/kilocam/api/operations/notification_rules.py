@@ -16,7 +16,7 @@ from kilocam.core import format_time, now_us
 from kilocam.core.languages import ENGLISH, language_codes
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.plates import PLATE_LABELS
-from kilocam.events import stored_labels
+from kilocam.events import RuleHitStore, stored_labels
 from kilocam.fleet import InvalidField, Principal, Role, missing_document
 from kilocam.fleet.plates.lists import PlateList
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
@@ -28,7 +28,7 @@ from kilocam.notifications import (
     RuleConditions,
     check_service_url,
 )
-from kilocam.notifications.preview import preview_rule
+from kilocam.notifications.preview import RuleTrial
 from kilocam.notifications.rule_targets import Obstacle, RuleTargets
 from kilocam.notifications.rules import RuleLanguage
 
@@ -140,8 +140,13 @@ class NotificationRuleOperations:
     """The operations on notification rules."""
 
     def __init__(
-        self, service: NotificationService, camera_rules: CameraRuleStore, cameras: CameraLookup
+        self,
+        service: NotificationService,
+        camera_rules: CameraRuleStore,
+        cameras: CameraLookup,
+        hits: RuleHitStore,
     ) -> None:
+        self._hits = hits
         self._cameras = cameras
         self._camera_rules = camera_rules
         self._service = service
@@ -265,10 +270,14 @@ class NotificationRuleOperations:
         targets = await self._targets(caller.tenant)
         searches = await self._cameras.visible_searches(caller, targets.searches)
         _check_conditions(caller, rule, {each.name for each in searches})
-        if not (cameras := targets.cameras_of(rule, caller.principal)):
+        user = caller.principal
+        zones = [each for each in targets.zones_of(rule, user) if each.name in rule.zones]
+        cameras = {each.camera for each in zones} if rule.zones else targets.cameras_of(rule, user)
+        if not cameras:
             return RulePreviewOut(messages=0, since=None)
-        named = caller.narrow(sorted(cameras) if rule.cameras or rule.groups else ())
-        found = await preview_rule(self._service, caller.principal, rule, named)
+        named = caller.narrow(sorted(cameras) if any(_place(rule)) else ())
+        drawn_us = max((each.updated_us for each in zones), default=0)
+        found = await RuleTrial(self._service, self._hits, user, named, drawn_us).run(rule)
         since = format_time(found.since_us) if found.since_us else None
         return RulePreviewOut(messages=found.message_count, since=since)
 

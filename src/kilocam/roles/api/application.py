@@ -222,7 +222,10 @@ async def build_application(
             documents=documents, files=clips, playback=stores.playback, cameras=stores.cameras,
             events=stores.events, users=stores.users, authors=authors, exporter=exporter,
         ),
-        NotificationRuleOperations(notifications, stores.fleet.rules, stores.cameras),
+        NotificationRuleOperations(
+            notifications, stores.fleet.rules, stores.cameras,
+            RuleHitStore(stores.database, load_camera_rules),
+        ),
         InboxOperations(notifications.sender),
         PlateListOperations(documents, stores.cameras.plates),
         servers,
