@@ -49,7 +49,9 @@ class _BrokerTls(ssl.SSLContext):
 
     @override
     def wrap_socket(self, *args: Any, **options: Any) -> ssl.SSLSocket:  # passed on as they are
-        return super().wrap_socket(*args, **options | {"server_hostname": self.host})
+        # If its own handshake fails, paho leaves the socket open.
+        options |= {"server_hostname": self.host, "do_handshake_on_connect": True}
+        return super().wrap_socket(*args, **options)
 
 
 def _broker_tls(host: str) -> ssl.SSLContext:

@@ -70,6 +70,8 @@ class StorageReporter:
                 rates[_without_thinning(source) if is_sub_stream(key) else source] += bitrate
         total = rates.total()
         bytes_per_s = usage.bytes_per_s or total / 8
+        if now_us - (usage.oldest_us or 0) < HOUR_US:  # cameras are still being added
+            bytes_per_s = max(bytes_per_s, total / 8)
         report = StorageReport(
             id=f"{self._machine}/{self._recorder}",
             machine=self._machine,

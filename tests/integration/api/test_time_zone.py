@@ -9,6 +9,7 @@ from tests.integration.notifications.test_service import inbox, put_rule
 
 from kilocam.accounts import UserDirectory
 from kilocam.core import parse_time
+from kilocam.fleet.time_zone import ChosenTimeZone, drop_provisional_zone
 
 pytestmark = pytest.mark.asyncio
 TOKYO = ZoneInfo("Asia/Tokyo")
@@ -53,3 +54,14 @@ async def test_rules_digest_and_file_names_follow_the_chosen_zone(api):
     assert datetime.fromtimestamp(parse_time(digest["from"]) / 1e6, TOKYO).hour == 0
     clip = await ann.get("/v1/cameras/gate/clip.mp4", params=SPAN)
     assert "0900" in clip.headers["content-disposition"]
+
+
+@pytest.mark.parametrize("api_settings", [{}])
+async def test_zone_that_is_new_in_the_settings_file_replaces_the_choice(api):
+    documents = api.stores.fleet.documents
+    ok(await api.admin().put("/v1/timezone", json={"timezone": "Asia/Tokyo"}))
+    await drop_provisional_zone(documents, "default")
+    assert ok(await api.admin().get("/v1/timezone"))["source"] != "chosen"
+    await documents.put("default", ChosenTimeZone(name="Asia/Tokyo"))  # as 0.2.0 stored it
+    await drop_provisional_zone(documents, "default")
+    assert ok(await api.admin().get("/v1/timezone"))["timezone"] == "Asia/Tokyo"

@@ -1,20 +1,24 @@
 """Outputs that are set through the API, from the request to the receiver."""
 
 import asyncio
+from contextlib import closing
 from dataclasses import replace
 
 import pytest
 import pytest_asyncio
 from bench.harness.postgres import Installation as Database
 from tests.fakes.llm_server import answers, model_server
+from tests.fakes.memory_output import outgoing
+from tests.fakes.smtp_server import make_tls_contexts
 from tests.fakes.whole_api import GATE, VAULT, ok, open_api, refused_field
 from tests.integration.outputs.conftest import until
 
 from kilocam.core import SystemClock
 from kilocam.core.background import in_background
 from kilocam.core.data_dir import DataDir
-from kilocam.core.settings import Settings
+from kilocam.core.settings import Settings, StreamSettings
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
+from kilocam.outputs import OutputUnavailable, create_output
 from kilocam.outputs.stored_outputs import load_stored_outputs
 from kilocam.roles.outputs import OutputRunner
 
@@ -123,3 +127,29 @@ async def test_further_tenant_stays_within_its_networks(parts):
         await until(lambda: bool(server.asked))
     assert server.asked[0].headers["host"] == f"localhost:{server.port}"
     assert [each["id"] for each in server.asked[0].body["items"]] == [event]
+
+
+@pytest.mark.parametrize(("kind", "scheme"), [("webhook", "https"), ("mqtt", "mqtts")])
+async def test_tls_checks_the_name_at_a_checked_address(kind, scheme, tmp_path, monkeypatch):
+    tls, _ = make_tls_contexts(tmp_path)
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "server.pem"))
+
+    async def accept(reader, writer):
+        with closing(writer):
+            await reader.read(4096)
+            writer.write(b"HTTP/1.1 204 OK\r\n\r\n" if kind == "webhook" else b"\x20\x02\0\0")
+            await reader.read()
+
+    async def loopback(_host):
+        return "127.0.0.1"
+
+    async def connect(host):
+        url = f"{scheme}://{host}:{server.sockets[0].getsockname()[1]}"
+        stream = StreamSettings(name="a", kind=kind, url=url, secret=SECRET * (kind == "webhook"))
+        async with create_output(stream, SystemClock(), open_address=loopback) as output:
+            await (output.deliver([outgoing(1)], "") if kind == "webhook" else output.probe())
+
+    with closing(await asyncio.start_server(accept, "127.0.0.1", ssl=tls)) as server:
+        await connect("localhost")
+        with pytest.raises(OutputUnavailable, match="mismatch"):
+            await connect("other.localhost")

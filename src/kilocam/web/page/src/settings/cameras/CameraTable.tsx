@@ -7,6 +7,7 @@ import { CameraStateLabel } from "../../live/LiveView";
 import { IconButton } from "../../ui/IconButton";
 import { daysOf, inWords } from "../storage/durations";
 import { formatBitrate } from "../../format";
+import { isRecording } from "../../live/cameraState";
 import { setQuery, useRoute } from "../../route";
 import { toggled } from "../../ui/Form";
 import { useLoad } from "../../ui/useLoad";
@@ -24,7 +25,7 @@ type Given = {
 const PAGE_ROWS = 100;
 const { compare } = new Intl.Collator(language, { numeric: true });
 const tags = ({ groups, labels }: CameraOut) => [...groups, ...labels].join(" · ");
-const isWell = ({ status }: CameraOut) => status.state === "playing" && !status.reason && !status.faults?.length;
+const isWell = (camera: CameraOut) => isRecording(camera) && !camera.status.reason && !camera.status.faults?.length;
 const byName = (a: Row, b: Row) => compare(a.camera.name, b.camera.name);
 const COLUMNS: [id: string, title: string, order: typeof byName][] = [
   ["name", t("Name"), byName],
@@ -120,7 +121,7 @@ function CameraRow({ camera, keep, ticked, setTicked, edit }: Row & Given) {
           <CameraStateLabel camera={camera} silentSince={null} />
         )}
       </td>
-      <td>{inWords(keep)}</td>
+      <td class="by-keep">{inWords(keep)}</td>
       <td class="by-size dim">{!!status.bitrate_bps && formatBitrate(status.bitrate_bps)}</td>
       <td>
         <IconButton icon={Pencil} label={t("Change {0}", name)} onClick={() => edit(camera)} />

@@ -40,7 +40,7 @@ export function DefaultRetention({ submit, onSaved, beside }: Given) {
   const [saved, setSaved] = useState<DefaultRetentionOut>();
   const [change, setChange] = useState<Change>({});
   const [present, space] = [saved ?? data, useForecast(change)];
-  const forecast = space && <Forecast space={space} />;
+  const forecast = space && <Forecast space={space} limit={change.max_bytes ?? present?.max_bytes} />;
   if (!present?.may_change)
     return (
       <div class="form">

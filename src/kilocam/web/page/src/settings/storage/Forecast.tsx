@@ -15,13 +15,15 @@ export const describeSpace = (space: RetentionOut): string =>
     .filter(Boolean)
     .join(" · ");
 
-export function Forecast({ space }: { space: RetentionOut }) {
+/** `limit` is the size limit of each machine. */
+export function Forecast({ space, limit = 0 }: { space: RetentionOut; limit?: number }) {
   const { used_bytes, needed_bytes, capacity_bytes, days_that_fit, promised_days, has_object_store } = space;
   // Further tenants get no sizes.
   if (!capacity_bytes && days_that_fit !== null)
     return <p>{t("Room on the disks: about {0}", formatDays(days_that_fit))}</p>;
   if (!capacity_bytes) return <p class="dim">{t("No recorder has reported its disks yet.")}</p>;
   const isShort = !has_object_store && days_that_fit !== null && days_that_fit < promised_days;
+  const isLimited = [space, ...space.machines].some((each) => each.capacity_bytes === limit);
   const share = (bytes: number) => ({ width: `${Math.min(100, (100 * bytes) / capacity_bytes)}%` });
   const Icon = isShort ? TriangleAlert : CircleCheck;
   return (
@@ -37,7 +39,8 @@ export function Forecast({ space }: { space: RetentionOut }) {
           {!!promised_days &&
             t("It takes about {0} for up to {1}.", formatBytes(needed_bytes), formatDays(promised_days))}{" "}
           {(isShort || !(promised_days || has_object_store)) &&
-            t("The oldest footage will go after about {0}.", formatDays(days_that_fit))}
+            t("The oldest footage will go after about {0}.", formatDays(days_that_fit))}{" "}
+          {isShort && isLimited && t("The disks have more room: raise the size limit.")}
         </p>
       )}
       <div class="space-bar" aria-hidden="true">
