@@ -4,10 +4,13 @@
 from typing import Any, Literal
 
 from kilocam.client.schemas import (
+    ActiveCameraList,
     ActiveHours,
+    AdjacentEventOut,
     AlertList,
     AnalysisOut,
     ApiServerList,
+    AreaSearchOut,
     AskOut,
     AuditList,
     BrandList,
@@ -24,6 +27,8 @@ from kilocam.client.schemas import (
     ControlsOut,
     CountList,
     CreatedAlert,
+    DefaultLossOut,
+    DefaultRetentionOut,
     DeliveryOut,
     DeviceOut,
     DigestOut,
@@ -36,9 +41,15 @@ from kilocam.client.schemas import (
     FootageOut,
     FoundStreamsOut,
     Grant,
+    HealthOut,
+    HeatMapOut,
     HitList,
+    HourlyCountsOut,
     HttpsOut,
     ImportOut,
+    IncidentCount,
+    IncidentDays,
+    IncidentList,
     InvitationOut,
     LayoutList,
     LayoutOut,
@@ -55,6 +66,7 @@ from kilocam.client.schemas import (
     OneEventOut,
     OperationList,
     OperationOut,
+    OutputList,
     PasskeyHandleOut,
     PipelineOut,
     Plan,
@@ -73,16 +85,22 @@ from kilocam.client.schemas import (
     RetentionRuleList,
     RetentionRuleOut,
     ReviewedOut,
+    ReviewNotes,
     RouteOut,
+    RuleConditions,
     RuleList,
     RuleOut,
+    RulePreviewOut,
     SavedList,
     SavedOut,
     Schedule,
+    SeenEvents,
+    SeenMark,
     SimilarList,
     StorageOut,
     StreamList,
     SubStreamOut,
+    TimelineOut,
     TimeZoneOut,
     TokenList,
     UserList,
@@ -167,6 +185,26 @@ class ClientOperations:
         last_visit: str | None = ...,
     ) -> AskOut:
         """Answer a question, summarise a time or propose an alert, with its footage."""
+
+    @operation("GET", "/v1/audit")
+    def list_audit_entries(
+        self,
+        *,
+        text: str = ...,
+        from_: str | None = ...,
+        to: str | None = ...,
+        language: str = ...,
+        merged: bool = ...,
+        cursor: str | None = ...,
+        limit: int = ...,
+    ) -> AuditList:
+        """List views, exports and changes, with authors."""
+
+    @operation("GET", "/v1/audit.csv")
+    def export_audit_entries(
+        self, *, text: str = ..., from_: str | None = ..., to: str | None = ..., language: str = ...
+    ) -> bytes:
+        """Get the audit log as a CSV file."""
 
     @operation("POST", "/v1/operations/plan")
     def plan_operation(
@@ -415,9 +453,13 @@ class ClientOperations:
     def get_kept_clip(self, *, id: str, clip: str) -> bytes:
         """Get a kept clip as an MP4 file."""
 
+    @operation("GET", "/v1/cases/{id}/clips/{clip}/picture.jpg")
+    def get_kept_picture(self, *, id: str, clip: str) -> bytes:
+        """Get a picture of a kept clip."""
+
     @operation("GET", "/v1/cases/{id}/export")
-    def export_case(self, *, id: str) -> bytes:
-        """Get a case as a ZIP file with hashes and a verifier."""
+    def export_case(self, *, id: str, language: str = ...) -> bytes:
+        """Get a case as a signed ZIP with a report and a verifier."""
 
     @operation("POST", "/v1/cases/{id}/links")
     def share_case(
@@ -428,6 +470,49 @@ class ClientOperations:
     @operation("DELETE", "/v1/cases/{id}/links/{link}")
     def revoke_share_link(self, *, id: str, link: str) -> CaseOut:
         """End a link to a case now."""
+
+    @operation("GET", "/v1/charts/hours")
+    def count_by_hour(
+        self,
+        *,
+        timezone: str = ...,
+        day: str | None = ...,
+        class_: str = ...,
+        zone: str = ...,
+        line: str = ...,
+        camera: str = ...,
+        group: str = ...,
+        usual: bool = ...,
+    ) -> HourlyCountsOut:
+        """Count a day's events by hour, beside a usual day."""
+
+    @operation("GET", "/v1/charts/hours.csv")
+    def export_counts(
+        self,
+        *,
+        timezone: str = ...,
+        day: str | None = ...,
+        class_: str = ...,
+        zone: str = ...,
+        line: str = ...,
+        camera: str = ...,
+        group: str = ...,
+        usual: bool = ...,
+    ) -> bytes:
+        """Get a day's counts by hour as CSV."""
+
+    @operation("GET", "/v1/cameras/{id}/heat-map")
+    def get_heat_map(
+        self,
+        *,
+        id: str,
+        timezone: str = ...,
+        day: str | None = ...,
+        class_: str = ...,
+        zone: str = ...,
+        line: str = ...,
+    ) -> HeatMapOut:
+        """Count a day's tracks in each part of a camera's picture."""
 
     @operation("GET", "/v1/digest")
     def show_digest(self, *, day: str | None = ...) -> DigestOut:
@@ -488,6 +573,7 @@ class ClientOperations:
         at: str | None = ...,
         width: int | None = ...,
         part: str = ...,
+        key_frame: bool = ...,
     ) -> bytes:
         """Get the picture of a camera at a moment (JPEG)."""
 
@@ -510,6 +596,18 @@ class ClientOperations:
         self, *, id: str, from_: str, to: str, flat: str = ..., seconds: float = ...
     ) -> bytes:
         """Get a time-lapse of up to 31 days as an MP4 file without sound."""
+
+    @operation("GET", "/v1/health")
+    def get_health(self, *, brief: bool = ...) -> HealthOut:
+        """Get what is wrong and since when; works without the database."""
+
+    @operation("GET", "/v1/cameras/{id}/still.jpg")
+    def get_still(self, *, id: str, width: int = ...) -> bytes:
+        """Get the last key frame of a camera, also of an offline one."""
+
+    @operation("GET", "/v1/active-cameras")
+    def list_active_cameras(self) -> ActiveCameraList:
+        """List the cameras in which an object moves now."""
 
     @operation("GET", "/v1/notifications")
     def list_notifications(self, *, cursor: str | None = ..., limit: int = ...) -> NotificationList:
@@ -634,6 +732,10 @@ class ClientOperations:
     def send_test_notification(self, *, id: str) -> DeliveryOut:
         """Send a test to the receivers of a rule."""
 
+    @operation("POST", "/v1/notification-previews")
+    def preview_notification_rule(self, *, rule: RuleConditions) -> RulePreviewOut:
+        """Count a rule's messages for the last week."""
+
     @operation("GET", "/v1/zones")
     def list_zones(self) -> ZoneList:
         """List the zones that notification rules can name."""
@@ -674,6 +776,29 @@ class ClientOperations:
     ) -> PlateListDetails:
         """Add the plates of a CSV file or a text to a list."""
 
+    @operation("GET", "/v1/timeline")
+    def get_timeline(
+        self, *, camera: str, class_: str = ..., from_: str, to: str, steps: int = ...
+    ) -> TimelineOut:
+        """Get the events of some cameras as marks for a timeline."""
+
+    @operation("GET", "/v1/timeline/adjacent")
+    def get_adjacent_event(
+        self,
+        *,
+        camera: str,
+        class_: str = ...,
+        from_: str,
+        direction: Literal["next", "previous"] = ...,
+    ) -> AdjacentEventOut:
+        """Get the next or previous event of some cameras."""
+
+    @operation("GET", "/v1/cameras/{id}/passages")
+    def search_area(
+        self, *, id: str, from_: str, to: str, part: str, limit: int = ...
+    ) -> AreaSearchOut:
+        """List the objects that passed a part of the picture."""
+
     @operation("GET", "/v1/privacy")
     def get_privacy(self) -> PrivacyOut:
         """Get whether plates are read and people can be followed."""
@@ -708,6 +833,125 @@ class ClientOperations:
     def preview_retention(self, *, changes: list[PlannedChange]) -> FootageLossOut:
         """Get how much stored footage changes of retention would delete."""
 
+    @operation("GET", "/v1/cameras/{id}/crop.jpg")
+    def get_crop(self, *, id: str, at: str, part: str = ...) -> bytes:
+        """Get a part of a past picture, up to 640 pixels wide; cached."""
+
+    @operation("GET", "/v1/incidents")
+    def list_incidents(
+        self,
+        *,
+        camera: str = ...,
+        class_: str = ...,
+        group: str = ...,
+        zone: str = ...,
+        day: str | None = ...,
+        days: int = ...,
+        timezone: str = ...,
+        as_of: str = ...,
+        unseen: bool = ...,
+        limit: int = ...,
+        cursor: str | None = ...,
+    ) -> IncidentList:
+        """List incidents: events that belong together."""
+
+    @operation("GET", "/v1/incidents/count")
+    def count_incidents(
+        self,
+        *,
+        camera: str = ...,
+        class_: str = ...,
+        group: str = ...,
+        zone: str = ...,
+        day: str | None = ...,
+        days: int = ...,
+        timezone: str = ...,
+        as_of: str = ...,
+        unseen: bool = ...,
+        since: str = ...,
+    ) -> IncidentCount:
+        """Count incidents, up to 99."""
+
+    @operation("GET", "/v1/incidents/days")
+    def list_incident_days(
+        self,
+        *,
+        camera: str = ...,
+        class_: str = ...,
+        group: str = ...,
+        zone: str = ...,
+        day: str | None = ...,
+        days: int = ...,
+        timezone: str = ...,
+        as_of: str = ...,
+        unseen: bool = ...,
+    ) -> IncidentDays:
+        """List the days that have incidents."""
+
+    @operation("GET", "/v1/incidents/events")
+    def list_incident_events(
+        self,
+        *,
+        camera: str = ...,
+        class_: str = ...,
+        group: str = ...,
+        zone: str = ...,
+        day: str | None = ...,
+        days: int = ...,
+        timezone: str = ...,
+        as_of: str = ...,
+        incident: str,
+        seen: bool = ...,
+        limit: int = ...,
+        cursor: str | None = ...,
+    ) -> EventList:
+        """List the events of an incident."""
+
+    @operation("GET", "/v1/incidents/notes")
+    def get_review_notes(
+        self,
+        *,
+        camera: str = ...,
+        class_: str = ...,
+        group: str = ...,
+        zone: str = ...,
+        day: str | None = ...,
+        days: int = ...,
+        timezone: str = ...,
+        as_of: str = ...,
+        unseen: bool = ...,
+    ) -> ReviewNotes:
+        """Get unusual incidents of one or two days, and what was not analysed."""
+
+    @operation("POST", "/v1/incidents/marks")
+    def mark_seen(
+        self,
+        *,
+        camera: str = ...,
+        class_: str = ...,
+        group: str = ...,
+        zone: str = ...,
+        day: str | None = ...,
+        days: int = ...,
+        timezone: str = ...,
+        as_of: str = ...,
+        incidents: list[str] | None = ...,
+        seen: bool = ...,
+    ) -> SeenMark:
+        """Mark incidents as seen or unseen, for the whole team."""
+
+    @operation("DELETE", "/v1/incidents/marks/{id}")
+    def undo_mark(self, *, id: str) -> None:
+        """Take back one of your marks of incidents."""
+
+    @operation("POST", "/v1/seen")
+    def mark_events_seen(self, *, events: list[str], seen: bool = ...) -> SeenMark:
+        """Mark events as seen or unseen, for the whole team."""
+
+    @operation("GET", "/v1/seen")
+    def list_seen_events(self, *, events: str) -> SeenEvents:
+        """Find out which of some events the team has seen."""
+
     @operation("GET", "/v1/cameras/{id}/rules")
     def list_rules(self, *, id: str) -> RuleList:
         """List the lines, zones, masks and other rules of a camera."""
@@ -735,6 +979,7 @@ class ClientOperations:
         above_kmh: float | None = ...,
         classes: list[str] = ...,
         schedule: Schedule | None = ...,
+        title: str = ...,
     ) -> RuleOut:
         """Create or change a rule; it applies to new footage."""
 
@@ -842,6 +1087,89 @@ class ClientOperations:
     ) -> SimilarList:
         """List events whose objects look similar to a picture."""
 
+    @operation("GET", "/v1/retention/default")
+    def get_default_retention(self) -> DefaultRetentionOut:
+        """Get the default retention and the size limit."""
+
+    @operation("PATCH", "/v1/retention/default")
+    def change_default_retention(
+        self,
+        *,
+        keep: str | None = ...,
+        keep_events: str | None = ...,
+        keep_key_frames: str | None = ...,
+        before_event: str | None = ...,
+        after_event: str | None = ...,
+        max_bytes: int | None = ...,
+    ) -> DefaultRetentionOut:
+        """Change the default retention or the size limit, also for stored footage."""
+
+    @operation("GET", "/v1/retention/default/forecast")
+    def forecast_default_retention(
+        self,
+        *,
+        keep: str | None = ...,
+        keep_events: str | None = ...,
+        keep_key_frames: str | None = ...,
+        before_event: str | None = ...,
+        after_event: str | None = ...,
+        max_bytes: int | None = ...,
+    ) -> RetentionOut:
+        """Get how many days would fit with another default or size limit."""
+
+    @operation("POST", "/v1/retention/default/preview")
+    def preview_default_retention(
+        self,
+        *,
+        keep: str | None = ...,
+        keep_events: str | None = ...,
+        keep_key_frames: str | None = ...,
+        before_event: str | None = ...,
+        after_event: str | None = ...,
+        max_bytes: int | None = ...,
+    ) -> DefaultLossOut:
+        """Get how much stored footage another default or size limit would delete."""
+
+    @operation("GET", "/v1/outputs")
+    def list_outputs(self) -> OutputList:
+        """List outputs with their settings and their state."""
+
+    @operation("POST", "/v1/outputs")
+    def add_output(
+        self,
+        *,
+        name: str,
+        kind: Literal["webhook", "mqtt", "kafka", "parquet"],
+        url: str = ...,
+        user: str = ...,
+        secret: str = ...,
+        classes: list[str] = ...,
+        alerts: bool = ...,
+        since: Literal["", "all", "now"] = ...,
+        every: str | None = ...,
+    ) -> None:
+        """Add an output; it begins within seconds."""
+
+    @operation("PUT", "/v1/outputs/{name}")
+    def change_output(
+        self,
+        *,
+        name: str,
+        kind: Literal["webhook", "mqtt", "kafka", "parquet"],
+        url: str = ...,
+        user: str = ...,
+        secret: str = ...,
+        classes: list[str] = ...,
+        alerts: bool = ...,
+        since: Literal["", "all", "now"] = ...,
+        every: str | None = ...,
+    ) -> None:
+        """Change an output; it continues where it was."""
+
+    @operation("DELETE", "/v1/outputs/{name}")
+    def remove_output(self, *, name: str) -> None:
+        """Remove an output with its dead letters."""
+
     @operation("POST", "/v1/cameras/{id}/fetch")
     def fetch_footage(self, *, id: str, from_: str, to: str) -> FetchOut:
         """Fetch footage of a camera from its site."""
@@ -913,9 +1241,3 @@ class ClientOperations:
     @operation("DELETE", "/v1/users/{id}")
     def remove_user(self, *, id: str) -> None:
         """Remove a user with private layouts, rules and links."""
-
-    @operation("GET", "/v1/audit")
-    def list_audit_entries(
-        self, *, text: str = ..., cursor: str | None = ..., limit: int = ...
-    ) -> AuditList:
-        """List views, exports and changes, with authors."""

@@ -248,6 +248,23 @@ class AskOut(TypedDict):
     pictures: NotRequired[list[CurrentPictureOut]]
 
 
+class AuditEntryOut(TypedDict):
+    at: str
+    actor: str
+    actor_name: str
+    address: str
+    action: str
+    camera: str
+    detail: str
+    sentence: str
+    facts: list[str]
+
+
+class AuditList(TypedDict):
+    items: list[AuditEntryOut]
+    next_cursor: str | None
+
+
 class PlanOut(TypedDict):
     stretches: int
     windows: int
@@ -480,6 +497,7 @@ class CameraStatusOut(TypedDict):
     lost_packets: NotRequired[int]
     pipeline: NotRequired[str]
     sub_stream_problem: NotRequired[str]
+    cause: NotRequired[str]
 
 
 class CameraOut(TypedDict):
@@ -578,13 +596,37 @@ class CaseOut(TypedDict):
 
 class CaseList(TypedDict):
     items: list[CaseOut]
+    fingerprints: list[str]
     next_cursor: NotRequired[None]
 
 
 class NewShareLinkOut(TypedDict):
     id: str
+    case_name: str
     link: str
     expires: str
+
+
+class ChartHourOut(TypedDict):
+    start: str
+    end: str
+    state: Literal["complete", "partial", "running", "not_analysed", "no_data", "no_rule", "future"]
+    count: int | None
+    parts: dict[str, int]
+    analysed: float
+    usual: float | None
+
+
+class HourlyCountsOut(TypedDict):
+    day: str
+    hours: list[ChartHourOut]
+
+
+class HeatMapOut(TypedDict):
+    cells: list[list[int]]
+    tracks: int
+    drawn: int
+    picture_at: str | None
 
 
 class KnownPlateOut(TypedDict):
@@ -745,6 +787,41 @@ class FootageOut(TypedDict):
     at_site: list[SpanOut]
     away: list[AwayOut]
     key_frames_only: list[SpanOut]
+
+
+class HealthAreaOut(TypedDict):
+    name: str
+    state: Literal["well", "problems", "unchecked", "off"]
+
+
+class HealthProblemOut(TypedDict):
+    area: str
+    kind: str
+    camera: str
+    subject: str
+    cause: str
+    detail: str
+    since: str
+
+
+class HealthUsageOut(TypedDict):
+    cpu_share: float
+    used_bytes: int
+    capacity_bytes: int
+
+
+class HealthOut(TypedDict):
+    state: Literal["well", "problems", "unchecked"]
+    count: int
+    areas: list[HealthAreaOut]
+    problems: list[HealthProblemOut]
+    version: str
+    usage: HealthUsageOut | None
+
+
+class ActiveCameraList(TypedDict):
+    items: list[str]
+    next_cursor: NotRequired[None]
 
 
 class NotificationOut(TypedDict):
@@ -925,9 +1002,32 @@ class DeliveryOut(TypedDict):
     problem: str
 
 
+class RuleConditions(TypedDict):
+    name: str
+    trigger: NotRequired[Literal["event", "search", "health"]]
+    classes: NotRequired[list[str]]
+    zones: NotRequired[list[str]]
+    plates: NotRequired[Literal["", "listed", "unlisted"]]
+    plate_lists: NotRequired[list[str]]
+    search: NotRequired[str]
+    faults: NotRequired[list[Literal["offline", "disk", "no_analysis"]]]
+    cameras: NotRequired[list[str]]
+    groups: NotRequired[list[str]]
+    hours: NotRequired[ActiveHours]
+    mode: NotRequired[Literal["always", "home", "away"]]
+    quiet_s: NotRequired[int]
+    per_camera: NotRequired[bool]
+
+
+class RulePreviewOut(TypedDict):
+    messages: int
+    since: str | None
+
+
 class ZoneOut(TypedDict):
     camera: str
     name: str
+    title: str
     rules: list[str]
     other_rules: int
 
@@ -994,6 +1094,53 @@ class PlateListDetails(TypedDict):
     entries: list[ListedPlate]
 
 
+TimelineMarkOut = TypedDict(
+    "TimelineMarkOut", {"camera": str, "class": str, "start": str, "end": str, "events": int}
+)
+
+
+class TimelineOut(TypedDict):
+    items: list[TimelineMarkOut]
+
+
+class AdjacentEventOut(TypedDict):
+    event: EventOut | None
+
+
+AreaPassageOut = TypedDict(
+    "AreaPassageOut",
+    {
+        "plate": NotRequired[str],
+        "known_plates": NotRequired[list[KnownPlateOut]],
+        "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "id": str,
+        "camera": str,
+        "class": str,
+        "colours": list[str],
+        "title": str,
+        "score": float,
+        "start": str,
+        "end": str,
+        "box": list[float],
+        "zones": list[str],
+        "text": list[str],
+        "description": str,
+        "described_by": str,
+        "still": bool,
+        "source": NotRequired[str],
+        "best": str,
+        "snapshot_url": str,
+        "clip_url": str,
+        "at": str,
+    },
+)
+
+
+class AreaSearchOut(TypedDict):
+    items: list[AreaPassageOut]
+    more_before: str | None
+
+
 class PrivacyOut(TypedDict):
     plates: bool
     routes: bool
@@ -1058,6 +1205,68 @@ class PlannedChange(TypedDict):
     groups: NotRequired[list[str] | None]
 
 
+ClassTallyOut = TypedDict("ClassTallyOut", {"class": str, "events": int, "at_once": int})
+
+
+class IncidentCardOut(TypedDict):
+    id: str
+    start: str
+    end: str
+    cameras: list[str]
+    classes: list[ClassTallyOut]
+    zones: list[str]
+    pictures: list[EventOut]
+    seen: bool
+    seen_by: str
+    unusual: str
+
+
+class IncidentList(TypedDict):
+    items: list[IncidentCardOut]
+    next_cursor: str | None
+    as_of: str
+    day: str
+
+
+class IncidentCount(TypedDict):
+    count: int
+    more: bool
+
+
+class IncidentDays(TypedDict):
+    days: list[str]
+
+
+class QuietTimeOut(TypedDict):
+    start: str
+    what: str
+
+
+class BlindTimeOut(TypedDict):
+    camera: str
+    start: str
+    end: str
+    cause: str
+    share: NotRequired[float]
+
+
+class ReviewNotes(TypedDict):
+    unusual: list[IncidentCardOut]
+    quieter: list[QuietTimeOut]
+    missing: list[BlindTimeOut]
+    missing_cameras: int
+    analysed: bool
+
+
+class SeenMark(TypedDict):
+    id: str
+
+
+class SeenEvents(TypedDict):
+    events: list[str]
+    seen_by: list[str]
+
+
 Hours = TypedDict(
     "Hours",
     {
@@ -1088,6 +1297,7 @@ class RuleOut(TypedDict):
     classes: NotRequired[list[str]]
     schedule: NotRequired[Schedule | None]
     name: str
+    title: str
     version: int
     updated: str
 
@@ -1163,25 +1373,31 @@ class AlertList(TypedDict):
     after: int
 
 
-class ResultOut(TypedDict):
-    plate: NotRequired[str]
-    known_plates: NotRequired[list[KnownPlateOut]]
-    plate_match: NotRequired[Literal["", "exact", "near"]]
-    score: float
-    kind: str
-    camera: str
-    start: str
-    end: str
-    title: str
-    text: list[str]
-    description: str
-    described_by: str
-    box: list[float]
-    event_id: str
-    snapshot_url: str
-    clip_url: str
-    source: NotRequired[str]
-    by_picture: NotRequired[bool]
+ResultOut = TypedDict(
+    "ResultOut",
+    {
+        "plate": NotRequired[str],
+        "known_plates": NotRequired[list[KnownPlateOut]],
+        "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "score": float,
+        "kind": str,
+        "class": str,
+        "colours": list[str],
+        "camera": str,
+        "start": str,
+        "end": str,
+        "title": str,
+        "text": list[str],
+        "description": str,
+        "described_by": str,
+        "box": list[float],
+        "event_id": str,
+        "snapshot_url": str,
+        "clip_url": str,
+        "source": NotRequired[str],
+        "by_picture": NotRequired[bool],
+    },
+)
 
 
 class IncidentOut(TypedDict):
@@ -1297,6 +1513,7 @@ class SimilarList(TypedDict):
     items: list[SimilarOut]
     next_cursor: NotRequired[None]
     progress: NotRequired[ProgressOut | None]
+    problem: NotRequired[str]
 
 
 SightingOut = TypedDict(
@@ -1335,8 +1552,45 @@ RouteOut = TypedDict(
         "from": str,
         "to": str,
         "progress": ProgressOut,
+        "problem": NotRequired[str],
     },
 )
+
+
+class DefaultRetentionOut(TypedDict):
+    rule: RetentionDurations
+    max_bytes: int
+    in_settings: list[str]
+    machines_with_limit: list[str]
+    may_change: bool
+
+
+class DefaultLossOut(TypedDict):
+    cameras: int
+    deleted_s: float
+    thinned_s: float
+    about_bytes: int
+    is_upper_bound: bool
+    text: str
+    over_limit_bytes: int
+
+
+class OutputOut(TypedDict):
+    name: str
+    in_settings: bool
+    status: StreamOut | None
+    kind: NotRequired[Literal["webhook", "mqtt", "kafka", "parquet"] | None]
+    target: NotRequired[str]
+    user: NotRequired[str]
+    classes: NotRequired[list[str]]
+    alerts: NotRequired[bool]
+    every: NotRequired[str | None]
+
+
+class OutputList(TypedDict):
+    items: list[OutputOut]
+    next_cursor: NotRequired[None]
+    kinds: list[str]
 
 
 class FetchOut(TypedDict):
@@ -1420,18 +1674,3 @@ class InvitationOut(TypedDict):
     passkeys: list[PasskeyOut]
     invited_until: str | None
     link: str
-
-
-class AuditEntryOut(TypedDict):
-    at: str
-    actor: str
-    actor_name: str
-    address: str
-    action: str
-    camera: str
-    detail: str
-
-
-class AuditList(TypedDict):
-    items: list[AuditEntryOut]
-    next_cursor: str | None

@@ -74,9 +74,9 @@ def scan_code(desk):
 def test_owner_clears_a_night_on_a_phone_and_saves_a_clip(new_person):
     evening_us = minutes_ago(9 * 60)
     night = [
-        Visit([*VIEWS][n % 3], evening_us + n * 13 * MINUTE_US, (4 * n + later) % 16)
-        for n in range(40)
-        for later in (0, 2)
+        Visit([*VIEWS][n % 3], evening_us + n * 16 * MINUTE_US, (4 * n + later) % 16)
+        for n in range(32)
+        for later in (0, 2, 4)
     ]
     with campus_site(night) as site:
         assert store_events(site, night, most=300) == 300
@@ -90,7 +90,7 @@ def test_owner_clears_a_night_on_a_phone_and_saves_a_clip(new_person):
         assert page.url.startswith("https:")
         assert all(cookie["secure"] for cookie in page.context.cookies())
         unseen = page.get_by_test_id("review").locator(".badge")
-        expect(unseen).to_contain_text(re.compile(r"[34]\d"))
+        expect(unseen).to_contain_text(re.compile(r"[23]\d"))
         owner.wait_playing(3)
         owner.check("live")
 

@@ -27,6 +27,8 @@ export type CoveredOut = { camera: string; start: string; end: string; recorded:
 export type SectionOut = { kind: string; text: string; event_ids: Array<string>; };
 export type CurrentPictureOut = { camera: string; at: string | null; snapshot_url: string; };
 export type AskOut = { answer: string; citations: Array<CitationOut>; coverage: string; steps: Array<StepOut>; cameras: Array<CoveredOut>; refused: boolean; answered_by: string; timezone: string; plan?: Plan | null; language?: string; unchecked?: number; missing_model?: string; sections?: Array<SectionOut>; pictures?: Array<CurrentPictureOut>; };
+export type AuditEntryOut = { at: string; actor: string; actor_name: string; address: string; action: string; camera: string; detail: string; sentence: string; facts: Array<string>; };
+export type AuditList = { items: Array<AuditEntryOut>; next_cursor: string | null; };
 export type PlanOut = { stretches: number; windows: number; looks: number; core_seconds: number; wall_seconds: number; basis: string; };
 export type Came = { events: number; looked: number; unreadable: number; core_seconds: number; };
 export type OperationOut = { id: string; kind: "look_again"; state: string; progress: number; remaining_seconds: number | null; classes: Array<string>; cameras: Array<string>; from: string; to: string; plan: PlanOut; result: Came; error?: null; created: string; updated: string; };
@@ -49,7 +51,7 @@ export type FoundStreamsOut = { tracks: Array<TrackOut>; picture: string; same_a
 export type SubStreamOut = { found: boolean; reason?: string; used?: boolean; detect_url?: string; source?: "brand" | "onvif" | null; codec?: string; width?: number; height?: number; fit?: "same" | "squeezed" | "cropped" | "letterboxed" | null; advice?: string; };
 export type StorageOut = { keep: string; max_bytes: number; free_bytes: number; };
 export type CameraFaultOut = { class: string; text: string; start: string; event_id: string; };
-export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; faults?: Array<CameraFaultOut>; transport?: string; lost_packets?: number; pipeline?: string; sub_stream_problem?: string; };
+export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; faults?: Array<CameraFaultOut>; transport?: string; lost_packets?: number; pipeline?: string; sub_stream_problem?: string; cause?: string; };
 export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; };
 export type CameraList = { items: Array<CameraOut>; next_cursor: string | null; };
 export type CameraStateOut = { id: string; status: CameraStatusOut; };
@@ -60,8 +62,11 @@ export type CaseEventOut = { id: string; camera: string; title: string; at: stri
 export type CaseNoteOut = { text: string; author: string; at: string; };
 export type ShareLinkOut = { id: string; name: string; expires: string; has_password: boolean; author: string; suspended: boolean; };
 export type CaseOut = { id: string; name: string; author: string; created: string; clips: Array<KeptClipOut>; events: Array<CaseEventOut>; notes: Array<CaseNoteOut>; links: Array<ShareLinkOut>; };
-export type CaseList = { items: Array<CaseOut>; next_cursor?: null; };
-export type NewShareLinkOut = { id: string; link: string; expires: string; };
+export type CaseList = { items: Array<CaseOut>; fingerprints: Array<string>; next_cursor?: null; };
+export type NewShareLinkOut = { id: string; case_name: string; link: string; expires: string; };
+export type ChartHourOut = { start: string; end: string; state: "complete" | "partial" | "running" | "not_analysed" | "no_data" | "no_rule" | "future"; count: number | null; parts: Record<string, number>; analysed: number; usual: number | null; };
+export type HourlyCountsOut = { day: string; hours: Array<ChartHourOut>; };
+export type HeatMapOut = { cells: Array<Array<number>>; tracks: number; drawn: number; picture_at: string | null; };
 export type KnownPlateOut = { plate: string; name: string; list_id: string; list_name: string; near: boolean; };
 export type EventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
 export type UnusualOut = { what: string; kind: string; camera: string; class: string; part: string; events: number; usual: number; event: EventOut | null; };
@@ -78,6 +83,11 @@ export type OneEventOut = { plate?: string; known_plates?: Array<KnownPlateOut>;
 export type GapOut = { start: string; end: string; cause: string; detail: string; };
 export type AwayOut = { start: string; end: string; detail: string; };
 export type FootageOut = { ranges: Array<SpanOut>; gaps: Array<GapOut>; coverage: number; at_site: Array<SpanOut>; away: Array<AwayOut>; key_frames_only: Array<SpanOut>; };
+export type HealthAreaOut = { name: string; state: "well" | "problems" | "unchecked" | "off"; };
+export type HealthProblemOut = { area: string; kind: string; camera: string; subject: string; cause: string; detail: string; since: string; };
+export type HealthUsageOut = { cpu_share: number; used_bytes: number; capacity_bytes: number; };
+export type HealthOut = { state: "well" | "problems" | "unchecked"; count: number; areas: Array<HealthAreaOut>; problems: Array<HealthProblemOut>; version: string; usage: HealthUsageOut | null; };
+export type ActiveCameraList = { items: Array<string>; next_cursor?: null; };
 export type NotificationOut = { id: number; rule_name: string; kind: string; camera: string; label: string; event_id: string; at: string; count: number; acknowledged: boolean; problem: string; not_checked: boolean; };
 export type NotificationList = { items: Array<NotificationOut>; next_cursor: string | null; };
 export type PushKeyOut = { key: string; };
@@ -96,7 +106,9 @@ export type ModelList = { items: Array<ModelOut>; next_cursor?: string | null; p
 export type NotificationRuleOut = { id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; other_language?: string; user: string; paused_until: string | null; service_names: Array<string>; last_fired: string | null; obstacle: "no_camera" | "no_zone" | "other_objects" | "no_search" | null; };
 export type NotificationRuleList = { mode: "home" | "away"; items: Array<NotificationRuleOut>; next_cursor?: null; };
 export type DeliveryOut = { reached: number; problem: string; };
-export type ZoneOut = { camera: string; name: string; rules: Array<string>; other_rules: number; };
+export type RuleConditions = { name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; };
+export type RulePreviewOut = { messages: number; since: string | null; };
+export type ZoneOut = { camera: string; name: string; title: string; rules: Array<string>; other_rules: number; };
 export type ZoneList = { items: Array<ZoneOut>; next_cursor?: null; };
 export type PresenceMode = { mode: "home" | "away"; };
 export type StreamOut = { name: string; delivered: number; dead_letters: number; updated: string; state: "ok" | "idle" | "failing" | "stopped"; last_delivered: string | null; last_error: string; last_error_at: string | null; };
@@ -107,6 +119,11 @@ export type PlateListOut = { id: string; name: string; count: number; };
 export type PlateLists = { items: Array<PlateListOut>; next_cursor?: null; enabled: boolean; };
 export type ListedPlate = { plate: string; name?: string; };
 export type PlateListDetails = { id: string; name: string; count: number; entries: Array<ListedPlate>; };
+export type TimelineMarkOut = { camera: string; class: string; start: string; end: string; events: number; };
+export type TimelineOut = { items: Array<TimelineMarkOut>; };
+export type AdjacentEventOut = { event: EventOut | null; };
+export type AreaPassageOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; at: string; };
+export type AreaSearchOut = { items: Array<AreaPassageOut>; more_before: string | null; };
 export type PrivacyOut = { plates: boolean; routes: boolean; };
 export type MachineForecastOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machine: string; };
 export type RetentionOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machines: Array<MachineForecastOut>; has_object_store: boolean; object_store: string; object_store_problems: Array<string>; };
@@ -114,9 +131,19 @@ export type RetentionDurations = { keep?: string | null; keep_events?: string | 
 export type RetentionRuleOut = { camera: string; group: string; own: RetentionDurations; rule: RetentionDurations; };
 export type RetentionRuleList = { default: RetentionDurations; items: Array<RetentionRuleOut>; next_cursor?: null; };
 export type PlannedChange = { keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; groups?: Array<string> | null; };
+export type ClassTallyOut = { class: string; events: number; at_once: number; };
+export type IncidentCardOut = { id: string; start: string; end: string; cameras: Array<string>; classes: Array<ClassTallyOut>; zones: Array<string>; pictures: Array<EventOut>; seen: boolean; seen_by: string; unusual: string; };
+export type IncidentList = { items: Array<IncidentCardOut>; next_cursor: string | null; as_of: string; day: string; };
+export type IncidentCount = { count: number; more: boolean; };
+export type IncidentDays = { days: Array<string>; };
+export type QuietTimeOut = { start: string; what: string; };
+export type BlindTimeOut = { camera: string; start: string; end: string; cause: string; share?: number; };
+export type ReviewNotes = { unusual: Array<IncidentCardOut>; quieter: Array<QuietTimeOut>; missing: Array<BlindTimeOut>; missing_cameras: number; analysed: boolean; };
+export type SeenMark = { id: string; };
+export type SeenEvents = { events: Array<string>; seen_by: Array<string>; };
 export type Hours = { days: Array<"mon" | "tue" | "wed" | "thu" | "fri" | "sat" | "sun">; from: string; to: string; };
 export type Schedule = { time_zone?: string; hours?: Array<Hours>; };
-export type RuleOut = { kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; name: string; version: number; updated: string; };
+export type RuleOut = { kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; name: string; title: string; version: number; updated: string; };
 export type RuleList = { items: Array<RuleOut>; next_cursor?: null; };
 export type EvaluatedOut = { rule: string; from: string; to: string; events: number; hits: number; };
 export type HitOut = { rule: string; kind: string; version: number; camera: string; at: string; event_id: string | null; class: string; direction: string | null; value: number | null; uncertainty: number | null; snapshot_url: string; clip_url: string; };
@@ -126,7 +153,7 @@ export type CountList = { items: Array<CountOut>; next_cursor?: null; };
 export type CreatedAlert = { name: string; query: string; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; rule: string | null; };
 export type AlertOut = { id: number; search: string; at: string; event: EventOut; not_checked: boolean; };
 export type AlertList = { items: Array<AlertOut>; after: number; };
-export type ResultOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; score: number; kind: string; camera: string; start: string; end: string; title: string; text: Array<string>; description: string; described_by: string; box: Array<number>; event_id: string; snapshot_url: string; clip_url: string; source?: string; by_picture?: boolean; };
+export type ResultOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; score: number; kind: string; class: string; colours: Array<string>; camera: string; start: string; end: string; title: string; text: Array<string>; description: string; described_by: string; box: Array<number>; event_id: string; snapshot_url: string; clip_url: string; source?: string; by_picture?: boolean; };
 export type IncidentOut = { camera: string; start: string; end: string; title: string; event_ids: Array<string>; best_event_id: string; snapshot_url: string; clip_url: string; };
 export type FacetOut = { value: string; events: number; };
 export type FacetsOut = { events: number; whole: boolean; classes: Array<FacetOut>; cameras: Array<FacetOut>; colours: Array<FacetOut>; hours: Array<FacetOut>; };
@@ -136,9 +163,13 @@ export type SavedOut = { name: string; query: string; classes: Array<string>; ca
 export type SavedList = { items: Array<SavedOut>; next_cursor?: null; };
 export type SimilarOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; likeness: number; };
 export type ProgressOut = { unchecked: number; whole: boolean; without_picture: number; };
-export type SimilarList = { items: Array<SimilarOut>; next_cursor?: null; progress?: ProgressOut | null; };
+export type SimilarList = { items: Array<SimilarOut>; next_cursor?: null; progress?: ProgressOut | null; problem?: string; };
 export type SightingOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; reason: "start" | "plate" | "appearance"; likeness: number | null; };
-export type RouteOut = { items: Array<SightingOut>; next_cursor?: null; from: string; to: string; progress: ProgressOut; };
+export type RouteOut = { items: Array<SightingOut>; next_cursor?: null; from: string; to: string; progress: ProgressOut; problem?: string; };
+export type DefaultRetentionOut = { rule: RetentionDurations; max_bytes: number; in_settings: Array<string>; machines_with_limit: Array<string>; may_change: boolean; };
+export type DefaultLossOut = { cameras: number; deleted_s: number; thinned_s: number; about_bytes: number; is_upper_bound: boolean; text: string; over_limit_bytes: number; };
+export type OutputOut = { name: string; in_settings: boolean; status: StreamOut | null; kind?: "webhook" | "mqtt" | "kafka" | "parquet" | null; target?: string; user?: string; classes?: Array<string>; alerts?: boolean; every?: string | null; };
+export type OutputList = { items: Array<OutputOut>; next_cursor?: null; kinds: Array<string>; };
 export type FetchOut = { id: string; camera: string; start: string; end: string; state: string; come: number; size: number; problem: string; };
 export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
 export type CameraStreamsOut = { items: Array<CameraStreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; };
@@ -148,11 +179,9 @@ export type TokenOut = { id: string; tenant: string; role: string; name: string;
 export type TokenList = { items: Array<TokenOut>; next_cursor: string | null; };
 export type UserList = { items: Array<UserOut>; next_cursor?: null; };
 export type InvitationOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; link: string; };
-export type AuditEntryOut = { at: string; actor: string; actor_name: string; address: string; action: string; camera: string; detail: string; };
-export type AuditList = { items: Array<AuditEntryOut>; next_cursor: string | null; };
-export type SignInOptions = { has_users: boolean; oidc: boolean; challenge: string; };
+export type SignInOptions = { has_users: boolean; has_tenants: boolean; oidc: boolean; challenge: string; };
 export type InvitedOut = { tenant: string; name: string; kind: string; };
-export type SharedOut = { id: string; name: string; expires: string; timezone: string; clips: Array<KeptClipOut>; };
+export type SharedOut = { id: string; name: string; sender: string; sent: string | null; fingerprint: string; expires: string; timezone: string; clips: Array<KeptClipOut>; };
 
 export type Operations = {
   who_am_i: [{ }, SessionOut];
@@ -174,6 +203,8 @@ export type Operations = {
   drain_api_server: [{ name: string; }, null];
   resume_api_server: [{ name: string; }, null];
   ask: [{ timezone?: string; question?: string; plan?: Plan | null; previous?: Plan | null; language?: string; last_visit?: string | null; }, AskOut];
+  list_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; merged?: boolean; cursor?: string | null; limit?: number; }, AuditList];
+  export_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; }, Blob];
   plan_operation: [{ kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, PlanOut];
   begin_operation: [{ idempotency_key?: string | null; kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, OperationOut];
   list_operations: [{ }, OperationList];
@@ -211,18 +242,25 @@ export type Operations = {
   remove_case: [{ id: string; }, null];
   add_case_note: [{ id: string; text: string; }, CaseOut];
   get_kept_clip: [{ id: string; clip: string; }, Blob];
-  export_case: [{ id: string; }, Blob];
+  get_kept_picture: [{ id: string; clip: string; }, Blob];
+  export_case: [{ id: string; language?: string; }, Blob];
   share_case: [{ id: string; name: string; expires_in?: string; password?: string; }, NewShareLinkOut];
   revoke_share_link: [{ id: string; link: string; }, CaseOut];
+  count_by_hour: [{ timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; camera?: string; group?: string; usual?: boolean; }, HourlyCountsOut];
+  export_counts: [{ timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; camera?: string; group?: string; usual?: boolean; }, Blob];
+  get_heat_map: [{ id: string; timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; }, HeatMapOut];
   show_digest: [{ day?: string | null; }, DigestOut];
   list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; plate?: string; plate_list?: string; limit?: number; cursor?: string | null; }, EventList];
   poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; }, Changes];
   get_event: [{ id: string; }, OneEventOut];
   get_footage: [{ id: string; from: string; to: string; }, FootageOut];
   get_playlist: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; from: string; to?: string | null; }, Blob];
-  get_snapshot: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; at?: string | null; width?: number | null; part?: string; }, Blob];
+  get_snapshot: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; at?: string | null; width?: number | null; part?: string; key_frame?: boolean; }, Blob];
   get_clip: [{ id: string; from: string; to: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; }, Blob];
   get_timelapse: [{ id: string; from: string; to: string; flat?: string; seconds?: number; }, Blob];
+  get_health: [{ brief?: boolean; }, HealthOut];
+  get_still: [{ id: string; width?: number; }, Blob];
+  list_active_cameras: [{ }, ActiveCameraList];
   list_notifications: [{ cursor?: string | null; limit?: number; }, NotificationList];
   acknowledge_notifications: [{ ids: Array<number>; }, null];
   get_push_key: [{ }, PushKeyOut];
@@ -246,6 +284,7 @@ export type Operations = {
   put_notification_rule: [{ id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; user?: string; paused_until?: string | null; services?: Array<string> | null; language?: string; other_language?: string; }, NotificationRuleOut];
   remove_notification_rule: [{ id: string; }, null];
   send_test_notification: [{ id: string; }, DeliveryOut];
+  preview_notification_rule: [{ rule: RuleConditions; }, RulePreviewOut];
   list_zones: [{ }, ZoneList];
   set_mode: [{ mode: "home" | "away"; }, PresenceMode];
   list_streams: [{ }, StreamList];
@@ -255,15 +294,28 @@ export type Operations = {
   put_plate_list: [{ id: string; name: string; entries?: Array<ListedPlate> | null; }, PlateListDetails];
   remove_plate_list: [{ id: string; }, null];
   import_plates: [{ id: string; name?: string; replace?: boolean; body: Blob; }, PlateListDetails];
+  get_timeline: [{ camera: string; class?: string; from: string; to: string; steps?: number; }, TimelineOut];
+  get_adjacent_event: [{ camera: string; class?: string; from: string; direction?: "next" | "previous"; }, AdjacentEventOut];
+  search_area: [{ id: string; from: string; to: string; part: string; limit?: number; }, AreaSearchOut];
   get_privacy: [{ }, PrivacyOut];
   set_privacy: [{ plates?: boolean | null; routes?: boolean | null; }, PrivacyOut];
   get_retention: [{ }, RetentionOut];
   list_retention_rules: [{ }, RetentionRuleList];
   change_retention_rule: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; }, RetentionRuleOut];
   preview_retention: [{ changes: Array<PlannedChange>; }, FootageLossOut];
+  get_crop: [{ id: string; at: string; part?: string; }, Blob];
+  list_incidents: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; limit?: number; cursor?: string | null; }, IncidentList];
+  count_incidents: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; since?: string; }, IncidentCount];
+  list_incident_days: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; }, IncidentDays];
+  list_incident_events: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; incident: string; seen?: boolean; limit?: number; cursor?: string | null; }, EventList];
+  get_review_notes: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; }, ReviewNotes];
+  mark_seen: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; incidents?: Array<string> | null; seen?: boolean; }, SeenMark];
+  undo_mark: [{ id: string; }, null];
+  mark_events_seen: [{ events: Array<string>; seen?: boolean; }, SeenMark];
+  list_seen_events: [{ events: string; }, SeenEvents];
   list_rules: [{ id: string; }, RuleList];
   get_rule: [{ id: string; name: string; }, RuleOut];
-  put_rule: [{ id: string; name: string; kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; }, RuleOut];
+  put_rule: [{ id: string; name: string; kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; title?: string; }, RuleOut];
   remove_rule: [{ id: string; name: string; }, null];
   evaluate_rule: [{ id: string; name: string; from: string; to: string; }, EvaluatedOut];
   list_hits: [{ id: string; rule?: string; from?: string | null; to?: string | null; limit?: number; cursor?: string | null; }, HitList];
@@ -277,6 +329,14 @@ export type Operations = {
   list_similar_events: [{ id: string; camera?: string; from?: string | null; to?: string | null; limit?: number; wait?: number; }, SimilarList];
   get_route: [{ id: string; camera?: string; from?: string | null; to?: string | null; wait?: number; }, RouteOut];
   search_by_picture: [{ camera?: string; class?: string; from?: string | null; to?: string | null; box?: string; limit?: number; body: Blob; }, SimilarList];
+  get_default_retention: [{ }, DefaultRetentionOut];
+  change_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, DefaultRetentionOut];
+  forecast_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, RetentionOut];
+  preview_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, DefaultLossOut];
+  list_outputs: [{ }, OutputList];
+  add_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; classes?: Array<string>; alerts?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
+  change_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; classes?: Array<string>; alerts?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
+  remove_output: [{ name: string; }, null];
   fetch_footage: [{ id: string; from: string; to: string; }, FetchOut];
   get_fetch: [{ id: string; }, FetchOut];
   get_streams: [{ id: string; }, CameraStreamsOut];
@@ -290,7 +350,6 @@ export type Operations = {
   renew_invitation: [{ id: string; }, InvitationOut];
   change_user: [{ id: string; role?: "admin" | "operator" | "viewer" | null; grants?: Array<Grant>; enabled?: boolean; }, UserOut];
   remove_user: [{ id: string; }, null];
-  list_audit_entries: [{ text?: string; cursor?: string | null; limit?: number; }, AuditList];
   get_sign_in_options: [{ }, SignInOptions];
   sign_in_by_password: [{ name: string; password: string; code?: string; tenant?: string; }, SignedIn];
   sign_in_by_passkey: [{ challenge: string; credential: Record<string, unknown>; }, SignedIn];
@@ -298,7 +357,7 @@ export type Operations = {
   check_invitation: [{ invitation: string; }, InvitedOut];
   open_share_link: [{ link: string; password?: string; }, SharedOut];
   get_shared_clip: [{ link: string; clip: string; }, Blob];
-  export_shared_case: [{ link: string; }, Blob];
+  export_shared_case: [{ link: string; language?: string; }, Blob];
 };
 
 export const ROUTES = {
@@ -321,6 +380,8 @@ export const ROUTES = {
   drain_api_server: ["PUT", "/v1/api-servers/{name}/drain"],
   resume_api_server: ["DELETE", "/v1/api-servers/{name}/drain"],
   ask: ["POST", "/v1/ask"],
+  list_audit_entries: ["GET", "/v1/audit"],
+  export_audit_entries: ["GET", "/v1/audit.csv"],
   plan_operation: ["POST", "/v1/operations/plan"],
   begin_operation: ["POST", "/v1/operations"],
   list_operations: ["GET", "/v1/operations"],
@@ -358,9 +419,13 @@ export const ROUTES = {
   remove_case: ["DELETE", "/v1/cases/{id}"],
   add_case_note: ["POST", "/v1/cases/{id}/notes"],
   get_kept_clip: ["GET", "/v1/cases/{id}/clips/{clip}"],
+  get_kept_picture: ["GET", "/v1/cases/{id}/clips/{clip}/picture.jpg"],
   export_case: ["GET", "/v1/cases/{id}/export"],
   share_case: ["POST", "/v1/cases/{id}/links"],
   revoke_share_link: ["DELETE", "/v1/cases/{id}/links/{link}"],
+  count_by_hour: ["GET", "/v1/charts/hours"],
+  export_counts: ["GET", "/v1/charts/hours.csv"],
+  get_heat_map: ["GET", "/v1/cameras/{id}/heat-map"],
   show_digest: ["GET", "/v1/digest"],
   list_events: ["GET", "/v1/events"],
   poll_events: ["GET", "/v1/events/poll"],
@@ -370,6 +435,9 @@ export const ROUTES = {
   get_snapshot: ["GET", "/v1/cameras/{id}/snapshot.jpg"],
   get_clip: ["GET", "/v1/cameras/{id}/clip.mp4"],
   get_timelapse: ["GET", "/v1/cameras/{id}/timelapse.mp4"],
+  get_health: ["GET", "/v1/health"],
+  get_still: ["GET", "/v1/cameras/{id}/still.jpg"],
+  list_active_cameras: ["GET", "/v1/active-cameras"],
   list_notifications: ["GET", "/v1/notifications"],
   acknowledge_notifications: ["POST", "/v1/notifications/acknowledge"],
   get_push_key: ["GET", "/v1/push"],
@@ -393,6 +461,7 @@ export const ROUTES = {
   put_notification_rule: ["PUT", "/v1/notification-rules/{id}"],
   remove_notification_rule: ["DELETE", "/v1/notification-rules/{id}"],
   send_test_notification: ["POST", "/v1/notification-rules/{id}/test"],
+  preview_notification_rule: ["POST", "/v1/notification-previews"],
   list_zones: ["GET", "/v1/zones"],
   set_mode: ["PUT", "/v1/mode"],
   list_streams: ["GET", "/v1/streams"],
@@ -402,12 +471,25 @@ export const ROUTES = {
   put_plate_list: ["PUT", "/v1/plate-lists/{id}"],
   remove_plate_list: ["DELETE", "/v1/plate-lists/{id}"],
   import_plates: ["POST", "/v1/plate-lists/{id}/import"],
+  get_timeline: ["GET", "/v1/timeline"],
+  get_adjacent_event: ["GET", "/v1/timeline/adjacent"],
+  search_area: ["GET", "/v1/cameras/{id}/passages"],
   get_privacy: ["GET", "/v1/privacy"],
   set_privacy: ["PUT", "/v1/privacy"],
   get_retention: ["GET", "/v1/retention"],
   list_retention_rules: ["GET", "/v1/retention/rules"],
   change_retention_rule: ["PATCH", "/v1/retention/rules"],
   preview_retention: ["POST", "/v1/retention/preview"],
+  get_crop: ["GET", "/v1/cameras/{id}/crop.jpg"],
+  list_incidents: ["GET", "/v1/incidents"],
+  count_incidents: ["GET", "/v1/incidents/count"],
+  list_incident_days: ["GET", "/v1/incidents/days"],
+  list_incident_events: ["GET", "/v1/incidents/events"],
+  get_review_notes: ["GET", "/v1/incidents/notes"],
+  mark_seen: ["POST", "/v1/incidents/marks"],
+  undo_mark: ["DELETE", "/v1/incidents/marks/{id}"],
+  mark_events_seen: ["POST", "/v1/seen"],
+  list_seen_events: ["GET", "/v1/seen"],
   list_rules: ["GET", "/v1/cameras/{id}/rules"],
   get_rule: ["GET", "/v1/cameras/{id}/rules/{name}"],
   put_rule: ["PUT", "/v1/cameras/{id}/rules/{name}"],
@@ -424,6 +506,14 @@ export const ROUTES = {
   list_similar_events: ["GET", "/v1/events/{id}/similar"],
   get_route: ["GET", "/v1/events/{id}/route"],
   search_by_picture: ["POST", "/v1/search/picture"],
+  get_default_retention: ["GET", "/v1/retention/default"],
+  change_default_retention: ["PATCH", "/v1/retention/default"],
+  forecast_default_retention: ["GET", "/v1/retention/default/forecast"],
+  preview_default_retention: ["POST", "/v1/retention/default/preview"],
+  list_outputs: ["GET", "/v1/outputs"],
+  add_output: ["POST", "/v1/outputs"],
+  change_output: ["PUT", "/v1/outputs/{name}"],
+  remove_output: ["DELETE", "/v1/outputs/{name}"],
   fetch_footage: ["POST", "/v1/cameras/{id}/fetch"],
   get_fetch: ["GET", "/v1/fetches/{id}"],
   get_streams: ["GET", "/v1/cameras/{id}/streams"],
@@ -437,7 +527,6 @@ export const ROUTES = {
   renew_invitation: ["POST", "/v1/users/{id}/invitation"],
   change_user: ["PATCH", "/v1/users/{id}"],
   remove_user: ["DELETE", "/v1/users/{id}"],
-  list_audit_entries: ["GET", "/v1/audit"],
   get_sign_in_options: ["GET", "/v1/session/options"],
   sign_in_by_password: ["POST", "/v1/session/password"],
   sign_in_by_passkey: ["POST", "/v1/session/passkey"],
