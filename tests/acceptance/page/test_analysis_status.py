@@ -2,7 +2,7 @@
 
 import pytest
 from playwright.sync_api import Page, expect
-from tests.acceptance.page.screen import LINES, WIDER
+from tests.acceptance.page.screen import LINES, WIDER, settle
 from tests.acceptance.page.shared_system import RunningSystem
 
 from kilocam.analysis import (
@@ -69,11 +69,12 @@ def test_analysis_page_explains_skipped_windows(
         "cameras": [],
     }  # fmt: skip
     page.route("**/v1/analysis*", lambda route: route.fulfill(json=given))
-    page.goto(f"{system.url}/#/events")
+    with page.expect_response("**/v1/analysis*"):
+        page.goto(f"{system.url}/#/search?q=person")
     if alarm:
         expect(page.get_by_test_id("unseen")).to_contain_text(alarm)
     else:
-        expect(page.get_by_test_id("events")).to_have_attribute("aria-current", "page")
+        settle(page)
         expect(page.get_by_test_id("unseen")).to_have_count(0)
     page.goto(f"{system.url}/#/system")
     panel = page.get_by_test_id("analysis")

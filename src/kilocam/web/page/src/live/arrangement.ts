@@ -13,7 +13,7 @@ type Grid = { columns: number; rows: number; span: number; cell: Size };
 /** How many tiles stay large enough to recognise something. */
 export function capacityOf({ width, height }: Size): number {
   const columns = Math.max(1, Math.floor(width / MIN_TILE_PX));
-  const rows = Math.max(1, Math.floor((height * WIDE) / (width / columns)));
+  const rows = Math.max(1, Math.round((height * WIDE) / (width / columns)));
   return Math.min(MAX_TILES, columns * rows);
 }
 
