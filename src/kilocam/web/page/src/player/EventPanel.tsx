@@ -5,7 +5,6 @@ import { EventPicture } from "../events/EventPicture";
 import { formatClock, formatDate, formatDay, humanise } from "../format";
 import { language, t } from "../i18n";
 import { useCameraName } from "../session";
-import { classFamily } from "../ui/classes";
 import { IconButton } from "../ui/IconButton";
 import { QueuedPicture } from "./QueuedPicture";
 import { ListedEvent, colourOf, countClasses, nameOfClass } from "./timeline/timelineEvents";
@@ -100,8 +99,8 @@ function ClassChips({ player: { marks, label, select } }: { player: Player }) {
           aria-pressed={each === label}
           onClick={() => select({ label: each === label ? "" : each })}
         >
-          <i style={{ color: `var(--${colourOf(each)})` }} /> {count.toLocaleString(language)}{" "}
-          {nameOfClass(each, count)}
+          <i style={{ color: `var(--${colourOf(each)})` }} /> {nameOfClass(each, count)}{" "}
+          <small>{count.toLocaleString(language)}</small>
         </button>
       ))}
     </div>
@@ -122,7 +121,7 @@ function EventItem({ event, player: { playback, jumps, several } }: { event: Lis
   const at = Date.parse(event.at);
   const isCurrent = !playback.isLive && at - 1500 <= playback.now && playback.now <= Date.parse(event.end);
   const label = event.class;
-  const hasRoute = label ? ["person", "vehicle"].includes(classFamily(label)) : event.kind === "event";
+  const hasRoute = label !== "text" && (event.box[2]! < 1 || event.box[3]! < 1);
   // The player's clock draws the page five times a second.
   return useMemo(
     () => (
@@ -132,15 +131,12 @@ function EventItem({ event, player: { playback, jumps, several } }: { event: Lis
             <EventPicture event={event} />
           </QueuedPicture>
           <span class="caption">
-            {label && <i style={{ color: `var(--${colourOf(label)})` }} />} <b>{formatClock(at)}</b>{" "}
-            {label ? nameOfClass(label) : event.title}
+            <i style={{ color: `var(--${colourOf(label)})` }} /> <b>{formatClock(at)}</b> {nameOfClass(label)}
           </span>
           {formatDay(at) !== formatDay(Date.now()) && <small class="caption">{formatDate(at)}</small>}
           {several && <small class="caption">{nameOf(event.camera)}</small>}
         </button>
-        {hasRoute && event.source !== "camera" && (
-          <IconButton icon={Route} label={t("Follow")} href={`#/follow/${event.id}`} />
-        )}
+        {hasRoute && <IconButton icon={Route} label={t("Follow")} href={`#/follow/${event.id}`} />}
       </li>
     ),
     [event, isCurrent, nameOf(event.camera)],

@@ -69,6 +69,8 @@ function drawFootage({ context, width, height, x, colour }: Painter, footage: Fo
   fill(faults, stripes(context, colour("gap"), 45));
   for (const gap of faults) {
     const [left, right] = edges(gap);
+    context.fillStyle = colour("gap"); // above the bar, where no marks cover a short gap
+    if (right > left) context.fillRect(left, -3, Math.max(3, right - left), 3);
     const needed = context.measureText(causeOf(gap)).width + 10;
     if (right - left < needed + 8) continue;
     context.fillStyle = colour("panel");
@@ -84,9 +86,10 @@ function drawMarks({ context, width, height, x, colour }: Painter, marks: Mark[]
     (row) => row.length,
   );
   const pitch = (height - 3) / rows.length;
-  const least = Math.min(MIN_HEIGHT_PX, pitch - 1);
   rows.forEach((row, n) => {
     const most = Math.max(...row.map(({ events }) => events));
+    const isCrowded = 2 * row.length * MARK_PX > width; // thin marks then make a histogram
+    const least = Math.min(isCrowded ? 2 : MIN_HEIGHT_PX, pitch - 1);
     context.fillStyle = colour(colourOf(row[0]!.label));
     for (const { from, to, events } of row) {
       const [left, right] = [Math.max(0, x(from)), Math.min(width, x(to))];
@@ -95,7 +98,7 @@ function drawMarks({ context, width, height, x, colour }: Painter, marks: Mark[]
       context.globalAlpha = 0.4 * alpha;
       if (right > left) context.fillRect(left, top, right - left, size);
       context.globalAlpha = alpha;
-      context.fillRect(x(from), top, MARK_PX, size);
+      context.fillRect(x(from), top, isCrowded ? 2 : MARK_PX, size);
     }
   });
   context.globalAlpha = 1;

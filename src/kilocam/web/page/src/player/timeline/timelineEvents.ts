@@ -17,7 +17,7 @@ const LEAD_MS = 1000; // video begins so long before an event
 const SAME_EVENT_MS = 4000; // so long after a jump, the next one counts from its event
 
 export type Mark = Period & { camera: string; label: string; events: number };
-export type ListedEvent = Pictured & { id: string; at: string; end: string; source?: string };
+export type ListedEvent = Pictured & { id: string; at: string; end: string; class: string };
 type Hits = { items: ListedEvent[]; note: string };
 
 /** The name of a CSS variable. */

@@ -13,11 +13,14 @@ const SLACK_MS = 2000;
 /** Where the list stops; 0 if that is the end of the strip. */
 function findEnd({ shown, marks, label }: Player, moment: number): number {
   if (!contains(shown, moment)) return 0;
+  const step = shown.span / 300; // about the time of one mark
   let count = 0;
   for (const mark of marks.data ?? []) {
-    if (mark.from <= moment || (label && mark.label !== label)) continue;
+    if (mark.from <= moment - step || (label && mark.label !== label)) continue;
     if (count >= AHEAD && mark.from > moment + SLACK_MS) return mark.from;
-    count += mark.events;
+    // The events of a full mark would push those of the moment out of the list.
+    if (mark.events > 2 * AHEAD) return Math.max(moment, mark.from) + SLACK_MS + (step * AHEAD) / mark.events;
+    if (mark.from > moment) count += mark.events;
   }
   return 0;
 }
@@ -25,7 +28,7 @@ function findEnd({ shown, marks, label }: Player, moment: number): number {
 /** Loads one event more than `count`, to tell whether there are more. A held list stands still. */
 export function useEventList(player: Player, isWanted: boolean, count: number, isHeld: boolean) {
   const { ids, shown, label, marks } = player;
-  const { now, isLive, seeks } = player.playback;
+  const { now, isLive, seeks, speed } = player.playback;
   const [moment, setMoment] = useState(now);
   const end = isLive ? 0 : findEnd(player, moment);
   const period = { ...shown, moves: shown.moves + count + end };
@@ -41,7 +44,7 @@ export function useEventList(player: Player, isWanted: boolean, count: number, i
   });
   const oldest = loaded.data?.items[count - 1];
   const isListed = contains({ from: oldest ? Date.parse(oldest.at) - SLACK_MS : 0, to: end || now }, now);
-  const hasPassed = !!end && now > end && !isHeld;
+  const hasPassed = !!end && now > end && !isHeld && speed <= 1;
   useEffect(() => void (isListed || setMoment(now)), [seeks]);
   useEffect(() => void (hasPassed && setMoment(now)), [hasPassed]);
   useEffect(() => setMoment(now), [shown.moves]);
