@@ -102,8 +102,8 @@ def test_times_name_their_zone_only_if_they_occur_twice(opened: Open) -> None:
 
 
 def test_line_counts_start_at_midnight_of_the_site(opened: Open) -> None:
-    line = {"name": "door", "title": "Door", "kind": "line", "classes": [], "line": [[0, 0], [1, 1]], "hides": None,
-            "polygon": None, "image": None}  # fmt: skip
+    line = {"name": "door", "title": "Door", "kind": "line", "classes": [],
+            "line": [[0, 0], [1, 1]], "hides": None, "polygon": None, "image": None}  # fmt: skip
     rules = {"items": [line], "next_cursor": None}
     with_rules = {"cameras/gate/rules": rules}
     page = opened("America/New_York", "Asia/Kolkata", "", **with_rules)
@@ -247,7 +247,7 @@ def test_administrator_is_asked_to_confirm_the_zone_of_the_server(opened: Open) 
 
 
 def test_removal_of_a_zone_names_its_notification_rules(opened: Open) -> None:
-    rules = {"cameras/gate/rules": {"items": [{"name": "door", "kind": "zone"}]}}
+    rules = {"cameras/gate/rules": {"items": [{"name": "door", "title": "Door", "kind": "zone"}]}}
     zones = {"items": [{"camera": "gate", "name": "door", "rules": ["Night"], "other_rules": 2}]}
     page = opened("UTC", "UTC", "#/camera/gate", zones=zones, **rules)
     asked = answer_questions(page)
@@ -321,10 +321,10 @@ def test_late_alert_is_marked_as_not_checked(opened: Open) -> None:
     late = {"id": 1, "not_checked": True, "at": at}
     message = late | {"rule_name": "Helmet", "camera": "gate", "label": "person", "event_id": ""}
     page = opened(
-        "UTC", "UTC", "#/events", session=ADMIN, notifications={"items": [message]},
+        "UTC", "UTC", "#/search", session=ADMIN, notifications={"items": [message]},
         searches={"items": [{"name": "Helmet", "description": "a worker without a helmet"}]},
         alerts={"items": [late | {"search": "Helmet", "event": event(1, at)}]},
     )  # fmt: skip
-    expect(page.get_by_test_id("alerts").get_by_role("link")).to_contain_text("not checked")
+    expect(page.get_by_test_id("alerts").get_by_role("link").last).to_contain_text("not checked")
     page.get_by_test_id("notifications").click()
     expect(page.get_by_test_id("notification")).to_contain_text("not checked")

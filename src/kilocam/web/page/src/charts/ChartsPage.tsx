@@ -12,6 +12,7 @@ import { className } from "../ui/classes";
 import { formatDay } from "../format";
 import { groupsOf, useCameraName, useShared } from "../session";
 import { setQuery } from "../route";
+import { titleZone } from "../rules/useZoneTitle";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 
@@ -62,8 +63,18 @@ function FilterChoices({ filters, rules, choose }: Choosing & { rules: RuleOut[]
     { filter: "camera", title: t("Cameras"), values: cameras.map(({ id }) => id), nameOf: useCameraName() },
   ];
   const parts: Kind[] = [
-    { filter: "zone", title: t("Zones"), values: zones.map(({ name }) => name) },
-    { filter: "line", title: t("Lines"), values: rules.filter(({ kind }) => kind === "line").map(({ name }) => name) },
+    {
+      filter: "zone",
+      title: t("Zones"),
+      values: zones.map(({ name }) => name),
+      nameOf: (name) => titleZone(zones, name),
+    },
+    {
+      filter: "line",
+      title: t("Lines"),
+      values: rules.filter(({ kind }) => kind === "line").map(({ name }) => name),
+      nameOf: (line) => rules.find(({ name }) => name === line)?.title ?? line,
+    },
   ];
   const classes: Kind[] = [{ filter: "class", title: t("Objects"), values: CLASSES, nameOf: (label) => className(label, 2) }];
   const choosePlace = (change: Partial<Filters>) => choose({ ...change, zone: "", line: "" });

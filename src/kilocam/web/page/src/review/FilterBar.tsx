@@ -11,6 +11,7 @@ import { closeDialog, openDialog } from "../ui/Dialog";
 import { formatDate } from "../format";
 import { groupsOf, useShared } from "../session";
 import { t } from "../i18n";
+import { titleZone } from "../rules/useZoneTitle";
 import { useLoad } from "../ui/useLoad";
 
 const CLASSES = ["person", "vehicle", "animal", "bicycle", "speech"];
@@ -77,7 +78,7 @@ function Choices({ filters, change, classes }: Given) {
           <option value="">{all}</option>
           {options.map((value) => (
             <option key={value} value={value}>
-              {textOf(name, value)}
+              {name === "zone" ? titleZone(drawn, value) : textOf(name, value)}
             </option>
           ))}
         </select>

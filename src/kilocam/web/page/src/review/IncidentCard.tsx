@@ -12,6 +12,7 @@ import { iso } from "../api";
 import { markOf } from "./useMarks";
 import { openDialog } from "../ui/Dialog";
 import { operates, useCameraName, useShared } from "../session";
+import { useZoneTitle } from "../rules/useZoneTitle";
 import { t } from "../i18n";
 
 const CLIP_MARGIN_MS = 3000;
@@ -40,7 +41,9 @@ export function IncidentCard(given: Given) {
   const [best] = card.pictures;
   const label = card.classes[0]!.class;
   const Icon = classIcon(label);
-  const place = [card.cameras.map(useCameraName()).join(" → "), ...card.zones].join(" · ");
+  const titleOf = useZoneTitle();
+  const zones = card.zones.map((zone) => titleOf(zone, card.cameras));
+  const place = [card.cameras.map(useCameraName()).join(" → "), ...zones].join(" · ");
   const what = card.classes.map(describeClass).join(", ");
   return (
     <article
