@@ -62,8 +62,11 @@ function Choices({ filters, change, classes }: Given) {
   const inGroup = cameras.filter(({ groups }) => !filters.group || groups.includes(filters.group));
   const names = new Map(inGroup.map(({ id, name }) => [id, name]));
   const drawn = zones.filter(({ camera }) => names.has(camera) && ["", camera].includes(filters.camera));
-  const textOf = (name: keyof Filters, value: string) =>
-    name === "class" ? className(value, 2) : (name === "camera" && names.get(value)) || value;
+  const textOf = (name: keyof Filters, value: string) => {
+    if (name === "class") return className(value, 2);
+    if (name === "zone") return titleZone(drawn, value);
+    return (name === "camera" && names.get(value)) || value;
+  };
   const select = (name: keyof Filters, label: string, all: string, values: string[]) => {
     const options = [...new Set([...values, filters[name]])].filter(Boolean);
     const dependent = name === "group" ? { camera: "" } : {};
