@@ -43,6 +43,7 @@ def test_token_signs_in_and_sign_out_ends_the_session(
     assert cookie["httpOnly"]
     with urlopen(stolen) as answer:
         assert answer.status == 200
+    page.get_by_role("button", name="Account", exact=True).click()
     page.get_by_role("button", name="Sign out").click()
     expect(page.get_by_role("heading", name="Sign in to Kilocam")).to_be_visible()
     with pytest.raises(HTTPError, match="401"):
