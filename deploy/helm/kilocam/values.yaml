@@ -74,7 +74,7 @@ api:
   resources:
     requests: {cpu: 500m, memory: 640Mi}
 
-# Enable it if the settings have a [[stream]].
+# Enable it for outputs, from the web UI or from a [[stream]] in the settings.
 outputs:
   enabled: false
   resources:
