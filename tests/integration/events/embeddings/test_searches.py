@@ -112,6 +112,16 @@ async def test_missing_embeddings_are_counted_within_the_filter(
     assert not (await order()).progress.is_whole
 
 
+async def test_route_names_the_problem_that_leaves_events_unchecked(env: EventsFixture) -> None:
+    event = await env.queries.event("default", await _store(env, CAMERAS[0], 0, X))
+    await _store(env, CAMERAS[1], 1)
+    model = FakeEmbedder(appearance="small@1", problem="model small: damaged")
+    searches = PictureSearches(env.database, model, FakeClock(NOW_US))
+    async with searches.missing.serving():
+        same = await searches.same_objects.find("default", event, EventFilter(), wait_s=60)
+    assert (same.progress.unchecked, same.problem) == (1, model.problem)
+
+
 async def test_broken_model_is_reported_and_tried_again_later(env: EventsFixture) -> None:
     id_ = await _store(env, CAMERAS[0], 0)
     model = FakeEmbedder(description="large@1", scale=10, words={"hat": X}, neutral=(0.0, 1.0))

@@ -16,7 +16,7 @@ import { titleZone } from "../rules/useZoneTitle";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 
-const CLASSES = ["person", "vehicle", "car", "truck", "bus", "motorcycle", "bicycle", "animal", "dog", "cat", "bag"];
+const CLASSES = "person vehicle car truck bus motorcycle bicycle animal dog cat bag".split(" ");
 
 export function ChartsPage({ query }: { query: URLSearchParams }) {
   const { cameras } = useShared();
@@ -26,16 +26,24 @@ export function ChartsPage({ query }: { query: URLSearchParams }) {
     setQuery(change);
   };
   const camera = chosen.camera || (cameras.length === 1 ? cameras[0]!.id : "");
-  const filters = { ...chosen, camera, group: camera ? "" : chosen.group, day: chosen.day || formatDay(Date.now()) };
-  const rules = useLoad(async () => (camera ? (await api("list_rules", { id: camera })).items : []), [camera]).data ?? [];
+  const day = chosen.day || formatDay(Date.now());
+  const filters = { ...chosen, camera, day, group: camera ? "" : chosen.group };
+  const rules =
+    useLoad(async () => (camera ? (await api("list_rules", { id: camera })).items : []), [camera]).data ?? [];
   const rule = rules.find(({ name }) => name === (filters.line || filters.zone));
   return (
     <div class="charts-page">
       <h1 class="visually-hidden">{t("Charts")}</h1>
       <div class="bar">
         <FilterChoices {...{ filters, rules, choose }} />
-        <DayChoice day={filters.day} choose={(day) => choose({ day })} />
-        <IconButton icon={Download} label="CSV" href={urlOf("export_counts", toRequest(filters))} download showLabel />
+        <DayChoice day={day} choose={(next) => choose({ day: next })} />
+        <IconButton
+          icon={Download}
+          label="CSV"
+          href={urlOf("export_counts", toRequest(filters))}
+          download
+          showLabel
+        />
       </div>
       {rule?.schedule && <small>{t("This rule counts only during its own hours.")}</small>}
       <div class="chart-cards" key={JSON.stringify(filters)}>
@@ -43,7 +51,8 @@ export function ChartsPage({ query }: { query: URLSearchParams }) {
         {camera && <HeatMap {...{ filters, rule }} />}
       </div>
       <small>
-        {t("One person or vehicle can count several times.")} {!camera && t("Choose a camera for its heat map and its lines.")}
+        {t("One person or vehicle can count several times.")}{" "}
+        {!camera && t("Choose a camera for its heat map and its lines.")}
       </small>
     </div>
   );
@@ -54,7 +63,8 @@ type Choosing = { filters: Filters; choose: (change: Partial<Filters>) => void }
 function FilterChoices({ filters, rules, choose }: Choosing & { rules: RuleOut[] }) {
   const { cameras } = useShared();
   const { camera, group } = filters;
-  const inGroup = new Set(cameras.filter(({ groups }) => !group || groups.includes(group)).map(({ id }) => id));
+  const inGroup =
+    new Set(cameras.filter(({ groups }) => !group || groups.includes(group)).map(({ id }) => id));
   const zones = (useLoad(() => api("list_zones", {})).data?.items ?? []).filter((zone) =>
     camera ? zone.camera === camera : inGroup.has(zone.camera),
   );
@@ -76,12 +86,20 @@ function FilterChoices({ filters, rules, choose }: Choosing & { rules: RuleOut[]
       nameOf: (line) => rules.find(({ name }) => name === line)?.title ?? line,
     },
   ];
-  const classes: Kind[] = [{ filter: "class", title: t("Objects"), values: CLASSES, nameOf: (label) => className(label, 2) }];
+  const classes: Kind[] = [
+    { filter: "class", title: t("Objects"), values: CLASSES, nameOf: (label) => className(label, 2) },
+  ];
   const choosePlace = (change: Partial<Filters>) => choose({ ...change, zone: "", line: "" });
   return (
     <>
       {cameras.length > 1 && (
-        <Choice label={t("Camera or group")} all={t("All cameras")} kinds={places} filters={filters} choose={choosePlace} />
+        <Choice
+          label={t("Camera or group")}
+          all={t("All cameras")}
+          kinds={places}
+          filters={filters}
+          choose={choosePlace}
+        />
       )}
       <Choice label={t("Zone or line")} all={t("Whole picture")} kinds={parts} {...{ filters, choose }} />
       <Choice label={t("Objects")} all={t("All objects")} kinds={classes} {...{ filters, choose }} />
@@ -92,7 +110,13 @@ function FilterChoices({ filters, rules, choose }: Choosing & { rules: RuleOut[]
 type Kind = { filter: keyof Filters; title: string; values: string[]; nameOf?: (value: string) => string };
 
 /** One list for filters that exclude each other. A value from the address is always in it. */
-function Choice({ label, all, kinds, filters, choose }: Choosing & { label: string; all: string; kinds: Kind[] }) {
+function Choice({
+  label,
+  all,
+  kinds,
+  filters,
+  choose,
+}: Choosing & { label: string; all: string; kinds: Kind[] }) {
   const offered = kinds.filter(({ filter, values }) => values.length || filters[filter]);
   const active = kinds.find(({ filter }) => filters[filter])?.filter;
   const select = (option: string) => {
@@ -101,7 +125,11 @@ function Choice({ label, all, kinds, filters, choose }: Choosing & { label: stri
   };
   if (!offered.length) return null;
   return (
-    <select aria-label={label} value={active ? `${active}=${filters[active]}` : ""} onChange={(event) => select(event.currentTarget.value)}>
+    <select
+      aria-label={label}
+      value={active ? `${active}=${filters[active]}` : ""}
+      onChange={(event) => select(event.currentTarget.value)}
+    >
       <option value="">{all}</option>
       {offered.map(({ filter, title, values, nameOf = String }) => (
         <optgroup key={filter} label={title}>

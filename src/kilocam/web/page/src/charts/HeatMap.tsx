@@ -22,7 +22,10 @@ const GRADIENT = `linear-gradient(to right, ${COLOURS.map((each) => `rgb(${each}
 function colourOf(share: number): number[] {
   const place = Math.min(share, 0.999) * (COLOURS.length - 1);
   const [low, high] = COLOURS.slice(Math.floor(place));
-  return [...low!.map((value, at) => value + (high![at]! - value) * (place % 1)), 200 * Math.min(1, 3 * share)];
+  return [
+    ...low!.map((value, at) => value + (high![at]! - value) * (place % 1)),
+    200 * Math.min(1, 3 * share),
+  ];
 }
 
 /** The cells around a point, weighted by their distance. Safari's canvas has no blur. */
@@ -61,9 +64,17 @@ export function HeatMap({ filters, rule }: { filters: Filters; rule?: RuleOut })
       <Trouble text={trouble} />
       {data && (
         <>
-          <div class="heat-picture" role="img" aria-label={t("The busiest paths, in bright colours on the camera's picture")}>
+          <div
+            class="heat-picture"
+            role="img"
+            aria-label={t("The busiest paths, in bright colours on the camera's picture")}
+          >
             {at !== undefined && (
-              <img src={snapshotUrl(id, at, PICTURE_WIDTH)} alt="" onError={() => setFailures(failures + 1)} />
+              <img
+                src={snapshotUrl(id, at, PICTURE_WIDTH)}
+                alt=""
+                onError={() => setFailures(failures + 1)}
+              />
             )}
             <canvas ref={canvas} />
             <svg viewBox="0 0 1 1" preserveAspectRatio="none">

@@ -12,7 +12,8 @@ export type Charted = { hours: ChartHourOut[]; series: Series[]; filters: Filter
 /** Round numbers from 0 to the first that is not below `highest`. */
 function gridValues(highest: number): number[] {
   const least = Math.max(1, highest / MAX_GRID_LINES);
-  const step = [1, 2, 5, 10].map((each) => each * 10 ** Math.floor(Math.log10(least))).find((each) => each >= least)!;
+  const power = 10 ** Math.floor(Math.log10(least));
+  const step = [1, 2, 5, 10].map((each) => each * power).find((each) => each >= least)!;
   return Array.from({ length: Math.ceil(highest / step) + 1 }, (_, at) => at * step);
 }
 
@@ -28,7 +29,9 @@ function moveFocus(event: KeyboardEvent): void {
 /** Steps, with a break where the usual count is not known. */
 const usualPath = (hours: ChartHourOut[], top: number): string =>
   hours
-    .map(({ usual }, at) => (usual === null ? "" : `${hours[at - 1]?.usual == null ? "M" : "L"}${at} ${1 - usual / top}h1`))
+    .map(({ usual }, at) =>
+      usual === null ? "" : `${hours[at - 1]?.usual == null ? "M" : "L"}${at} ${1 - usual / top}h1`,
+    )
     .join("");
 
 export function HourBars({ hours, series, filters }: Charted) {

@@ -42,7 +42,10 @@ function Totals({ hours, filters }: Charted) {
   const counts = hours.map(({ count }) => count);
   const highest = Math.max(...counts.map(Number));
   const totals = [
-    [filters.line ? t("Line crossings") : t("Events"), formatCount(counts.some((each) => each !== null) ? sum(counts) : null)],
+    [
+      filters.line ? t("Line crossings") : t("Events"),
+      formatCount(counts.some((each) => each !== null) ? sum(counts) : null),
+    ],
     [t("Against a usual day"), compareWithUsual(hours)],
     [t("Busiest hour"), highest ? nameHours(hours)[counts.indexOf(highest)] : "–"],
   ];
@@ -104,7 +107,7 @@ function HourTable({ hours, series, filters }: Charted) {
             {hours.map((hour, at) => (
               <tr key={hour.start}>
                 <th scope="row">
-                  {hour.state === "future" ? names[at] : <a href={addressOfHour(filters, hour)}>{names[at]}</a>}
+                  <a href={hour.state === "future" ? undefined : addressOfHour(filters, hour)}>{names[at]}</a>
                 </th>
                 {series.map(({ name, count }) => (
                   <td key={name}>{formatCount(hour.count === null ? null : count(hour))}</td>

@@ -15,13 +15,18 @@ export function useHours(filters: Filters) {
   const first = useLoad(() => load(false));
   const isToday = filters.day === formatDay(Date.now());
   const whole = useLoad(async () => first.data && load(true), [first.data], isToday ? REFRESH_MS : 0);
-  return { hours: (whole.data ?? first.data)?.hours, hasUsual: !!whole.data, trouble: first.trouble || whole.trouble };
+  return {
+    hours: (whole.data ?? first.data)?.hours,
+    hasUsual: !!whole.data,
+    trouble: first.trouble || whole.trouble,
+  };
 }
 
 /** One colour of the bars. */
 export type Series = { name: string; colour: string; count: (hour: ChartHourOut) => number };
 
-export const sum = (numbers: (number | null)[]): number => numbers.reduce<number>((all, each) => all + (each ?? 0), 0);
+export const sum = (numbers: (number | null)[]): number =>
+  numbers.reduce<number>((all, each) => all + (each ?? 0), 0);
 
 export const formatCount = (count: number | null): string =>
   count?.toLocaleString(language, { maximumFractionDigits: count < 10 ? 1 : 0 }) ?? "–";
@@ -33,7 +38,8 @@ const DIRECTIONS: Series[] = [
 const FAMILIES: Series[] = ["person", "vehicle", "animal", "other"].map((family) => ({
   name: family === "other" ? t("Other events") : className(family, 2),
   colour: `var(--${family})`,
-  count: ({ parts }) => sum(Object.entries(parts).map(([label, count]) => (classFamily(label) === family ? count : 0))),
+  count: ({ parts }) =>
+    sum(Object.entries(parts).map(([label, count]) => (classFamily(label) === family ? count : 0))),
 }));
 
 export const seriesOf = ({ line }: Filters, hours: ChartHourOut[]): Series[] =>
@@ -44,7 +50,9 @@ export function nameHours(hours: ChartHourOut[]): string[] {
   const starts = hours.map(({ start }) => Date.parse(start));
   return starts
     .map(formatMinute)
-    .map((name, at, all) => (all.indexOf(name) === all.lastIndexOf(name) ? name : `${name} ${zoneName(starts[at]!)}`));
+    .map((name, at, all) =>
+      all.indexOf(name) === all.lastIndexOf(name) ? name : `${name} ${zoneName(starts[at]!)}`,
+    );
 }
 
 export const describeState = ({ state, analysed }: ChartHourOut): string =>

@@ -1,7 +1,16 @@
 // Saved searches, and what they found last, as it comes.
 import { BellPlus, X } from "lucide-preact";
 import { useCallback, useEffect, useState } from "preact/hooks";
-import { Alert, alerts, api, followAlerts, removeSearch, savedSearches, saveSearch, searchName } from "../api";
+import {
+  Alert,
+  alerts,
+  api,
+  followAlerts,
+  removeSearch,
+  savedSearches,
+  saveSearch,
+  searchName,
+} from "../api";
 import { announce } from "../ui/Dialog";
 import { IconButton } from "../ui/IconButton";
 import { newId } from "../ui/Form";
@@ -48,7 +57,8 @@ export function AlertList({ query, showsAll }: { query: string; showsAll: boolea
 
   const name = searchName(query);
   const isSaved = saved.some((each) => each.name === name);
-  const lacksRule = !!session.user && !!rules.data && !rulesOf(name).some(({ user }) => user === session.user);
+  const lacksRule =
+    !!session.user && !!rules.data && !rulesOf(name).some(({ user }) => user === session.user);
   const alertMe = async () => {
     const note = isSaved ? "" : (await saveSearch(query)).note; // what the alert does not check
     const tell = (text: string) => announce([text, note].filter(Boolean).join(" "));
@@ -66,7 +76,8 @@ export function AlertList({ query, showsAll }: { query: string; showsAll: boolea
     await removeSearch(search);
     // The server has removed the rules that it made itself.
     const left = own.length ? (await api("list_notification_rules", {})).items : [];
-    for (const { id } of own) if (left.some((rule) => rule.id === id)) await api("remove_notification_rule", { id });
+    for (const { id } of own)
+      if (left.some((rule) => rule.id === id)) await api("remove_notification_rule", { id });
   };
   const shown = saved.filter((each) => showsAll || each.name === name);
   const matches = found.filter(({ search }) => showsAll || search === name);
@@ -74,7 +85,13 @@ export function AlertList({ query, showsAll }: { query: string; showsAll: boolea
   return (
     <div class="bar alerts" data-testid="alerts">
       {query && (isSaved ? lacksRule : isOperator(session) && (!!rules.data || !session.user)) && (
-        <IconButton class="chip" icon={BellPlus} label={t("Alert me")} showLabel onClick={() => change(alertMe())} />
+        <IconButton
+          class="chip"
+          icon={BellPlus}
+          label={t("Alert me")}
+          showLabel
+          onClick={() => change(alertMe())}
+        />
       )}
       {!!shown.length && <span class="dim">{t("Saved searches")}</span>}
       {shown.map((search) => (

@@ -75,7 +75,9 @@ function NoSummary({ day, trouble }: { day: string; trouble: string }) {
   const first = /first day is ([\d-]{10})/.exec(trouble)?.[1];
   return (
     <EmptyState icon={CalendarOff} title={t("No summary of this day")}>
-      <p role="alert">{first ? t("Your first day is {0}.", first === today ? t("today") : named(first)) : trouble}</p>
+      <p role="alert">
+        {first ? t("Your first day is {0}.", first === today ? t("today") : named(first)) : trouble}
+      </p>
       {day !== (first ?? today) && (
         <a class="button main" href={`#/day/${first ?? today}`}>
           {first && first !== today ? t("Show it") : t("Show today")}
@@ -109,7 +111,8 @@ function Pictures({ items, playing, play }: Omit<Listed, "shown"> & { items: Rem
 }
 
 function Unusual({ shown: { unusual, unusual_more: more, compared }, ...player }: Listed) {
-  const none = compared < 3 ? t("Not known yet: this needs three earlier days to compare with.") : t("Nothing.");
+  const none =
+    compared < 3 ? t("Not known yet: this needs three earlier days to compare with.") : t("Nothing.");
   return (
     <>
       <h2>{t("Unusual")}</h2>

@@ -70,7 +70,10 @@ export function EventCard({ card, playing, play, words, opened, open, seen, mark
   const nameOf = useCameraName();
   const [quote] = card.text;
   // Only the server has names for faults.
-  const title = card.class && card.source !== "health" ? className(card.class) : withoutPlace(card, nameOf).split(/ ["(]/)[0]!;
+  const title =
+    card.class && card.source !== "health"
+      ? className(card.class)
+      : withoutPlace(card, nameOf).split(/ ["(]/)[0]!;
   const ids = opened ? [card.id] : eventIds(card);
   const isSeen = ids.every((id) => seen?.includes(id));
   return (
@@ -106,7 +109,12 @@ export function EventCard({ card, playing, play, words, opened, open, seen, mark
       <div class="event-actions">
         <Actions card={card} />
         {markSeen && (
-          <IconButton icon={Check} label={t("Mark as seen")} pressed={isSeen} onClick={() => markSeen(ids, !isSeen)} />
+          <IconButton
+            icon={Check}
+            label={t("Mark as seen")}
+            pressed={isSeen}
+            onClick={() => markSeen(ids, !isSeen)}
+          />
         )}
       </div>
     </article>
@@ -119,7 +127,9 @@ function Facts({ card, title, words }: { card: Card; title: string; words?: stri
   return (
     <footer>
       <a href={`#/camera/${camera}?at=${start}${words ? `&q=${encodeURIComponent(words)}` : ""}`}>
-        <strong>{formatWhen(Date.parse(start))}</strong> <span class="dim">· {useCameraName()(camera)}</span>
+        <strong>{formatWhen(Date.parse(start))}</strong>
+        <span class="dim separator"> · </span>
+        <span class="dim">{useCameraName()(camera)}</span>
       </a>
       <div class="event-class">
         <Icon aria-hidden="true" style={{ color: `var(--${classFamily(label)})` }} />
@@ -148,7 +158,9 @@ function Actions({ card }: { card: Card }) {
     <>
       {isObject && <IconButton icon={Route} label={t("Follow")} href={`#/follow/${card.id}`} />}
       {isObject && <IconButton icon={Images} label={t("Similar")} href={`#/search?like=${card.id}`} />}
-      {operates(session, card.camera) && <IconButton icon={Bookmark} label={t("Save a clip")} onClick={save} />}
+      {operates(session, card.camera) && (
+        <IconButton icon={Bookmark} label={t("Save a clip")} onClick={save} />
+      )}
     </>
   );
 }

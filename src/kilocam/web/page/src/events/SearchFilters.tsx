@@ -11,17 +11,29 @@ const MAX_CHIPS = 8; // of each kind
 type Filters = { class: string; camera: string };
 type Narrowing = { answer: Answer; only: Filters; choose: (change: Partial<Filters>) => void };
 
-export function SearchFilters({ answer: { from, to, note, facets }, only, choose }: Narrowing) {
-  const nameOf = useCameraName();
+export function SearchFilters(given: Narrowing) {
+  const { from, to, note } = given.answer;
   return (
     <>
-      {from && to && <p class="unmatched">{t("Searched: {0}", formatPeriod(Date.parse(from), Date.parse(to)))}</p>}
+      {from && to && (
+        <p class="unmatched">{t("Searched: {0}", formatPeriod(Date.parse(from), Date.parse(to)))}</p>
+      )}
       {note && <p class="unmatched">{note}</p>}
+      <Chips {...given} />
+    </>
+  );
+}
+
+function Chips({ answer: { facets }, only, choose }: Narrowing) {
+  const nameOf = useCameraName();
+  return (
+    <div class="bar search-chips">
       {(["class", "camera"] as const).flatMap((kind) => {
         const [chosen, found] = [only[kind], kind === "class" ? facets.classes : facets.cameras];
         if (found.length < 2 && !chosen) return [];
         // A filter that finds nothing keeps its chip, which removes it.
-        const active = found.find(({ value }) => value === chosen) ?? { value: chosen, events: facets.events };
+        const active =
+          found.find(({ value }) => value === chosen) ?? { value: chosen, events: facets.events };
         return (chosen ? [active] : found.slice(0, MAX_CHIPS)).map(({ value, events }) => {
           const Icon = kind === "class" ? classIcon(value) : Cctv;
           return (
@@ -38,6 +50,6 @@ export function SearchFilters({ answer: { from, to, note, facets }, only, choose
           );
         });
       })}
-    </>
+    </div>
   );
 }

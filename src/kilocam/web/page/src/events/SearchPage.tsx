@@ -28,7 +28,8 @@ type Choice = typeof NO_CHOICE;
 
 /** A new address brings its choices, and new words end them. */
 function useChoice(query: URLSearchParams, wanted: SearchInput): [Choice, (change: Partial<Choice>) => void] {
-  const read = () => Object.fromEntries(Object.keys(NO_CHOICE).map((name) => [name, query.get(name) ?? ""])) as Choice;
+  const read = () =>
+    Object.fromEntries(Object.keys(NO_CHOICE).map((name) => [name, query.get(name) ?? ""])) as Choice;
   const [choice, setChoice] = useState(read);
   const lastQuery = useRef<URLSearchParams>();
   const choose = (change: Partial<Choice>) => {
@@ -83,7 +84,11 @@ export function SearchPage({ query, wanted, want }: Given) {
 
   return (
     <div class="search-page">
-      {choice.like ? <LikeEvent key={choice.like} id={choice.like} /> : <h1 class="visually-hidden">{t("Search")}</h1>}
+      {choice.like ? (
+        <LikeEvent key={choice.like} id={choice.like} />
+      ) : (
+        <h1 class="visually-hidden">{t("Search")}</h1>
+      )}
       {picture && <LikePicture picture={picture} back={() => want(EMPTY_INPUT)} />}
       {asked && (
         <AnswerView
@@ -135,7 +140,7 @@ function LikeEvent({ id }: { id: string }) {
   return (
     <AskedEvent event={event} title={t("Similar to this")}>
       <IconButton class="main" icon={Route} label={t("Follow")} href={`#/follow/${event.id}`} showLabel />
-      <IconButton icon={ArrowLeft} label={t("Back")} onClick={() => history.back()} showLabel />
+      <IconButton icon={ArrowLeft} label={t("Back")} onClick={() => history.back()} />
     </AskedEvent>
   );
 }

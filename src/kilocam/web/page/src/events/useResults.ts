@@ -62,7 +62,8 @@ async function similarList(compare: Compare, wait = 0): Promise<List> {
 
 type Wanted = { words: string; like: string; picture?: Blob; class: string; camera: string };
 
-function loadList({ words, like, picture, class: label, camera }: Wanted, signal: AbortSignal): Promise<List> {
+function loadList(wanted: Wanted, signal: AbortSignal): Promise<List> {
+  const { words, like, picture, class: label, camera } = wanted;
   if (like) return similarList((wait) => similar(encodeURIComponent(like), signal, wait));
   if (picture) return similarList(() => prepareUpload(picture).then((file) => searchByPicture(file, signal)));
   return searchList(words, { classes: label ? [label] : [], cameras: camera ? [camera] : [] }, signal);
@@ -80,13 +81,19 @@ function useNewestList() {
         if (request !== newest.current || error.name === "AbortError") return;
         // What was found before is no answer to a question that was refused.
         const isRefused = error instanceof ApiError && [404, 422].includes(error.status);
-        setState(({ list }) => ({ list: isRefused ? undefined : list, trouble: error.message.replace(NO_FIELDS, "") }));
+        setState(({ list }) => ({
+          list: isRefused ? undefined : list,
+          trouble: error.message.replace(NO_FIELDS, ""),
+        }));
       },
     );
   };
   const forget = (keepsList: boolean) => {
     newest.current = undefined;
-    setState(({ list }) => ({ list: keepsList && list?.answer ? { ...list, renew: undefined } : undefined, trouble: "" }));
+    setState(({ list }) => ({
+      list: keepsList && list?.answer ? { ...list, renew: undefined } : undefined,
+      trouble: "",
+    }));
   };
   return { ...state, show, forget };
 }
@@ -120,7 +127,8 @@ export function useResults(wanted: Wanted) {
   const showMore = () => {
     const { more, answer, cards } = list!;
     forget(true);
-    show(more!.load().then((next) => ({ ...next, answer, cards: [...(more!.instead ? [] : cards), ...next.cards] })));
+    const before = more!.instead ? [] : cards;
+    show(more!.load().then((next) => ({ ...next, answer, cards: [...before, ...next.cards] })));
   };
   return { list, trouble, playing, play, showMore };
 }

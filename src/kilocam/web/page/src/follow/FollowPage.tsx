@@ -48,7 +48,10 @@ function useSightings({ id, start, end }: EventOut, hours: number) {
     isChecking ? CHECK_PAUSE_MS : 0,
   );
   const { data, trouble } = loaded;
-  useLayoutEffect(() => setChecking(!trouble && !data?.problem && isIncomplete(data?.progress)), [data, trouble]);
+  useLayoutEffect(
+    () => setChecking(!trouble && !data?.problem && isIncomplete(data?.progress)),
+    [data, trouble],
+  );
   useLayoutEffect(restoreScroll, [!data]);
   return loaded;
 }
@@ -75,10 +78,10 @@ function EventRoute({ event, query }: { event: EventOut; query: URLSearchParams 
     <div class="follow-page">
       <AskedEvent {...{ event, title }}>
         <SaveRoute stops={stops} name={`${title}, ${formatDay(start)} ${formatMinute(start)}`} />
-        <IconButton icon={Images} label={t("Similar")} href={`#/search?like=${event.id}`} />
       </AskedEvent>
       <div class="bar">
         <HoursChoice {...{ hours, setHours }} />
+        <IconButton icon={Images} label={t("Similar")} href={`#/search?like=${event.id}`} />
         {all.length > sightings.length && (
           <IconButton
             icon={Undo2}
@@ -93,7 +96,9 @@ function EventRoute({ event, query }: { event: EventOut; query: URLSearchParams 
       <UncheckedEvents progress={route?.progress} problem={route?.problem} />
       <AnalysisWarning />
       {!route && !trouble && <p class="note">{t("Looking…")}</p>}
-      {all.length === 1 && <p>{t("No other sighting so far. Choose a longer time, or look at similar events.")}</p>}
+      {all.length === 1 && (
+        <p>{t("No other sighting so far. Choose a longer time, or look at similar events.")}</p>
+      )}
       <div class="route" ref={list} tabIndex={-1}>
         <StopList stops={stops} leaveOut={(id) => leaveOut([...without, id])} />
         <RoutePlans stops={stops} />

@@ -8,7 +8,8 @@ import { t } from "../i18n";
 
 const MAX_NUMBERS = 4; // in the marker of one camera
 
-const isPlaced = ({ positions = {} }: LayoutOut, { camera }: Stop): boolean => Object.hasOwn(positions, camera);
+const isPlaced = ({ positions = {} }: LayoutOut, { camera }: Stop): boolean =>
+  Object.hasOwn(positions, camera);
 
 /** The plan with most stops, then plans for the remaining stops, such as those of another floor. */
 function choosePlans(plans: LayoutOut[], stops: Stop[]): LayoutOut[] {

@@ -46,7 +46,9 @@ export function StopList({ stops, leaveOut }: { stops: Stop[]; leaveOut: LeaveOu
   );
 }
 
-function Sighting({ sighting, title, leaveOut }: { sighting: SightingOut; title: string; leaveOut: LeaveOut }) {
+type Given = { sighting: SightingOut; title: string; leaveOut: LeaveOut };
+
+function Sighting({ sighting, title, leaveOut }: Given) {
   const { id, camera, start, reason } = sighting;
   return (
     <div class="card sighting" data-reason={reason} data-testid="sighting">

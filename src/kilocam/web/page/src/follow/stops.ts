@@ -5,7 +5,14 @@ const MAX_PAUSE_MS = 60_000; // after a longer one, the object has come back
 const CLIP_MARGIN_MS = 5000;
 const MAX_STOP_MS = 3_600_000 - 2 * CLIP_MARGIN_MS; // the clip of a case lasts up to an hour
 
-export type Stop = { id: string; number: number; camera: string; from: number; to: number; sightings: SightingOut[] };
+export type Stop = {
+  id: string;
+  number: number;
+  camera: string;
+  from: number;
+  to: number;
+  sightings: SightingOut[];
+};
 
 /** The sightings are in order of time. */
 export function groupStops(sightings: SightingOut[]): Stop[] {
