@@ -128,7 +128,7 @@ class OutputStatusReader:
 
     def __init__(self, database: TenantDatabase, configured: Sequence[StreamSettings] = ()) -> None:
         self._database = database
-        self._configured = configured
+        self.configured = configured
         self._known_since_us = now_us()
 
     async def statuses(self, tenant: str) -> tuple[OutputStatus, ...]:
@@ -142,7 +142,7 @@ class OutputStatusReader:
                 rows = await transaction.fetch(_SQL["standings"], tenant, _STOPPED_AFTER_S)
         found = {
             name: OutputStatus(name=name, delivered=0, letters=0, updated_us=self._known_since_us)
-            for name in (cursor_name(each) for each in self._configured if each.tenant == tenant)
+            for name in (cursor_name(each) for each in self.configured if each.tenant == tenant)
         } | {row["name"]: OutputStatus(**row) for row in rows}
         for name, output in (await self._stored(tenant)).items():
             is_starting = now_us() - output.changed_us < _STOPPED_AFTER_S * 1e6
@@ -153,7 +153,7 @@ class OutputStatusReader:
         return tuple(found[name] for name in sorted(found) if CURSOR_MARK not in name)
 
     async def _stored(self, tenant: str) -> dict[str, StoredOutput]:
-        in_file = {each.name for each in self._configured if each.tenant == tenant}
+        in_file = {each.name for each in self.configured if each.tenant == tenant}
         stored = await DocumentStore(self._database).list(tenant, StoredOutput)
         return {each.status_name: each for each in stored if each.id not in in_file}
 
@@ -177,14 +177,13 @@ class OutputStatusReader:
             )
         return tuple(OutputDeadLetter(**row) for row in rows)
 
-
-async def drop_dead_letters(database: TenantDatabase, tenant: str, output: StoredOutput) -> None:
-    """Delete the dead letters of a removed output."""
-    count, ending = 1, CURSOR_MARK + output.serial
-    with map_database_errors(OutputNotFound, OutputNotFound, OutputStatusUnavailable):
-        while count:
-            async with database.for_tenant(tenant) as transaction:
-                count = await transaction.execute(_SQL["drop_letters"], tenant, ending)
+    async def drop_dead_letters(self, tenant: str, output: StoredOutput) -> None:
+        """Delete the dead letters of a removed output."""
+        count, ending = 1, CURSOR_MARK + output.serial
+        with map_database_errors(OutputNotFound, OutputNotFound, OutputStatusUnavailable):
+            while count:
+                async with self._database.for_tenant(tenant) as transaction:
+                    count = await transaction.execute(_SQL["drop_letters"], tenant, ending)
 
 
 def make_dead_letter(item: OutgoingEvent, why: str, at_us: int) -> OutputDeadLetter:

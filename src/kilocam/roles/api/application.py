@@ -215,8 +215,8 @@ async def build_application(
         MachineOperations(MachineAdmin(installation, documents)),
         ModelCatalogueOperations(model_manager),
         OutputSettingOperations(
-            stores.database, installation.keyring, installation.data, installation.settings.stream,
-            networks,
+            stores.fleet, installation.keyring, installation.data,
+            OutputStatusReader(stores.database, installation.settings.stream), networks,
         ),
         CaseOperations(
             documents=documents, files=clips, playback=stores.playback, cameras=stores.cameras,

@@ -2,7 +2,6 @@
 
 import asyncio
 import socket
-from collections.abc import Sequence
 from contextlib import suppress
 from typing import Annotated, Literal, get_args
 from urllib.parse import urlsplit
@@ -19,11 +18,9 @@ from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.settings import StreamSettings
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US, SECOND_US
-from kilocam.database import TenantDatabase
 from kilocam.fleet import AddressCipher, Fleet, InvalidField, Keyring, Role
 from kilocam.fleet.errors import DecryptionFailed
 from kilocam.outputs import OutputStatusReader, check_outputs, cursor_name
-from kilocam.outputs.cursors import drop_dead_letters
 from kilocam.outputs.output_config import RESTRICTABLE_KINDS
 from kilocam.outputs.stored_outputs import StoredOutput, parquet_folder, shown_target
 
@@ -78,23 +75,22 @@ class OutputList(ApiModel):
 
 
 class OutputSettingOperations:
-    """The operations; `configured` has the outputs of the settings file."""
+    """The operations; `statuses` also has the outputs of the settings file."""
 
     def __init__(
         self,
-        database: TenantDatabase,
+        fleet: Fleet,
         keyring: Keyring,
         data: DataDir,
-        configured: Sequence[StreamSettings],
+        statuses: OutputStatusReader,
         networks: NetworkGuard,
     ) -> None:
-        self._database = database
-        self._fleet = Fleet(database, keyring)
+        self._fleet = fleet
         self._cipher = AddressCipher(keyring)
         self._data = data
-        self._configured = configured
+        self._configured = statuses.configured
         self._networks = networks
-        self._statuses = OutputStatusReader(database, configured)
+        self._statuses = statuses
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -169,7 +165,7 @@ class OutputSettingOperations:
         """Remove an output; its Parquet files stay."""
         self._refuse_configured(caller, given.name)
         output = await self._fleet.documents.get(caller.tenant, StoredOutput, given.name)
-        await drop_dead_letters(self._database, caller.tenant, output)
+        await self._statuses.drop_dead_letters(caller.tenant, output)
         await self._fleet.documents.remove(caller.tenant, StoredOutput, output.id)
         return Nothing()
 
