@@ -120,7 +120,7 @@ def test_incident_leads_from_review_to_the_timeline(
     browser: Browser, system: RunningSystem
 ) -> None:
     start_us, _ = wait_recorded(browser, "jitter", 12)
-    label = f"{browser.engine}_fox"
+    label = {"chromium": "cat", "firefox": "dog", "webkit": "horse"}[browser.engine]
     seed = EventSeed(
         tenant="engines", cameras=["jitter"], labels=[label], count=1,
         from_us=start_us + 4_000_000, to_us=start_us + 4_001_000,
