@@ -107,7 +107,7 @@ class Person:
             button.or_(link).first.click()
 
     def sign_out(self):
-        self.sees("Sign out")
+        self.click("Account")
         self.page.wait_for_load_state()
         with self.page.expect_event("load"):
             self.click("Sign out")

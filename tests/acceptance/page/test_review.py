@@ -51,7 +51,7 @@ def test_night_is_cleared_while_new_incidents_wait(
     cards, badge = page.get_by_test_id("incident"), page.get_by_test_id("unseen-count")
     advance_until(page, cards.count)  # it asks again
     expect(badge).to_have_text("30")
-    expect(cards.first).to_contain_text("2+ people")
+    expect(cards.first).to_contain_text("People")
     page.get_by_role("button", name="Show more").click()
     expect(cards).to_have_count(30)
     for key in "jsse":

@@ -15,6 +15,7 @@ import psutil
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from kilocam.core.files import write_atomic
 
@@ -102,7 +103,7 @@ def _issue(host: str, now: datetime) -> bytes:
         "Kilocam",
         key,
         x509.BasicConstraints(ca=False, path_length=None),
-        x509.ExtendedKeyUsage([x509.ExtendedKeyUsageOID.SERVER_AUTH]),
+        x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]),
         x509.SubjectAlternativeName([_general_name(host)]),
     )
     is_authority = x509.BasicConstraints(ca=True, path_length=0)

@@ -72,6 +72,7 @@ from kilocam.api.routes.share_links import ShareLinkRoutes
 from kilocam.api.routes.talk_websocket import TalkWebSocket
 from kilocam.api.routes.user_sign_in import UserSignInRoutes
 from kilocam.camera_setup.discovery import discover_cameras, own_networks
+from kilocam.core import SystemClock
 from kilocam.core.metrics import Metrics
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import VISION_MODEL
@@ -85,6 +86,7 @@ from kilocam.events import (
 )
 from kilocam.events.alerts.check_queue import CheckQueue
 from kilocam.events.alerts.checker import AlertChecker, EventJudge
+from kilocam.events.charts.service import ChartService
 from kilocam.events.review.service import ReviewService
 from kilocam.events.timeline.event_timeline import EventTimeline
 from kilocam.evidence import CaseExporter, ClipFiles
@@ -408,7 +410,7 @@ async def _operations(
         TokenOperations(fleet, stores.sessions),
         models,
         EventOperations(events, stores.feed, cameras),
-        ChartOperations(database, fleet, cameras, zone_of),
+        ChartOperations(ChartService(database, SystemClock()), fleet, cameras, zone_of),
         SearchOperations(events, cameras, hybrid, zone_of),
         SavedSearchOperations(
             stores.searches,

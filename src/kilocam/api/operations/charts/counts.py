@@ -20,10 +20,9 @@ from kilocam.api.operations.charts.schemas import (
 from kilocam.api.operations.events import check_labels, permitted_cameras, split_names
 from kilocam.api.operations.typed_times import ZoneOf
 from kilocam.api.problems import Problem
-from kilocam.core import SystemClock, format_time
+from kilocam.core import format_time
 from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.reported_events import FAULT_LABELS
-from kilocam.database import TenantDatabase
 from kilocam.events.charts.hours import ChartHour
 from kilocam.events.charts.service import ChartScope, ChartService
 from kilocam.events.search.query_parser import CYCLIST
@@ -39,9 +38,9 @@ class ChartOperations:
     """The operations for charts."""
 
     def __init__(
-        self, database: TenantDatabase, fleet: Fleet, cameras: CameraLookup, zone_of: ZoneOf
+        self, charts: ChartService, fleet: Fleet, cameras: CameraLookup, zone_of: ZoneOf
     ) -> None:
-        self._charts = ChartService(database, SystemClock())
+        self._charts = charts
         self._fleet = fleet
         self._cameras = cameras
         self._zone_of = zone_of

@@ -252,9 +252,6 @@ export type Compared = {
 export const similar = (id: string, signal: AbortSignal, wait: number): Promise<Compared> =>
   call(`/v1/events/${id}/similar?limit=48&wait=${wait}`, { signal });
 
-/** Likely sightings of an event's person or vehicle, in order of time. */
-export const route: typeof similar = (id, signal, wait) => call(`/v1/events/${id}/route?wait=${wait}`, { signal });
-
 /** Events of the last week whose objects look like a picture. */
 export const searchByPicture = (picture: Blob, signal: AbortSignal): Promise<Compared> =>
   call("/v1/search/picture?limit=48", {
@@ -267,15 +264,10 @@ export const searchByPicture = (picture: Blob, signal: AbortSignal): Promise<Com
 const AGAIN_MS = 3000;
 const AGAIN_MOST_MS = 60_000; // whoever is refused for long asks seldom
 
-/** Calls `changed` when events were opened or extended, until the returned function is called.
+/** Calls `changed` when a saved search finds something, until the returned function is called.
  * Also once the stream is open: what came between the list and that moment is told by nobody. No
  * stream is open while nobody sees the page: browsers allow six connections, of all tabs together. */
-export const followEvents = (changed: () => void): (() => void) => follow("/v1/events/stream", changed);
-
-/** The same for what saved searches find. */
-export const followAlerts = (changed: () => void): (() => void) => follow("/v1/alerts/stream", changed);
-
-function follow(path: string, changed: () => void): () => void {
+export function followAlerts(changed: () => void): () => void {
   let source: EventSource | undefined;
   let timer = 0;
   let wait = AGAIN_MS;
@@ -286,13 +278,13 @@ function follow(path: string, changed: () => void): () => void {
   const open = () => {
     close();
     if (document.hidden) return;
-    source = new EventSource(path);
+    source = new EventSource("/v1/alerts/stream");
     source.onopen = () => {
       wait = AGAIN_MS;
       changed();
     };
     source.onmessage = changed;
-    for (const kind of ["event", "alert"]) source.addEventListener(kind, changed);
+    source.addEventListener("alert", changed);
     source.onerror = () => {
       // A broken stream is opened again by the browser, one that was refused by nobody but us.
       if (source?.readyState !== EventSource.CLOSED) return;
@@ -307,23 +299,6 @@ function follow(path: string, changed: () => void): () => void {
     close();
   };
 }
-
-/** What is missing of a camera's day. */
-export type Missing = { camera: string; dark: Span[]; looked: number; missed: number };
-export type Digest = {
-  day: string;
-  whole: boolean; // the day is over
-  unusual: { what: string; event: CameraEvent | null }[];
-  unusual_more: number;
-  compared: number; // days before
-  events: number;
-  classes: { class: string; events: number }[];
-  coverage: { missing: Missing[]; missing_cameras: number };
-};
-
-/** Of a day by the site's calendar (2026-12-18); of none: of yesterday. */
-export const digest = (day: string, signal: AbortSignal): Promise<Digest> =>
-  call(`/v1/digest${day ? `?day=${day}` : ""}`, { signal });
 
 export type Stage = {
   name: string;

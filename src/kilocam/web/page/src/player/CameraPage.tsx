@@ -15,7 +15,7 @@ import { OtherCameras } from "./OtherCameras";
 import { PlayerBar } from "./PlayerBar";
 import { PlayerHeader } from "./PlayerHeader";
 import { usePlayerKeys } from "./playerKeys";
-import { RulesEditor } from "./RulesEditor";
+import { RulesEditor } from "../rules/RulesEditor";
 import { Stage } from "./stage/Stage";
 import { SubStreamOffer } from "./SubStreamOffer";
 import { stripHeight } from "./timeline/drawStrip";

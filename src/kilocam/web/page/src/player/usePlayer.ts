@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { operates, useShared } from "../session";
 import { isDataSaverOn } from "../ui/DataSaver";
 import { MAX_CAMERAS, isCameraId, parseTime, useSelection } from "./address";
-import { useRules } from "./RulesEditor";
+import { useRules } from "../rules/useRules";
 import { usePictureZoom } from "./stage/usePictureZoom";
 import { useFootage } from "./timeline/footage";
 import { useEventJumps, useHits, useMarks } from "./timeline/timelineEvents";

@@ -1,5 +1,5 @@
 // An incident: its best picture, when, what and where, and what can be done with it.
-import { Bookmark, Check, Layers, Route, Sparkles } from "lucide-preact";
+import { Scissors, Check, Layers, Route, Sparkles } from "lucide-preact";
 import { ClassTallyOut, IncidentCardOut } from "../operations";
 import { EventPicture } from "../events/EventPicture";
 import { IconButton } from "../ui/IconButton";
@@ -20,8 +20,7 @@ const CLIP_MARGIN_MS = 3000;
 
 /** One person can make several events, so only events of the same time count as several. */
 function describeClass({ class: label, events, at_once }: ClassTallyOut): string {
-  if (at_once === 1) return className(label);
-  return countClass(label, at_once).replace(" ", events > at_once ? "+ " : " ");
+  return at_once > 1 && events === at_once ? countClass(label, events) : className(label, at_once);
 }
 
 function describeTime({ start, end }: IncidentCardOut): string {
@@ -113,7 +112,7 @@ function Actions({ card, scope, mark, leave, title }: Given & { title: string })
       )}
       {!!operated.length && (
         <IconButton
-          icon={Bookmark}
+          icon={Scissors}
           label={t("Save a clip")}
           href={`${playerLink(operated, card.start)}&clip=${clip}`}
         />

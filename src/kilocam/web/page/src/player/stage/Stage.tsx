@@ -4,7 +4,7 @@ import { snapshotUrl } from "../../api";
 import { t } from "../../i18n";
 import { placeIn, useGestures, wheelFactor } from "../gestures";
 import { LatestPicture } from "../LatestPicture";
-import { RulesOverlay } from "../RulesEditor";
+import { RulesOverlay } from "../../rules/RulesOverlay";
 import { useStreamChoice } from "../streamChoice";
 import { Player } from "../usePlayer";
 import { AreaBox } from "./AreaBox";

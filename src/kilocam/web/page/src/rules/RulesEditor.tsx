@@ -1,17 +1,15 @@
 // The rules of a camera below its picture: their list, or the form of one of them.
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { Plus } from "lucide-preact";
-import { DraftForm } from "../rules/DraftForm";
-import { KINDS, Kind } from "../rules/kinds";
+import { DraftForm } from "./DraftForm";
+import { KINDS, Kind } from "./kinds";
 import { Menu } from "../ui/Menu";
-import { RuleRow } from "../rules/RuleRow";
-import { Rules } from "../rules/useRules";
+import { RuleRow } from "./RuleRow";
+import { Rules } from "./useRules";
 import { operates, useShared } from "../session";
 import { t } from "../i18n";
-import "../rules/rules.css";
+import "./rules.css";
 
-export { RulesOverlay } from "../rules/RulesOverlay";
-export { type Rules, useRules } from "../rules/useRules";
 
 export function RulesEditor(given: Rules & { camera: string }) {
   const { camera, rules, draft, isLoaded } = given;
