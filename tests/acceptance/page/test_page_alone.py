@@ -10,6 +10,7 @@ from playwright.sync_api import Browser, Page, Request, Route, expect
 
 from kilocam.web import page_directory
 
+SIMILAR = "#/search?like=0"
 SITE = "http://kilocam.test"
 """Never asked: each request is answered by the browser's driver."""
 Open = Callable[..., Page]
@@ -21,6 +22,11 @@ def event(number: int, start: str) -> dict[str, Any]:
         "end": start, "box": [0, 0, 1, 1], "text": [], "description": "", "described_by": "",
         "snapshot_url": "/v1/cameras/gate/snapshot.jpg?at=0", "clip_url": "/clip", "score": 0.9,
     }  # fmt: skip
+
+
+def similar(*events: dict[str, Any]) -> dict[str, Any]:
+    """The answers with which the address `SIMILAR` shows these events."""
+    return {"events/0/similar": {"items": events}}
 
 
 @pytest.fixture
@@ -69,12 +75,11 @@ def opened(chromium: Browser) -> Iterator[Open]:
 def test_page_shows_times_of_the_site_and_names_its_zone(opened: Open) -> None:
     """In the night in which Berlin's clocks are put back, between 2 and 3."""
     found = [event(2, "2026-10-25T01:30:00Z"), event(1, "2026-10-25T00:30:00Z")]
-    listed = {"items": found, "next_cursor": None}
-    page = opened("America/New_York", "Europe/Berlin", "#/events", events=listed)
+    page = opened("America/New_York", "Europe/Berlin", SIMILAR, **similar(*found))
     expect(page.get_by_test_id("zone")).to_have_text("Berlin time")
     cards = page.get_by_test_id("event")
-    expect(cards.nth(0)).to_contain_text("2026-10-25 02:30:00 CET")
-    expect(cards.nth(1)).to_contain_text("2026-10-25 02:30:00 CEST")
+    expect(cards.nth(0)).to_contain_text(re.compile(r"Oct 25.*, 02:30 CET"))
+    expect(cards.nth(1)).to_contain_text(re.compile(r"Oct 25.*, 02:30 CEST"))
     page.goto(f"{SITE}/#/camera/gate?at=2026-03-29T00:59:30Z")  # half a minute before they go on
     page.get_by_role("button", name="Pause").click()
     expect(page.get_by_test_id("moment")).to_contain_text("01:59:30 CET")
@@ -93,11 +98,10 @@ def test_settings_show_the_version_of_the_server_on_a_phone(opened: Open) -> Non
 
 def test_times_name_their_zone_only_if_they_occur_twice(opened: Open) -> None:
     found = [event(2, "2026-10-25T01:30:00Z"), event(1, "2026-10-24T21:30:00Z")]
-    listed = {"items": found, "next_cursor": None}
-    page = opened("Europe/Berlin", "Europe/Berlin", "#/events", events=listed)
+    page = opened("Europe/Berlin", "Europe/Berlin", SIMILAR, **similar(*found))
     cards = page.get_by_test_id("event")
-    expect(cards.nth(0).locator("footer")).to_contain_text("2026-10-25 02:30:00 CET")
-    expect(cards.nth(1).locator("footer a")).to_have_text("gate · 2026-10-24 23:30:00")
+    expect(cards.nth(0).locator("footer")).to_contain_text(re.compile(r"Oct 25.*, 02:30 CET"))
+    expect(cards.nth(1).locator("footer a")).to_have_text(re.compile(r"Oct 24.*, 23:30 · gate$"))
     expect(page.get_by_test_id("zone")).to_have_count(0)
 
 
@@ -128,12 +132,9 @@ def search(request: Request) -> dict[str, Any]:
     }  # fmt: skip
 
 
-def test_search_shows_more_pages_and_events_link_resets_it(opened: Open) -> None:
-    listed = {"items": [event(9, "2026-12-20T01:00:00Z")], "next_cursor": None}
+def test_search_shows_more_pages_and_its_link_resets_it(opened: Open) -> None:
     nothing = {"items": [], "next_cursor": None}
-    page = opened(
-        "UTC", "UTC", "#/events", events=listed, search=search, searches=nothing, alerts=nothing
-    )
+    page = opened("UTC", "UTC", "#/search", search=search, searches=nothing, alerts=nothing)
     page.get_by_role("searchbox").fill("person in a jacket on 19 december between 1 and 4")
     cards = page.get_by_test_id("event")
     expect(cards).to_have_count(2)
@@ -141,10 +142,10 @@ def test_search_shows_more_pages_and_events_link_resets_it(opened: Open) -> None
     expect(page.get_by_role("button", name="Alert me")).to_be_visible()  # also with a time
     page.get_by_role("button", name="Show more").click()
     expect(cards).to_have_count(3)
-    expect(cards.last).to_contain_text("03:07:58")
+    expect(cards.last).to_contain_text("03:07")
     expect(page.get_by_role("button", name="Show more")).to_have_count(0)
-    page.get_by_test_id("events").click()
-    expect(cards).to_have_count(1)
+    page.get_by_test_id("search").click()
+    expect(cards).to_have_count(0)
     expect(page.get_by_role("searchbox")).to_have_value("")
 
 
@@ -164,19 +165,19 @@ def test_empty_first_day_links_to_today(opened: Open) -> None:
 
 
 def test_page_works_without_a_time_zone_of_the_server(opened: Open) -> None:
-    listed = {"items": [event(1, "2026-12-20T01:00:00Z")], "next_cursor": None}
-    page = opened("UTC", "UTC", "#/events", session={"role": "operator"}, events=listed)
+    listed = similar(event(1, "2026-12-20T01:00:00Z"))
+    page = opened("UTC", "UTC", SIMILAR, session={"role": "operator"}, **listed)
     expect(page.get_by_test_id("event")).to_have_count(1)
 
 
 def test_user_can_choose_the_own_clock(opened: Open) -> None:
-    listed = {"items": [event(1, "2026-10-20T12:00:00Z")], "next_cursor": None}
-    page = opened("America/New_York", "Europe/Berlin", "#/settings/account", events=listed)
+    listed = similar(event(1, "2026-10-20T12:00:00Z"))
+    page = opened("America/New_York", "Europe/Berlin", "#/settings/account", **listed)
     page.get_by_label("Show times by").select_option("browser")
     with page.expect_event("load"):
         page.get_by_role("button", name="Apply").click()
-    page.get_by_test_id("events").click()
-    expect(page.get_by_test_id("event")).to_contain_text("2026-10-20 08:00:00")
+    page.goto(f"{SITE}/{SIMILAR}")
+    expect(page.get_by_test_id("event")).to_contain_text(re.compile(r"Oct 20.*, 08:00"))
     for words, path in (("person after 7:05", "search"), ("was anyone here at 7?", "ask")):
         with page.expect_request(f"**/v1/{path}") as sent:
             page.get_by_role("searchbox").fill(words)
@@ -239,7 +240,7 @@ def answer_questions(page: Page) -> list[str]:
 
 def test_administrator_is_asked_to_confirm_the_zone_of_the_server(opened: Open) -> None:
     zone = {"timezone": "UTC", "source": "machine", "default": "UTC", "is_default_set": False}
-    page = opened("Asia/Calcutta", "UTC", "#/events", session=ADMIN, timezone=zone)
+    page = opened("Asia/Calcutta", "UTC", "#/search", session=ADMIN, timezone=zone)
     page.get_by_role("link", name="Confirm the time zone").click()
     with page.expect_request(lambda request: request.method == "PUT") as sent:
         page.get_by_role("button", name="Save").click()
@@ -305,7 +306,7 @@ def test_enter_keeps_the_results_of_the_search_below_the_answer(opened: Open) ->
     cited = {"events/1": event(1, "2026-12-19T01:07:58Z") | {"title": "Person bei gate"}}
     reply = {"answer": "Three.", "citations": [{"event_id": "1"}], "plan": {"intent": "find"},
              "answered_by": "built-in"}  # fmt: skip
-    page = opened("UTC", "UTC", "#/events", search=search, **cited)
+    page = opened("UTC", "UTC", "#/search", search=search, **cited)
     body = f"event: answer\ndata: {json.dumps(reply)}\n\n"
     page.route("**/v1/ask", lambda route: route.fulfill(body=body))
     page.get_by_role("searchbox").fill("person")
