@@ -62,9 +62,10 @@ HAS_PICTURE = "return document.querySelector('%s')?.naturalWidth"
 POINT = """
     const strip = document.querySelector("[data-testid=timeline]");
     const { top, height } = strip.getBoundingClientRect();
-    const { left, width } = document.querySelector("[data-testid=playhead]").getBoundingClientRect();
+    const head = document.querySelector("[data-testid=playhead]").getBoundingClientRect();
+    const at = { clientX: head.left + head.width / 2, clientY: top + height / 2 };
     strip.dispatchEvent(new PointerEvent("pointermove",
-        { bubbles: true, pointerType: "mouse", clientX: left + width / 2, clientY: top + height / 2 }));
+        { bubbles: true, pointerType: "mouse", ...at }));
 """
 LOOP = FPS * LOOP_S
 

@@ -104,6 +104,8 @@ def build_request(operation, camera, event, case):
     path = operation.path.replace(":text", "")
     ids = {"cameras": camera, "events": event, "cases": case["id"]}
     known = VALUES | {"id": ids.get(path.split("/")[2], str(uuid.uuid4()))}
+    if operation.name.endswith("_output"):
+        known["kind"] = "webhook"
     if operation.name == "get_crop":
         known["at"] = SPAN["from"]
     fields = {field.alias or name: field for name, field in operation.takes.model_fields.items()}

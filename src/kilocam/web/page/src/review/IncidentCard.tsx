@@ -18,7 +18,7 @@ import { useZoneTitle } from "../rules/useZoneTitle";
 
 const CLIP_MARGIN_MS = 3000;
 
-/** One person can make several events, so only events of the same time count as several. */
+/** One person can make several events, so there is a number only if all were in the picture together. */
 function describeClass({ class: label, events, at_once }: ClassTallyOut): string {
   return at_once > 1 && events === at_once ? countClass(label, events) : className(label, at_once);
 }
