@@ -238,13 +238,19 @@ class Archive:
 
     def _known_after(self, key: CameraKey, moment: int) -> bool:
         """Whether footage or gaps of the camera are stored at or after `moment`."""
-        for log_file in self._newest():
+        newest = self._newest()
+        for log_file in newest:
             record = self._files.first_record(log_file)
             if record is not None and record.last.get(key, 0) >= moment:
                 return True
-            if self._spans_of(log_file, key)[1] >= moment:
+            if log_file.name.sealed and self._spans_of(log_file, key)[1] >= moment:
                 return True
-        return False
+        active = [log_file for log_file in newest if not log_file.name.sealed]
+        return bool(active) and any(
+            entry.kind != RecordKind.SESSION and entry.end_us >= moment
+            for found in self._files.active_entries(active, key, moment - 1, _FOREVER)
+            for entry in found.entries
+        )
 
     def _spans_of(self, log_file: LogFile, key: CameraKey) -> tuple[int, int]:
         """First and last moment of a camera in a file; an empty range if it has no records."""

@@ -85,7 +85,7 @@ class FileCache:
             if found is not None:
                 yield found
         if listing.active:
-            yield from self._active_entries(listing.active, key, from_us, to_us)
+            yield from self.active_entries(listing.active, key, from_us, to_us)
 
     def nearby_entries(self, camera_file: CameraEntries) -> Iterator[CameraEntries]:
         """Entries of the same camera in neighbouring files, the nearest first."""
@@ -254,9 +254,10 @@ class FileCache:
                 ]
         return None
 
-    def _active_entries(
+    def active_entries(
         self, active: Sequence[LogFile], key: CameraKey, from_us: int, to_us: int
     ) -> Iterator[CameraEntries]:
+        """Those in active files: from the recorder if it answers, else by a scan of all cameras."""
         answer = self._live.where(key, from_us, to_us) if self._live else None
         live = {file.path.name: file for file in answer.files} if answer else {}
         for log_file in active:
