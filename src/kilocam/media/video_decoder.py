@@ -212,7 +212,11 @@ def decode_all(
 
 
 def decode_until(
-    samples: Iterable[Sample], formats: tuple[PictureFormat, ...], at: int
+    samples: Iterable[Sample],
+    formats: tuple[PictureFormat, ...],
+    at: int,
+    *,
+    deblocking: bool = True,
 ) -> DecodedPicture:
     """The picture shown at `at`: the last one whose presentation time is not after it.
 
@@ -221,12 +225,13 @@ def decode_until(
             or before `at`.
         formats: formats of their track.
         at: time in the track's timescale.
+        deblocking: see `KeyFrameDecoder`.
 
     Raises:
         DecodeError: no picture up to `at` could be decoded.
     """
     best: DecodedPicture | None = None
-    for picture in decode_all(samples, formats):
+    for picture in decode_all(samples, formats, deblocking=deblocking):
         if picture.pts > at:
             break
         best = picture

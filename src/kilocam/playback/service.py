@@ -5,6 +5,7 @@ Reading, muxing and decoding run in worker threads (`worker_threads.py`).
 
 import asyncio
 import hashlib
+import time
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import aclosing
 from dataclasses import dataclass, replace
@@ -70,6 +71,8 @@ class Jpeg:
 
     data: bytes
     taken_us: int
+    cpu_s: float = 0.0
+    """What a preview has cost."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -235,16 +238,6 @@ class Playback:
 
         return await self._take_snapshot(key, at_us, view, encode)
 
-    async def still(
-        self, key: CameraKey, until_us: int | None, *, max_width: int, view: ViewOptions
-    ) -> Jpeg:
-        """Like `snapshot`, for the cost of one picture: the last key frame up to a moment."""
-        end_us = until_us or self._clock.wall_us()
-        at_us = await self._read(newest_moment, self._cache.source, key, end_us)
-        last = await self._read(self._cache.keys.last_before, key, at_us)
-        at_us = last.at_us if last else at_us
-        return await self.snapshot(key, at_us, max_width=max_width, view=view)
-
     async def preview(
         self,
         key: CameraKey,
@@ -253,17 +246,22 @@ class Playback:
         max_width: int | None = None,
         part: PictureRegion | None = None,
         view: ViewOptions = UNALTERED_VIEW,
+        until_us: int | None = None,
     ) -> Jpeg:
-        """Like `snapshot`, but the last key frame, which does not wait behind exact pictures."""
+        """Like `snapshot`, but the last key frame; without a moment, the newest up to `until_us`.
+
+        That of a moment is for a pointer on the timeline, and waits behind no other picture.
+        """
+        is_newest, threads = at_us is None, self._threads
 
         def make() -> Jpeg:
-            source, now_us = self._cache.source, self._clock.wall_us()
-            moment_us = newest_moment(source, key, now_us) if at_us is None else at_us
-            taken = key_frame_snapshot(self._cache, key, moment_us, view)
+            begun_s = time.thread_time()
+            moment_us = (until_us or self._clock.wall_us()) if at_us is None else at_us
+            taken = key_frame_snapshot(self._cache, key, moment_us, view, is_newest=is_newest)
             jpeg = taken.picture.jpeg(max_width=max_width, part=part)
-            return Jpeg(data=jpeg, taken_us=taken.taken_us)
+            return Jpeg(data=jpeg, taken_us=taken.taken_us, cpu_s=time.thread_time() - begun_s)
 
-        return await self._threads.run(self._threads.previewing, make)
+        return await threads.run(threads.decoding if is_newest else threads.previewing, make)
 
     async def crop(
         self, key: CameraKey, at_us: int | None, box: PictureRegion, view: ViewOptions

@@ -27,7 +27,7 @@ from kilocam.playback.playable_tracks import (
     reorder_depth,
 )
 from kilocam.playback.sample_builder import VideoSampleBuilder
-from kilocam.playback.timeline import gap_at
+from kilocam.playback.timeline import gap_at, newest_moment
 
 _AFTER_US = 5_000_000
 """Pictures taken before a moment arrive at most this long after it."""
@@ -52,13 +52,19 @@ def snapshot(
         NoPicture: footage exists, but no picture up to then can be decoded.
         NotPlayable: the camera's pictures cannot be decoded.
     """
-    source = library.source
-    gap = gap_at(source, key, at_us)
+    gap = gap_at(library.source, key, at_us)
     if gap is not None:
         reason = f"{gap.cause}" + (f", {gap.detail}" if gap.detail else "")
         raise NoFootage(
             f"camera {key.camera!r} has no footage at {format_time(at_us)} ({reason})", gap
         )
+    return _decode(library, key, at_us, view)
+
+
+def _decode(
+    library: FootageCache, key: CameraKey, at_us: int, view: ViewOptions, *, deblocking: bool = True
+) -> Snapshot:
+    source = library.source
     units = _until(source, key, at_us, at_us)
     if not any(unit.wall_us <= at_us for unit in units):
         # The nearest key frame is damaged, so viewers still saw a picture of an earlier GOP.
@@ -71,7 +77,11 @@ def snapshot(
         raise _no_picture(key, at_us)
     wanted = max(shown, key=lambda unit: unit.wall_us)
     try:
-        picture = decode_until(_samples(units, entry), (entry,), wanted.unit.ts)
+        # A key frame alone passes no block edges on to other pictures.
+        picture = decode_until(
+            _samples(units, entry), (entry,), wanted.unit.ts,
+            deblocking=deblocking or not wanted.unit.key,
+        )  # fmt: skip
     except DecodeError:
         raise _no_picture(key, at_us) from None
     picture = picture.seen(view, library.transcoders.find)
@@ -79,15 +89,20 @@ def snapshot(
 
 
 def key_frame_snapshot(
-    library: FootageCache, key: CameraKey, at_us: int, view: ViewOptions
+    library: FootageCache, key: CameraKey, at_us: int, view: ViewOptions, *, is_newest: bool
 ) -> Snapshot:
-    """The last key frame up to a moment, which takes one decode; `snapshot` if none is near."""
-    marks = library.source.marks(key, at_us - _MAX_KEY_FRAME_AGE_US, at_us + 1)
+    """The last key frame up to a moment, which takes one decode; `snapshot` if none is near.
+
+    It is meant to be shown small, so its block edges are not smoothed. With `is_newest`, the
+    footage may have ended before the moment.
+    """
+    source = library.source
+    marks = source.marks(key, at_us - _MAX_KEY_FRAME_AGE_US, at_us + 1)
     times = [mark.entry.key_us for mark in marks if 0 < mark.entry.key_us <= at_us]
-    if times and gap_at(library.source, key, at_us) is None:
-        with suppress(NoFootage, NoPicture):
-            return snapshot(library, key, times[-1], view)
-    return snapshot(library, key, at_us, view)
+    if times and (is_newest or gap_at(source, key, at_us) is None):
+        with suppress(NoPicture):
+            return _decode(library, key, times[-1], view, deblocking=False)
+    return snapshot(library, key, newest_moment(source, key, at_us) if is_newest else at_us, view)
 
 
 def _until(

@@ -4,6 +4,7 @@ import json
 import re
 from collections.abc import Callable, Iterator
 from typing import Any
+from urllib.parse import unquote
 
 import pytest
 from playwright.sync_api import Browser, Page, Request, Route, expect
@@ -114,7 +115,7 @@ def test_line_counts_start_at_midnight_of_the_site(opened: Open) -> None:
     with page.expect_request("**/counts?*") as asked:
         page.goto(f"{SITE}/#/camera/gate")
     assert "from=20" in asked.value.url
-    assert "T18:30:00.000Z&to=" in asked.value.url
+    assert "T18:30:00.000Z&to=" in unquote(asked.value.url)
 
 
 def search(request: Request) -> dict[str, Any]:
@@ -151,9 +152,10 @@ def test_search_shows_more_pages_and_its_link_resets_it(opened: Open) -> None:
 
 def test_saved_clip_has_full_quality_with_data_saver(opened: Open) -> None:
     page = opened("UTC", "UTC", "#/camera/gate")
-    page.get_by_role("button", name="Data saver").click()
+    for name in ("More", "Data saver", "More"):
+        page.get_by_role("button", name=name, exact=True).click()
     expect(page.get_by_role("button", name="Data saver")).to_have_attribute("aria-pressed", "true")
-    clip = page.get_by_role("link", name="Clip")
+    clip = page.get_by_role("link", name="Open this minute as MP4")
     assert "quality" not in str(clip.get_attribute("href"))
 
 

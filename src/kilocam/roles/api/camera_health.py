@@ -14,6 +14,7 @@ from typing import cast
 from kilocam.analysis.health.connection_check import ConnectionCheck
 from kilocam.api.operations.cameras import CameraStatusSource
 from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay, SystemClock
+from kilocam.core.cache import Cache
 from kilocam.core.types.reported_events import FaultLabel, FaultVerdict
 from kilocam.core.types.reported_status import CameraFault, ReportedCameraStatus, offline_reason
 from kilocam.database import TenantDatabase
@@ -27,6 +28,8 @@ _CHECK_S = 3.0, 7.0
 _SAVE_RATES_US = 300 * S
 _LOOK_BACK_US = 300 * S, 7 * 86_400 * S
 _LOOK_AGAIN_US = 300 * S
+_MANY_CAMERAS, _RECENT_US = 200, 2 * S
+"""Of so many cameras, requests share the statuses until the recorders report again."""
 _log = logging.getLogger(__name__)
 
 ReadFootage = Callable[[CameraKey, int, int], Awaitable[FootageTimeline]]
@@ -72,10 +75,13 @@ class CameraHealthMonitor:
         self._store = CameraFaultStore(database, self._clock)
         self._tenants: dict[str, _Tenant] = {}
         self._lasting: dict[str, dict[str, list[CameraFault]]] = {}
+        self._recent = Cache[None, _Statuses](1, self._clock)
         self._noticed_us: dict[CameraKey, int] = {}
 
     async def figures(self) -> _Statuses:
         """The last status of each camera. That of an offline one has the start of its outage."""
+        if (recent := self._recent.get(None)) is not None:
+            return recent
         found = dict(await self._statuses.figures())
         for tenant, cameras in self._lasting.items():
             for camera, faults in cameras.items():
@@ -87,6 +93,8 @@ class CameraHealthMonitor:
             starts = (each.start_us for each in status.faults if each.label == "offline")
             since_us = status.last_packet_us or min(starts, default=noticed_us)
             found[key] = replace(status, since_us=since_us)
+        if len(found) > _MANY_CAMERAS:
+            self._recent.put(None, found, lifetime_us=_RECENT_US)
         return found
 
     def _note_outages(self, statuses: _Statuses) -> dict[CameraKey, int]:

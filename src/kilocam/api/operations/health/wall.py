@@ -1,6 +1,7 @@
 """What a wall needs beside video: cheap pictures, and the cameras in which something moves."""
 
-from collections.abc import Awaitable, Callable
+import os
+from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 from typing import Annotated
 
@@ -12,19 +13,31 @@ from kilocam.api.operations.cameras import CameraStatusSource, OneCamera
 from kilocam.api.operations.health.shared_results import SharedResults
 from kilocam.api.problems import Problem
 from kilocam.api.stream_choice import StreamRequest
-from kilocam.core import format_time, now_us
+from kilocam.core import CameraKey, format_time, now_us
+from kilocam.core.machine.resources import machine_cores
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.reported_status import offline_reason
+from kilocam.core.types.reported_status import ReportedCameraStatus, offline_reason
 from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.fleet import Role
 from kilocam.playback import Jpeg, NoFootage, Playback
 
 _FRESH_US = 2 * SECOND_US
 _ACTIVE_US = 15 * SECOND_US
+_RECORDING_US = 30 * SECOND_US
+"""Less than the minute in which playback finds the newest picture by itself."""
 _MAX_STILLS = 256
 _MAX_TENANTS = 1000
 _MAX_SUB_WIDTH = 640
 """Wider pictures come from the main stream."""
+_SHARE_OF_CORES = 0.02
+"""For the single pictures of one wall, while the machine has more work than cores."""
+_REQUEST_CPU_S = 0.003
+"""Beside the picture itself."""
+
+
+def choose_pause_ms(cpu_s: float, cores: float, load: float) -> int:
+    """The part of a wall's round that a picture of this cost needs; 0 if cores are free."""
+    return round(1000 * (cpu_s + _REQUEST_CPU_S) / (_SHARE_OF_CORES * cores)) if load > cores else 0
 
 
 class StillIn(OneCamera):
@@ -55,6 +68,8 @@ class WallOperations:
         self._statuses = statuses
         self._load_active = load_active
         self._stills = SharedResults[Jpeg](_MAX_STILLS)
+        self._cores = machine_cores()
+        self._fleet = SharedResults[Mapping[CameraKey, ReportedCameraStatus]](1)
         self._active = SharedResults[list[str]](_MAX_TENANTS)
 
     def register(self, catalogue: Catalogue) -> None:
@@ -73,12 +88,18 @@ class WallOperations:
     async def still(self, caller: Caller, given: StillIn) -> BinaryAnswer:
         """A picture that all callers with the same masks share; works without the database."""
         key, view = await self._cameras.view(caller, given.id)
-        status = (await self._statuses.figures()).get(key)
-        until_us = status.since_us if status and offline_reason(status.state) else None
+        until_us = await self._offline_since(key)
         wanted = "main" if until_us or given.width > _MAX_SUB_WIDTH else "auto"
         request = StreamRequest(key=key, view=view, stream=wanted, with_sound=False)
         stream, shown = await self._cameras.stream(request)
-        take = partial(self._playback.still, stream, until_us, max_width=given.width, view=shown)
+        take = partial(
+            self._playback.preview,
+            stream,
+            None,
+            max_width=given.width,
+            view=shown,
+            until_us=until_us,
+        )
         try:
             picture = await self._stills.get(
                 (stream, until_us, given.width, shown), MINUTE_US if until_us else _FRESH_US, take
@@ -89,7 +110,16 @@ class WallOperations:
         await self._cameras.check_view(caller, key, view)  # decoding may have waited in a queue
         taken = format_time(picture.taken_us)
         headers = {"Kilocam-Taken": taken, "Cache-Control": "private, no-store"}
+        if pause_ms := choose_pause_ms(picture.cpu_s, self._cores, os.getloadavg()[0]):
+            headers["Kilocam-Pause-Ms"] = str(pause_ms)
         return BinaryAnswer(content_type="image/jpeg", body=picture.data, headers=headers)
+
+    async def _offline_since(self, key: CameraKey) -> int | None:
+        """Statuses come for the whole fleet, so an older one will do if it says "recording"."""
+        status = (await self._fleet.get(None, _RECORDING_US, self._statuses.figures)).get(key)
+        if status is None or offline_reason(status.state):
+            status = (await self._statuses.figures()).get(key)
+        return status.since_us if status and offline_reason(status.state) else None
 
     async def active(self, caller: Caller, _given: Nothing) -> ActiveCameraList:
         """Those of the caller's cameras."""

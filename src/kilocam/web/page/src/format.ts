@@ -57,8 +57,19 @@ export function setTimeZone(zone: string): void {
 
 const formats = new Map<string, Intl.DateTimeFormat>();
 
+const offsets = new Map<string, number>(); // `Intl` takes long, and a list asks for the same minutes often
+const MAX_OFFSETS = 5000;
+
 /** What a zone's clock shows at a moment, as the milliseconds of the same date and time in UTC. */
 function shown(time: number, zone = site): number {
+  const minute = Math.floor(time / (60 * SECOND_MS)) * 60 * SECOND_MS;
+  const key = `${zone} ${minute}`;
+  if (offsets.size > MAX_OFFSETS) offsets.clear();
+  if (!offsets.has(key)) offsets.set(key, readClock(minute, zone) - minute);
+  return Math.floor(time / SECOND_MS) * SECOND_MS + offsets.get(key)!;
+}
+
+function readClock(time: number, zone: string): number {
   let format = formats.get(zone);
   if (!format) {
     format = new Intl.DateTimeFormat("en", {
@@ -158,11 +169,13 @@ export const formatTimeSpan = (from: number, to: number): string => {
   return t("{0} to {1}", same ? short(from) : formatMoment(from), end);
 };
 
+const relativeDays = new Intl.RelativeTimeFormat(language, { numeric: "auto" });
+
 /** `today`, `yesterday`, or the date. */
 function nameDay(time: number): string {
   const days = Math.floor(shown(time) / DAY_MS) - Math.floor(shown(Date.now()) / DAY_MS);
   if (days !== 0 && days !== -1) return formatDay(time);
-  return new Intl.RelativeTimeFormat(language, { numeric: "auto" }).format(days, "day");
+  return relativeDays.format(days, "day");
 }
 
 export const formatMinute = (time: number): string => formatClock(time).slice(0, 5);

@@ -6,6 +6,7 @@ import { language, t } from "./i18n";
 const STATES_MS = 3000;
 const MANY = 200; // of more cameras the states are some 40 kB for each 200, so they are asked less
 const LIST_MS = 30_000;
+const SHOWS_STATES = /^#?\/?($|\?|camera|settings|welcome)/;
 
 export type CameraListState = {
   cameras: Camera[] | null;
@@ -35,8 +36,12 @@ export function useCameras(): [CameraListState, () => void] {
         signedOut: trouble.status === 401 || (was.signedOut && trouble.status === 0),
         silentSince: heardAt,
       }));
+    let lookedAt = 0;
+    const slowness = () => ((listed?.length ?? 0) <= MANY ? 1 : SHOWS_STATES.test(location.hash) ? 4 : 20);
     const again = () => {
+      const isEarly = performance.now() - lookedAt < (slowness() - 0.5) * STATES_MS;
       if (document.hidden) document.addEventListener("visibilitychange", again, { once: true });
+      else if (isEarly) timer = window.setTimeout(again, STATES_MS);
       else void look();
     };
     const look = async () => {
@@ -45,7 +50,7 @@ export function useCameras(): [CameraListState, () => void] {
         const states = new Map((await status()).map((camera) => [camera.id, camera.status]));
         const known = new Set(listed?.map(({ id }) => id));
         const hasNew = [...states.keys()].some((id) => !known.has(id));
-        if (!listed || hasNew || performance.now() - listedAt >= LIST_MS) {
+        if (!listed || hasNew || performance.now() - listedAt >= slowness() * LIST_MS) {
           try {
             listed = await cameras();
             listedAt = performance.now();
@@ -68,8 +73,8 @@ export function useCameras(): [CameraListState, () => void] {
       } catch (error) {
         if (!gone) failed(error as ApiError);
       }
-      const rarely = (listed?.length ?? 0) > MANY;
-      if (!gone) timer = window.setTimeout(again, rarely ? 4 * STATES_MS : STATES_MS);
+      lookedAt = performance.now();
+      if (!gone) timer = window.setTimeout(again, STATES_MS);
     };
     void look();
     return () => {

@@ -9,6 +9,16 @@ export const SLOW_STILLS_MS = 10_000;
 const OLD_MS = 25_000;
 const LAST_PICTURE_MS = 120_000;
 const MAX_REQUESTS = 3; // of a browser's six connections; the others stay free for states and clicks
+const MAX_ROUND_MS = 30_000;
+
+/** By URL: the time that a busy server wants for each picture on the page. */
+const pauses = new Map<string, number>();
+
+/** A multiple of the wanted interval, so that tabs still ask at the same moments. */
+function roundOf(everyMs: number): number {
+  const needed = [...pauses.values()].reduce((sum, each) => sum + each, 0);
+  return everyMs * Math.max(1, Math.ceil(Math.min(needed, MAX_ROUND_MS) / everyMs));
+}
 
 let running = 0;
 const waiting: (() => void)[] = []; // at most one for each picture that was on the page
@@ -19,6 +29,7 @@ async function fetchStill(url: string, isWanted: () => boolean): Promise<Blob | 
   else await new Promise<void>((turn) => waiting.push(turn));
   try {
     const answer = isWanted() && (await fetch(url, { signal: AbortSignal.timeout(SLOW_STILLS_MS) }));
+    if (answer && isWanted()) pauses.set(url, Number(answer.headers.get("Kilocam-Pause-Ms")));
     return answer && answer.ok ? await answer.blob() : null;
   } catch {
     return null;
@@ -37,18 +48,21 @@ function useStill(id: string, width: number, everyMs: number): Still {
   useEffect(() => {
     let timer = 0;
     let isWanted = true;
+    const url = urlOf("get_still", { id, width });
     const renew = async () => {
       if (document.hidden) return document.addEventListener("visibilitychange", renew, { once: true });
-      const picture = await fetchStill(urlOf("get_still", { id, width }), () => isWanted);
+      const picture = await fetchStill(url, () => isWanted);
       if (!isWanted) return;
       if (picture) setStill({ src: URL.createObjectURL(picture), at: Date.now() });
       else setStill((was) => ({ ...was, failed: true }));
       // All tabs ask at the same moments, so the server decodes once for them.
-      timer = window.setTimeout(renew, everyMs - ((Date.now() + phaseOf(id)) % everyMs));
+      const round = picture ? roundOf(everyMs) : everyMs;
+      timer = window.setTimeout(renew, round - ((Date.now() + phaseOf(id)) % round));
     };
     void renew();
     return () => {
       isWanted = false;
+      pauses.delete(url);
       clearTimeout(timer);
       document.removeEventListener("visibilitychange", renew);
     };
@@ -65,7 +79,7 @@ type SnapshotProps = { id: string; why?: string; width?: number; everyMs?: numbe
 /** A picture now and then, where live ones take too much data, or stay at the camera's site. */
 export function SnapshotView({ id, why = "", width = 960, everyMs = SLOW_STILLS_MS }: SnapshotProps) {
   const { src, at, failed } = useStill(id, width, everyMs);
-  const old = at && Date.now() - at > OLD_MS && t("No new picture since {0}", formatMoment(at));
+  const old = at && Date.now() - at > OLD_MS + (failed ? 0 : MAX_ROUND_MS) && t("No new picture since {0}", formatMoment(at));
   const trouble = old || (failed && !src && t("No picture"));
   return (
     <div class="picture">

@@ -3,11 +3,22 @@
 import { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 
-const AT_ONCE = 2;
+const AT_ONCE = 1;
 const MAX_TURN_MS = 5000;
+const HOLD_MS = 1000;
 const queue = new Set<() => void>();
+let holding = 0;
 
-const advance = (): void => [...queue].slice(0, AT_ONCE).forEach((start) => start());
+const advance = (): void => [...queue].slice(0, holding ? 0 : AT_ONCE).forEach((start) => start());
+
+/** While the pointer moves over the timeline, the server decodes for it alone. */
+export function holdQueuedPictures(): void {
+  clearTimeout(holding);
+  holding = window.setTimeout(() => {
+    holding = 0;
+    advance();
+  }, HOLD_MS);
+}
 
 export function QueuedPicture({ children }: { children: ComponentChildren }) {
   const frame = useRef<HTMLSpanElement>(null);

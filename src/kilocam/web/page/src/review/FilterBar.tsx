@@ -81,7 +81,7 @@ function Choices({ filters, change, classes }: Given) {
           <option value="">{all}</option>
           {options.map((value) => (
             <option key={value} value={value}>
-              {name === "zone" ? titleZone(drawn, value) : textOf(name, value)}
+              {textOf(name, value)}
             </option>
           ))}
         </select>

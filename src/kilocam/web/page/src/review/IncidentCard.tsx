@@ -14,7 +14,6 @@ import { openDialog } from "../ui/Dialog";
 import { operates, useCameraName, useShared } from "../session";
 import { useZoneTitle } from "../rules/useZoneTitle";
 import { t } from "../i18n";
-import { useZoneTitle } from "../rules/useZoneTitle";
 
 const CLIP_MARGIN_MS = 3000;
 

@@ -4,7 +4,7 @@ import { ApiError, api } from "../api";
 import { Filters, Scope, scopeOf } from "./filters";
 import { IncidentCardOut, ReviewNotes } from "../operations";
 
-const NOTES_WAIT_MS = 250; // unusual incidents that come later push the list down
+const NOTES_WAIT_MS = 300; // unusual incidents that come later push the list down
 const RETRY_MS = 5000;
 
 export type Listing = {
@@ -29,10 +29,10 @@ function takeLeft(filters: Filters): Listing | undefined {
 
 async function loadListing(filters: Filters, wanted: Scope) {
   const unseen = !filters.show;
+  const late = new Promise<undefined>((done) => setTimeout(done, NOTES_WAIT_MS));
   const { items, next_cursor: cursor, as_of, day } = await api("list_incidents", { ...wanted, unseen });
   const scope = { ...wanted, as_of, day };
   const notes = api("get_review_notes", { ...scope, unseen }).catch(() => "failed" as const);
-  const late = new Promise<undefined>((done) => setTimeout(done, NOTES_WAIT_MS));
   const early = await Promise.race([notes, late]);
   return { listing: { filters, scope, items, cursor, notes: early }, notes };
 }

@@ -1,7 +1,9 @@
 // Picture, time and events of the moment under the pointer.
+import { useLayoutEffect } from "preact/hooks";
 import { formatClock, formatDate } from "../../format";
 import { Period } from "../address";
 import { LatestPicture, previewUrl } from "../LatestPicture";
+import { holdQueuedPictures } from "../QueuedPicture";
 import { Lane } from "./drawStrip";
 import { explainMoment, isInside } from "./footage";
 import { colourOf, countClasses, nameOfClass } from "./timelineEvents";
@@ -10,6 +12,7 @@ import { timeAt } from "./useShownPeriod";
 type Props = { id: string; lane: Lane; shown: Period; share: number };
 
 export function HoverCard({ id, lane: { footage, marks }, shown, share }: Props) {
+  useLayoutEffect(holdQueuedPictures, [share]);
   const at = timeAt(shown, share);
   const near = (shown.to - shown.from) / 400;
   const events = marks.filter(({ from, to }) => from - near <= at && at <= to + near);
