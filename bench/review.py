@@ -1,14 +1,15 @@
 """Measures Review, the timeline and open tabs with many cameras and events.
 
-    python -m bench.review --cameras 1000 --events 1000000
+    python -m bench.review [--analysis] [--tabs]
 
-All cameras are recorded. One sends the campus film in 1080p and has 2 % of the events; the others
-are small. The events are of the last 24 hours. Each view is loaded in a new Chromium with an empty
-cache, and counts as usable when its cards or its events are drawn.
+All cameras are recorded. One sends the campus film in 1080p, has a day of footage and 2 % of the
+events; the others are small. The events are of the last 24 hours. Each view is loaded in a new
+Chromium with an empty cache, and counts as usable when its cards or its events are drawn.
 
-40 cameras show people, so analysis has more work than it can do. For its speed, times with and
-without open tabs take turns. Users' browsers do not run on the server, so Kilocam gets one
-half of the cores, and Chromium with the cameras gets the other.
+Analysis is off, as the browser needs the cores. With `--analysis` it has more work than it can do.
+
+`--tabs` measures that analysis instead, in turns with and without five visible tabs. Users'
+browsers do not run on the server, so Kilocam gets one half of the cores, and Chromium the other.
 """
 
 import os
@@ -116,11 +117,18 @@ def _pin(pid: int, cores: list[int]) -> None:
                 os.sched_setaffinity(thread.id, cores)
 
 
-def _analysed_per_s(it: RunningKilocam, seconds: float) -> float:
+def _analysis_speed(it: RunningKilocam, seconds: float) -> tuple[float, float]:
+    """Windows a second, and the cores that the analyst and its workers get."""
+
+    def totals() -> tuple[float, float]:
+        family = map(psutil.Process, process_family(it.pid("analyst-0")))
+        return it.total("analyst", "looked"), sum(sum(each.cpu_times()[:4]) for each in family)
+
     time.sleep(10)
-    before = it.total("analyst", "looked")
+    windows, cpu_s = totals()
     time.sleep(seconds)
-    return round((it.total("analyst", "looked") - before) / seconds, 1)
+    after = totals()
+    return round((after[0] - windows) / seconds, 1), round((after[1] - cpu_s) / seconds, 3)
 
 
 def _measure_tabs(browser: Browser, it: RunningKilocam, seconds: float) -> Iterator[Check]:
@@ -133,33 +141,46 @@ def _measure_tabs(browser: Browser, it: RunningKilocam, seconds: float) -> Itera
         _pin(os.getpid(), others)
         _pin(it.supervisor_pid, server)
         time.sleep(seconds)
-        closed, opened = [_analysed_per_s(it, seconds)], []
+        closed, opened = [_analysis_speed(it, seconds)], []
         for _ in range(3):
             with ExitStack() as tabs:
                 for address in _TABS:
                     page = tabs.enter_context(_signed_in(browser, it)).new_page()
                     page.goto(f"{it.url}/#/{address}")
-                opened.append(_analysed_per_s(it, seconds))
-            closed.append(_analysed_per_s(it, seconds))
-    yield Check("windows a second without tabs", closed)
-    yield Check(f"windows a second with {len(_TABS)} visible tabs", opened)
-    loss = 1 - statistics.mean(opened) / statistics.mean(closed)
-    yield at_most("share of analysis that tabs cost", round(loss, 3), 0.1)
+                opened.append(_analysis_speed(it, seconds))
+            closed.append(_analysis_speed(it, seconds))
+    for number, name in enumerate(("windows a second", "cores for analysis")):
+        without, with_tabs = ([each[number] for each in turns] for turns in (closed, opened))
+        yield Check(f"{name} without tabs", without)
+        yield Check(f"{name} with tabs", with_tabs)
+        loss = 1 - statistics.mean(with_tabs) / statistics.mean(without)
+        yield at_most(f"{name}: share lost", round(loss, 3), 0.1)
 
 
 def main() -> int:
     options = parse_options(
-        __doc__, cameras=1000, events=1_000_000, seconds=(30.0, "of each turn; 0: no tabs")
+        __doc__,
+        cameras=1000,
+        events=1_000_000,
+        analysis=False,
+        tabs=False,
+        seconds=(30.0, "of each turn"),
     )
     film = real_films.crowded(real_films.H264)
     stored = FootageSpec(
         key=CameraKey("default", "cam0"), start_us=now_us() - 2 * _STORED_S * 10**6,
         seconds=_STORED_S, film=film, fps=real_films.FPS,
     )  # fmt: skip
+    day = FootageSpec(
+        key=stored.key, start_us=stored.start_us - DAY_US, seconds=86_390, fps=1, piece_s=2,
+        bitrate_kbps=16,
+    )  # fmt: skip
+    roles = "" if options.analysis or options.tabs else "recorder,control,api"
 
     def store(data: Path) -> None:
         (data / "footage").mkdir()
-        store_footage(data / "footage", stored)
+        for spec in (day, stored):
+            store_footage(data / "footage", spec)
 
     with tempfile.TemporaryDirectory() as folder, launch_chromium() as browser:
         quiet = options.cameras - 1 - _BUSY_CAMERAS
@@ -168,11 +189,12 @@ def main() -> int:
             CameraGroup(count=_BUSY_CAMERAS, source=street()),
             *tiny_cameras(Path(folder), people=0, moving=0, quiet=quiet),
         ]
-        with recording_kilocam(groups=groups, prepare=store, gather_s=0.2) as it:
+        with recording_kilocam(groups=groups, prepare=store, roles=roles, gather_s=0.2) as it:
             _seed(it, options.events)
-            checks = [*_measure_views(browser, it, stored.start_us + _STORED_S * 10**6 // 2)]
-            if options.seconds:
-                checks += _measure_tabs(browser, it, options.seconds)
+            if options.tabs:
+                checks = [*_measure_tabs(browser, it, options.seconds)]
+            else:
+                checks = [*_measure_views(browser, it, stored.start_us + _STORED_S * 10**6 // 2)]
     return print_checks(checks)
 
 

@@ -71,6 +71,7 @@ async def test_camera_has_the_status_of_its_recorder(living: GatewayFixture) -> 
         "state": "recording",
         "since": format_time(1_790_000_000_000_000),
         "reason": "",
+        "cause": "",
         "bitrate_bps": 256_000,
         "fps": 15.0,
         "last_packet_at": format_time(1_790_000_005_000_000),

@@ -1,12 +1,10 @@
 """Puts the web application together: all operations and routes."""
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import AsyncExitStack
 from dataclasses import dataclass, replace
 from functools import partial
-from pathlib import Path
-from typing import Protocol, TypeVar
 
 from kilocam.accounts import Credentials, OidcClient, Passkeys
 from kilocam.api import ApiServices, Catalogue, HealthSources, RateLimit, make_app
@@ -16,52 +14,21 @@ from kilocam.api.catalogue import Caller
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.operations.access.https import HttpsOperations
-from kilocam.api.operations.access.sign_in_links import SignInLinkOperations
 from kilocam.api.operations.account import AccountOperations
-from kilocam.api.operations.analysis_stats import AnalysisOperations
 from kilocam.api.operations.api_servers import ApiServerOperations
-from kilocam.api.operations.ask import AskOperations
 from kilocam.api.operations.audit.entries import AuditOperations
-from kilocam.api.operations.backfill import BackfillOperations
-from kilocam.api.operations.caller_data import AnswerSources
 from kilocam.api.operations.camera_card import CameraCardOperations
 from kilocam.api.operations.camera_controls import CameraControlOperations
-from kilocam.api.operations.camera_csv import CameraCsvOperations
 from kilocam.api.operations.camera_device import CameraDeviceOperations
-from kilocam.api.operations.camera_discovery import CameraDiscoveryOperations
-from kilocam.api.operations.camera_setup import CameraSetupOperations
-from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.cases import CaseOperations
-from kilocam.api.operations.charts.counts import ChartOperations
-from kilocam.api.operations.digest import DigestOperations
-from kilocam.api.operations.events import EventOperations
-from kilocam.api.operations.footage import FootageOperations
 from kilocam.api.operations.health.overview import HealthOperations
 from kilocam.api.operations.inbox import InboxOperations
 from kilocam.api.operations.layouts import LayoutOperations
 from kilocam.api.operations.machines import MachineOperations
 from kilocam.api.operations.model_catalogue import ModelCatalogueOperations
-from kilocam.api.operations.models import ModelOperations
 from kilocam.api.operations.notification_rules import NotificationRuleOperations
-from kilocam.api.operations.outputs import OutputOperations
 from kilocam.api.operations.plate_lists import PlateListOperations
-from kilocam.api.operations.player.timeline import TimelineOperations
-from kilocam.api.operations.privacy import PrivacyOperations
-from kilocam.api.operations.retention import RetentionOperations
-from kilocam.api.operations.retention_preview import RetentionPreview
-from kilocam.api.operations.review.crops import CropOperations
-from kilocam.api.operations.review.incidents import IncidentOperations
-from kilocam.api.operations.review.seen_events import SeenEventOperations
-from kilocam.api.operations.rules import RuleOperations
-from kilocam.api.operations.searches.alerts_in_words import AlertPlanOperations
-from kilocam.api.operations.searches.by_words import SearchOperations
-from kilocam.api.operations.searches.saved_searches import SavedSearchOperations
-from kilocam.api.operations.settings.default_retention import DefaultRetentionOperations
 from kilocam.api.operations.settings.outputs import OutputSettingOperations
-from kilocam.api.operations.sites import SiteOperations
-from kilocam.api.operations.streams import StreamOperations
-from kilocam.api.operations.time_zone import TimeZoneOperations
-from kilocam.api.operations.tokens import TokenOperations
 from kilocam.api.operations.users import UserOperations
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import GuessLimit
@@ -71,32 +38,22 @@ from kilocam.api.routes.event_stream import EventStreamRoutes
 from kilocam.api.routes.share_links import ShareLinkRoutes
 from kilocam.api.routes.talk_websocket import TalkWebSocket
 from kilocam.api.routes.user_sign_in import UserSignInRoutes
-from kilocam.camera_setup.discovery import discover_cameras, own_networks
-from kilocam.core import SystemClock
 from kilocam.core.metrics import Metrics
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.database.exclusive_work import ExclusiveLock
 from kilocam.events import (
-    BackfillRequestStore,
-    DigestService,
     Event,
     RuleHitStore,
-    SiteEventStore,
 )
 from kilocam.events.alerts.check_queue import CheckQueue
-from kilocam.events.alerts.checker import AlertChecker, EventJudge
-from kilocam.events.charts.service import ChartService
-from kilocam.events.review.service import ReviewService
-from kilocam.events.timeline.event_timeline import EventTimeline
+from kilocam.events.alerts.checker import AlertChecker
 from kilocam.evidence import CaseExporter, ClipFiles
 from kilocam.fleet import (
     AddressCipher,
     Principal,
-    SiteCameras,
     load_camera_rules,
 )
-from kilocam.fleet.reports import Report, ReportReader
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.installation import Installation
 from kilocam.installation.model_manager import ModelManager
@@ -110,30 +67,22 @@ from kilocam.notifications import (
 )
 from kilocam.notifications.apprise_services import ServiceSender
 from kilocam.outputs import OutputStatusReader
-from kilocam.retention.rule_store import load_default_keep_us
 from kilocam.retention.storage_reports import StorageReport, is_short_of_space
-from kilocam.retention.store_reports import StoreReport
 from kilocam.roles.api.camera_controls import open_camera_controls
 from kilocam.roles.api.camera_health import CameraHealthMonitor
-from kilocam.roles.api.camera_probe import PlayingProber
 from kilocam.roles.api.health_overview import health_operations, wall_operations
 from kilocam.roles.api.machine_admin import MachineAdmin
-from kilocam.roles.api.picture_searches import picture_searches
-from kilocam.roles.api.question_answering import question_service
-from kilocam.roles.api.server import ApiServer, open_clip_files, site_footage_receiver
+from kilocam.roles.api.operation_groups import (
+    OperationGroup,
+    camera_operations,
+    event_operations,
+    read_model_status,
+    report_reader,
+)
+from kilocam.roles.api.server import ApiServer, open_clip_files
 from kilocam.roles.api.stores import ApiStores
 from kilocam.supervisor.status import read_readiness
 from kilocam.web import page_directory
-
-_R = TypeVar("_R", bound=Report)
-
-
-class _Operations(Protocol):
-    """Operations of one subject."""
-
-    def register(self, catalogue: Catalogue) -> None:
-        """Add them to the catalogue."""
-        ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,7 +137,7 @@ async def build_application(
     )
     if installation.settings.llm.is_local and server.is_first:
         model_manager.require(VISION_MODEL)
-    on_events, judge = await _operations(
+    on_events, judge = await event_operations(
         installation, stores, services, server, stack, notifications=notifications, health=health
     )
     alerts = AlertChecker(
@@ -197,10 +146,10 @@ async def build_application(
     )  # fmt: skip
     overview = health_operations(
         installation, stores, health, models=model_manager,
-        model_report=lambda: _models(installation.data.run, server.models),
+        model_report=lambda: read_model_status(installation.data.run, server.models),
     )  # fmt: skip
-    subjects: Sequence[_Operations] = (
-        *_camera_operations(installation, stores, health, networks),
+    subjects: Sequence[OperationGroup] = (
+        *camera_operations(installation, stores, health, networks),
         *on_events,
         UserOperations(
             stores.users, sign_in.credentials, notifications.inbox, authors
@@ -321,7 +270,7 @@ def _notification_service(
         documents=documents, users=stores.users, events=stores.events, searches=stores.searches,
         health=HealthMonitor(
             stores.fleet, stores.events, stores.statuses.figures,
-            partial(is_short_of_space, _reports(StorageReport, installation, stores)),
+            partial(is_short_of_space, report_reader(StorageReport, installation, stores)),
             partial(_away_machines, MachineAdmin(installation, documents)),
         ),
         inbox=inbox, sender=sender, visible=visible, shows_picture=shows_picture,
@@ -337,116 +286,3 @@ async def _away_machines(machines: MachineAdmin) -> list[str]:
     except MachinesUnavailable:
         return []
     return [each.name for each in states.machines if each.state == "away" and not each.is_drained]
-
-
-def _camera_operations(
-    installation: Installation,
-    stores: ApiStores,
-    health: CameraHealthMonitor,
-    networks: TenantNetworks,
-) -> Sequence[_Operations]:
-    fleet, storage = stores.fleet, installation.settings.storage
-    cameras = CameraOperations(fleet, health, stores.users, networks)
-    has_copies = installation.is_shared or storage.cold
-    copies = _reports(StoreReport, installation, stores) if has_copies else None
-    retention = RetentionOperations(
-        fleet, storage, _reports(StorageReport, installation, stores), copies
-    )
-    preview = RetentionPreview(fleet, retention, stores.playback, health)
-    prober = PlayingProber(installation.data.certificate_pins)
-    return (
-        cameras,
-        CameraSetupOperations(fleet, prober, storage, installation.footage, networks),
-        CameraDiscoveryOperations(fleet, discover_cameras, own_networks),
-        CameraCsvOperations(fleet, cameras, stores.users, preview),
-        retention,
-        preview,
-        DefaultRetentionOperations(
-            fleet, storage, _reports(StorageReport, installation, stores), retention, preview
-        ),
-    )
-
-
-def _reports(kind: type[_R], installation: Installation, stores: ApiStores) -> ReportReader[_R]:
-    documents = stores.fleet.documents if installation.is_shared else None
-    return ReportReader(kind, installation.data.run, documents)
-
-
-async def _operations(
-    installation: Installation,
-    stores: ApiStores,
-    services: ApiServices,
-    server: ApiServer,
-    stack: AsyncExitStack,
-    *,
-    notifications: NotificationService,
-    health: CameraHealthMonitor,
-) -> tuple[Sequence[_Operations], EventJudge]:
-    """Operations on footage and events in the order for clients, and their picture check."""
-    settings, zone = installation.settings, installation.settings.site.zone
-    database, fleet, cameras, events = (
-        stores.database, stores.fleet, stores.cameras, stores.events
-    )  # fmt: skip
-    limit, zone_of = services.limit, stores.users.zone
-    models = ModelOperations(lambda: _models(installation.data.run, server.models))
-    hybrid, similarity, pictures = await stack.enter_async_context(
-        picture_searches(installation, stores, models.likeness_problem, is_first=server.is_first)
-    )
-    backfills = BackfillRequestStore(database, installation.limits.shares.divide(1).backfill)
-    hits = RuleHitStore(database, load_camera_rules)
-    importer = site_footage_receiver(installation)
-    answers = await stack.enter_async_context(question_service(settings.llm, settings.site))
-    digests = DigestOperations(DigestService(database, zone), fleet, cameras, zone_of=zone_of)
-    sources = AnswerSources(
-        fleet=fleet, statuses=health, cameras=cameras, events=events,
-        similarity=similarity, backfills=backfills, hits=hits,
-        playback=stores.playback, digests=digests, searches=stores.searches, pictures=pictures,
-    )  # fmt: skip
-    return (
-        SignInLinkOperations(stores.sessions),
-        FootageOperations(stores.playback, cameras, zone_of),
-        TimelineOperations(EventTimeline(database), cameras),
-        StreamOperations(fleet, stores.statuses, stores.streams),
-        TokenOperations(fleet, stores.sessions),
-        models,
-        EventOperations(events, stores.feed, cameras),
-        ChartOperations(ChartService(database, SystemClock()), fleet, cameras, zone_of),
-        SearchOperations(events, cameras, hybrid, zone_of),
-        SavedSearchOperations(
-            stores.searches,
-            cameras,
-            has_captions=settings.llm.describes,
-            remove_rules=notifications.remove_alert_rules,
-        ),
-        AlertPlanOperations(notifications, fleet.rules, cameras, pictures),
-        similarity,
-        AnalysisOperations(events, cameras, backfills),
-        BackfillOperations(backfills, cameras),
-        digests,
-        IncidentOperations(ReviewService(database), fleet, cameras, stores.users, digests),
-        CropOperations(stores.playback, cameras),
-        SeenEventOperations(ReviewService(database), stores.users),
-        RuleOperations(fleet, hits, cameras),
-        TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
-        PrivacyOperations(fleet),
-        OutputOperations(OutputStatusReader(database, settings.stream)),
-        SiteOperations(
-            SiteCameras(database, fleet),
-            SiteEventStore(database, load_camera_rules),
-            importer,
-            stores.statuses,
-            partial(load_default_keep_us, fleet.documents, settings.storage),
-            peers=server.peers,
-        ),
-        AskOperations(answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of),
-    ), pictures
-
-
-async def _models(run_dir: Path, of_any_machine: Callable[[], str | None]) -> str | None:
-    """The newest model status of an analyst process; all of them have the same canary."""
-
-    def read() -> str | None:
-        files = sorted(run_dir.glob("*.models.json"), key=lambda file: file.stat().st_mtime_ns)
-        return files[-1].read_text() if files else None
-
-    return of_any_machine() or await asyncio.to_thread(read)

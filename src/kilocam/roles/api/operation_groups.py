@@ -1,0 +1,202 @@
+"""Builds the operations on cameras, footage and events from the stores."""
+
+import asyncio
+from collections.abc import Callable, Sequence
+from contextlib import AsyncExitStack
+from functools import partial
+from pathlib import Path
+from typing import Protocol, TypeVar
+
+from kilocam.api import ApiServices, Catalogue
+from kilocam.api.app import PROBLEMS
+from kilocam.api.operations.access.sign_in_links import SignInLinkOperations
+from kilocam.api.operations.analysis_stats import AnalysisOperations
+from kilocam.api.operations.ask import AskOperations
+from kilocam.api.operations.backfill import BackfillOperations
+from kilocam.api.operations.caller_data import AnswerSources
+from kilocam.api.operations.camera_csv import CameraCsvOperations
+from kilocam.api.operations.camera_discovery import CameraDiscoveryOperations
+from kilocam.api.operations.camera_setup import CameraSetupOperations
+from kilocam.api.operations.cameras import CameraOperations
+from kilocam.api.operations.charts.counts import ChartOperations
+from kilocam.api.operations.digest import DigestOperations
+from kilocam.api.operations.events import EventOperations
+from kilocam.api.operations.footage import FootageOperations
+from kilocam.api.operations.models import ModelOperations
+from kilocam.api.operations.outputs import OutputOperations
+from kilocam.api.operations.player.timeline import TimelineOperations
+from kilocam.api.operations.privacy import PrivacyOperations
+from kilocam.api.operations.retention import RetentionOperations
+from kilocam.api.operations.retention_preview import RetentionPreview
+from kilocam.api.operations.review.crops import CropOperations
+from kilocam.api.operations.review.incidents import IncidentOperations
+from kilocam.api.operations.review.seen_events import SeenEventOperations
+from kilocam.api.operations.rules import RuleOperations
+from kilocam.api.operations.searches.alerts_in_words import AlertPlanOperations
+from kilocam.api.operations.searches.by_words import SearchOperations
+from kilocam.api.operations.searches.saved_searches import SavedSearchOperations
+from kilocam.api.operations.settings.default_retention import DefaultRetentionOperations
+from kilocam.api.operations.sites import SiteOperations
+from kilocam.api.operations.streams import StreamOperations
+from kilocam.api.operations.time_zone import TimeZoneOperations
+from kilocam.api.operations.tokens import TokenOperations
+from kilocam.api.problems import ProblemTranslator
+from kilocam.camera_setup.discovery import discover_cameras, own_networks
+from kilocam.core import SystemClock
+from kilocam.events import (
+    BackfillRequestStore,
+    DigestService,
+    RuleHitStore,
+    SiteEventStore,
+)
+from kilocam.events.alerts.checker import EventJudge
+from kilocam.events.charts.service import ChartService
+from kilocam.events.review.service import ReviewService
+from kilocam.events.timeline.event_timeline import EventTimeline
+from kilocam.fleet import (
+    SiteCameras,
+    load_camera_rules,
+)
+from kilocam.fleet.reports import Report, ReportReader
+from kilocam.ingest.tenant_networks import TenantNetworks
+from kilocam.installation.installation import Installation
+from kilocam.notifications import (
+    NotificationService,
+)
+from kilocam.outputs import OutputStatusReader
+from kilocam.retention.rule_store import load_default_keep_us
+from kilocam.retention.storage_reports import StorageReport
+from kilocam.retention.store_reports import StoreReport
+from kilocam.roles.api.camera_health import CameraHealthMonitor
+from kilocam.roles.api.camera_probe import PlayingProber
+from kilocam.roles.api.picture_searches import picture_searches
+from kilocam.roles.api.question_answering import question_service
+from kilocam.roles.api.server import ApiServer, site_footage_receiver
+from kilocam.roles.api.stores import ApiStores
+
+_R = TypeVar("_R", bound=Report)
+
+
+class OperationGroup(Protocol):
+    """Operations of one subject."""
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add them to the catalogue."""
+        ...
+
+
+def camera_operations(
+    installation: Installation,
+    stores: ApiStores,
+    health: CameraHealthMonitor,
+    networks: TenantNetworks,
+) -> Sequence[OperationGroup]:
+    """Operations that set up cameras and their retention."""
+    fleet, storage = stores.fleet, installation.settings.storage
+    cameras = CameraOperations(fleet, health, stores.users, networks)
+    has_copies = installation.is_shared or storage.cold
+    copies = report_reader(StoreReport, installation, stores) if has_copies else None
+    retention = RetentionOperations(
+        fleet, storage, report_reader(StorageReport, installation, stores), copies
+    )
+    preview = RetentionPreview(fleet, retention, stores.playback, health)
+    prober = PlayingProber(installation.data.certificate_pins)
+    return (
+        cameras,
+        CameraSetupOperations(fleet, prober, storage, installation.footage, networks),
+        CameraDiscoveryOperations(fleet, discover_cameras, own_networks),
+        CameraCsvOperations(fleet, cameras, stores.users, preview),
+        retention,
+        preview,
+        DefaultRetentionOperations(
+            fleet, storage, report_reader(StorageReport, installation, stores), retention, preview
+        ),
+    )
+
+
+def report_reader(
+    kind: type[_R], installation: Installation, stores: ApiStores
+) -> ReportReader[_R]:
+    """Reads the reports of this machine, or of all machines."""
+    documents = stores.fleet.documents if installation.is_shared else None
+    return ReportReader(kind, installation.data.run, documents)
+
+
+async def event_operations(
+    installation: Installation,
+    stores: ApiStores,
+    services: ApiServices,
+    server: ApiServer,
+    stack: AsyncExitStack,
+    *,
+    notifications: NotificationService,
+    health: CameraHealthMonitor,
+) -> tuple[Sequence[OperationGroup], EventJudge]:
+    """Operations on footage and events in the order for clients, and their picture check."""
+    settings, zone = installation.settings, installation.settings.site.zone
+    database, fleet, cameras, events = (
+        stores.database, stores.fleet, stores.cameras, stores.events
+    )  # fmt: skip
+    limit, zone_of = services.limit, stores.users.zone
+    models = ModelOperations(lambda: read_model_status(installation.data.run, server.models))
+    hybrid, similarity, pictures = await stack.enter_async_context(
+        picture_searches(installation, stores, models.likeness_problem, is_first=server.is_first)
+    )
+    backfills = BackfillRequestStore(database, installation.limits.shares.divide(1).backfill)
+    hits = RuleHitStore(database, load_camera_rules)
+    importer = site_footage_receiver(installation)
+    answers = await stack.enter_async_context(question_service(settings.llm, settings.site))
+    digests = DigestOperations(DigestService(database, zone), fleet, cameras, zone_of=zone_of)
+    sources = AnswerSources(
+        fleet=fleet, statuses=health, cameras=cameras, events=events,
+        similarity=similarity, backfills=backfills, hits=hits,
+        playback=stores.playback, digests=digests, searches=stores.searches, pictures=pictures,
+    )  # fmt: skip
+    return (
+        SignInLinkOperations(stores.sessions),
+        FootageOperations(stores.playback, cameras, zone_of),
+        TimelineOperations(EventTimeline(database), cameras),
+        StreamOperations(fleet, stores.statuses, stores.streams),
+        TokenOperations(fleet, stores.sessions),
+        models,
+        EventOperations(events, stores.feed, cameras),
+        ChartOperations(ChartService(database, SystemClock()), fleet, cameras, zone_of),
+        SearchOperations(events, cameras, hybrid, zone_of),
+        SavedSearchOperations(
+            stores.searches,
+            cameras,
+            has_captions=settings.llm.describes,
+            remove_rules=notifications.remove_alert_rules,
+        ),
+        AlertPlanOperations(notifications, fleet.rules, cameras, pictures),
+        similarity,
+        AnalysisOperations(events, cameras, backfills),
+        BackfillOperations(backfills, cameras),
+        digests,
+        IncidentOperations(ReviewService(database), fleet, cameras, stores.users, digests),
+        CropOperations(stores.playback, cameras),
+        SeenEventOperations(ReviewService(database), stores.users),
+        RuleOperations(fleet, hits, cameras),
+        TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
+        PrivacyOperations(fleet),
+        OutputOperations(OutputStatusReader(database, settings.stream)),
+        SiteOperations(
+            SiteCameras(database, fleet),
+            SiteEventStore(database, load_camera_rules),
+            importer,
+            stores.statuses,
+            partial(load_default_keep_us, fleet.documents, settings.storage),
+            peers=server.peers,
+        ),
+        AskOperations(answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of),
+    ), pictures
+
+
+async def read_model_status(run_dir: Path, of_any_machine: Callable[[], str | None]) -> str | None:
+    """The newest model status of an analyst process; all of them have the same canary."""
+
+    def read() -> str | None:
+        files = sorted(run_dir.glob("*.models.json"), key=lambda file: file.stat().st_mtime_ns)
+        return files[-1].read_text() if files else None
+
+    return of_any_machine() or await asyncio.to_thread(read)
