@@ -147,7 +147,7 @@ def import_cameras(owner, urls):
 
 
 def ask_for_notifications(owner):
-    owner.click("Cameras")
+    owner.click("Live")
     owner.page.get_by_test_id("tile-front-door").click()
     owner.sees("Rules")
     owner.wait_playing(1)
@@ -259,6 +259,7 @@ def change_and_undo(owner):
     owner.click("Undo")
     expect(changed).to_have_count(0)
     owner.check("cameras")
+    owner.click("Search")
     owner.page.get_by_role("searchbox", name="Search or ask").fill("person")
     owner.click("Mark as seen")
     expect(owner.page.locator(".event-card.seen")).to_have_count(1)
@@ -268,10 +269,14 @@ def change_and_undo(owner):
     owner.page.reload()
     expect(owner.page.get_by_role("searchbox")).to_have_value("person")
     for names, text in (
+        (["Review"], r"\d unseen"),
+        (["Charts"], "Busiest hour"),
         (["Day"], "Yesterday|events"),
         (["Saved"], "Visitor"),
         (["Settings", "Time zone"], "Now it is New York time"),
         (["Settings", "Storage"], "for up to 14 days"),
+        (["Settings", "Health"], "<b>Office"),
+        (["Analysis in detail"], "Stage"),
     ):
         owner.click(*names)
         owner.sees(re.compile(text))
@@ -307,7 +312,7 @@ def sign_in_again(owner):
     owner.sees("Laptop")
     owner.check("account")
     owner.sign_out()
-    with owner.page.expect_request("**/session/passkey") as sent:
+    with owner.page.expect_request("**/session/passkey") as sent, owner.page.expect_event("load"):
         owner.click("Use a passkey")
     owner.sign_out()
     assert owner.page.request.post(sent.value.url, data=sent.value.post_data_json).status == 401
