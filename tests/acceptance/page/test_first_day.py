@@ -197,9 +197,9 @@ def watch_two_cameras(owner):
     expect(rules).to_contain_text(
         ["Any fault at any camera", re.compile("People at Front door in the zone .*Last fired")]
     )
+    owner.check("notification")
     owner.click("Turn push on for this device")
     expect(owner.page.get_by_role("alert")).to_contain_text("refuses notifications")
-    owner.check("notification")
     seen = owner.page.get_by_test_id("notification").filter(has_text="Person · Front door")
     seen.first.get_by_role("link").click()
     owner.sees("More cameras")
@@ -271,7 +271,7 @@ def change_and_undo(owner):
     for names, text in (
         (["Review"], r"\d unseen"),
         (["Charts"], "Busiest hour"),
-        (["Day"], "Yesterday|events"),
+        (["Day"], "Your first day is today|[Ee]vents"),
         (["Saved"], "Visitor"),
         (["Settings", "Time zone"], "Now it is New York time"),
         (["Settings", "Storage"], "for up to 14 days"),

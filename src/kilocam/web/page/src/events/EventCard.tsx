@@ -1,5 +1,5 @@
 // An event as a card: its picture, which plays in place, and its text, transcript or caption.
-import { Bookmark, Check, Images, Route } from "lucide-preact";
+import { Scissors, Check, Images, Route } from "lucide-preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { EventFields, withQuality } from "../api";
 import { EventPicture } from "./EventPicture";
@@ -159,7 +159,7 @@ function Actions({ card }: { card: Card }) {
       {isObject && <IconButton icon={Route} label={t("Follow")} href={`#/follow/${card.id}`} />}
       {isObject && <IconButton icon={Images} label={t("Similar")} href={`#/search?like=${card.id}`} />}
       {operates(session, card.camera) && (
-        <IconButton icon={Bookmark} label={t("Save a clip")} onClick={save} />
+        <IconButton icon={Scissors} label={t("Save a clip")} onClick={save} />
       )}
     </>
   );

@@ -25,10 +25,11 @@ type Given = {
 export function TopBar({ place, wanted, want, unseen, isFirst }: Given) {
   const { session, cameras } = useShared();
   const isPhone = useMedia(PHONE);
+  const example = cameras.find(({ status }) => status.state === "recording") ?? cameras[0];
   return (
     <header class={place === "search" ? "top-bar searching" : "top-bar"}>
       <Logo />
-      <SearchField {...{ wanted, want }} camera={cameras[0]?.name} />
+      <SearchField {...{ wanted, want }} camera={example?.name} />
       {siteTimeLabel() && (
         <span class="zone" title={t("All times here are those of the site with the cameras.")} data-testid="zone">
           {siteTimeLabel()}
