@@ -19,6 +19,7 @@ settings.load_profile("kilocam")
 
 SHARED_WORKER = {
     "tests/acceptance/page/test_first_day.py": "first day",  # it has a Kilocam of its own
+    "tests/acceptance/page/test_walks.py": "walks",
     "tests/acceptance/page/": "page",
     "tests/integration/object_store/": "store",
     "tests/integration/evidence/test_clip_": "store",
@@ -29,6 +30,7 @@ LONGEST = (
     "page",
     "tests/chaos/test_analysis.py",
     "first day",
+    "walks",
     "tests/acceptance/test_site_link.py",
     "tests/released/test_released.py",
     "tests/acceptance/test_recording_bad_input.py",

@@ -107,9 +107,14 @@ def _camera(server, camera, tenant, span):
         "settings": {name: camera_settings[name] for name in ("url", "keep", "weight", "declared")},
         "footage": [[each["start"], each["end"]] for each in footage["ranges"]],
         "pictures": _pictures(server, f"{where}/clip.mp4?{tenant}&{span}"),
-        "rules": server.items(f"{where}/rules?{tenant}"),
+        "rules": [_stored_rule(each) for each in server.items(f"{where}/rules?{tenant}")],
         "counts": server.get(f"{where}/counts?{tenant}&{span}")["items"],
     }
+
+
+def _stored_rule(rule):
+    """A rule without a title of its own shows its name as one."""
+    return dict(each for each in rule.items() if each != ("title", rule["name"]))
 
 
 def _pictures(server, path):

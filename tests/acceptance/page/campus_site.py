@@ -135,11 +135,10 @@ def campus_site(visits: Sequence[Visit], camera_count: int = 3) -> Iterator[Camp
             folder / "up.log",
         )  # fmt: skip
         try:
-            link = kilocam.wait_line(r"^sign in: (\S+)")
             url = kilocam.wait_line(r"^ready (\S+)")
             with Client(url, (data / "admin-token").read_text().strip()) as client:
                 _add_cameras(client, cameras)
-                yield CampusSite(url, link, data, client)
+                yield CampusSite(url, data, client)
         finally:
             kilocam.stop()
 

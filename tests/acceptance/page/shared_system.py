@@ -56,7 +56,6 @@ class RunningServer:
     """A Kilocam, and ways into its database."""
 
     url: str
-    link: str
     data: Path
 
     @property
@@ -150,10 +149,9 @@ def running_system() -> Iterator[RunningSystem]:
             folder / "up.log",
         )  # fmt: skip
         stack.callback(kilocam.stop)
-        link = kilocam.wait_line(r"^sign in: (\S+)")
         url = kilocam.wait_line(r"^ready (\S+)")
         _save_ledger(control)
-        yield RunningSystem(url, link, data, Ledger.load(folder / "ledger.jsonl"), hour, timezone)
+        yield RunningSystem(url, data, Ledger.load(folder / "ledger.jsonl"), hour, timezone)
 
 
 def _store_hour(path: Path) -> StoredHour:

@@ -164,7 +164,7 @@ def test_h265_and_g711_play_live_and_recorded(browser: Browser, system: RunningS
 
     browser.open(f"{system.url}/#/camera/h265")
     wait_playing("live-h265")
-    browser.run("[...document.querySelectorAll('button')].find(b => b.innerText=='Sound').click()")
+    browser.run("document.querySelector('button[aria-label=Sound]').click()")
     wait_for(lambda: browser.run(HEARD.replace("past", "live-h265")), "live sound")
     start_us, _ = wait_recorded(browser, "h265", 8)
     browser.open(f"{system.url}/#/camera/h265?at={format_time(start_us)}")

@@ -112,9 +112,9 @@ def test_unusual_comes_first_and_filters_are_in_the_address(
 
 
 def test_card_previews_and_opens_the_player(page: Page, system: RunningSystem) -> None:
-    see(system, "bear", system.hour.truth.spec.start_us + 3_300_000_000)
+    see(system, "train", system.hour.truth.spec.start_us + 3_300_000_000)
     page.route("**/crop.jpg?*", lambda route: route.fulfill(status=503), times=1)
-    page.goto(f"{system.url}/#/review?class=bear")
+    page.goto(f"{system.url}/#/review?class=train")
     card = page.get_by_test_id("incident").first
     expect(card.locator("img")).not_to_have_js_property("naturalWidth", 0)  # it was asked again
     save = card.get_by_role("link", name="Save a clip")

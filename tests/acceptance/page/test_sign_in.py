@@ -12,11 +12,13 @@ from tests.acceptance.page.shared_system import RunningSystem
 def test_sign_in_link_works_once_and_is_then_refused_with_an_explanation(
     new_page: NewPage, system: RunningSystem
 ) -> None:
+    # The printed link may be older than its ten minutes by now.
+    link = system.url + new_page().request.post(f"{system.url}/v1/session/links").json()["link"]
     page = new_page(signed_in=False)
-    page.goto(system.link)
+    page.goto(link)
     expect(page.get_by_test_id("summary")).to_be_visible()
     page.context.clear_cookies()
-    page.goto(system.link)
+    page.goto(link)
     expect(page.get_by_role("alert")).to_contain_text("used already")
     expect(page.get_by_text("kilocam link")).to_be_visible()  # where a new one comes from
     page.get_by_label(FIELD).fill(system.token)

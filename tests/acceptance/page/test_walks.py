@@ -167,8 +167,9 @@ def test_guard_finds_the_frozen_camera_and_follows_a_person_into_a_case(new_pers
         expect(problem).to_contain_text("Gate 137", timeout=90_000)
         guard.check("health")
         problem.get_by_role("link", name="Fix").click()
-        expect(page).to_have_url(re.compile("gate-137"))
+        expect(guard.field("Name")).to_have_value("Gate 137")
         assert page.evaluate("clicks") == 2
+        guard.click("Close")
 
         page.get_by_test_id("review").click()
         card = page.get_by_test_id("incident").filter(has_text="Front door")
