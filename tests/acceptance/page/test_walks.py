@@ -68,7 +68,10 @@ def scan_code(desk):
     code = Image.open(io.BytesIO(desk.page.get_by_alt_text("QR code").screenshot())).convert("L")
     desk.check("https")
     desk.page.close()
-    return cv2.QRCodeDetectorAruco().detectAndDecode(np.asarray(code))[0]
+    # Like a phone, from several distances: a detector misses some codes at some sizes.
+    pictures = [np.asarray(code.resize((side, side))) for side in range(400, 1000, 70)]
+    detectors = cv2.QRCodeDetectorAruco(), cv2.QRCodeDetector()
+    return next(text for e in pictures for it in detectors if (text := it.detectAndDecode(e)[0]))
 
 
 def test_owner_clears_a_night_on_a_phone_and_saves_a_clip(new_person):
