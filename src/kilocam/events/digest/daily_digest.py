@@ -190,11 +190,13 @@ class DigestService:
             account = await transaction.fetch(_SQL["account"], tenant, first_us, last_us)
             if not account:
                 await self._check_day_is_stored(transaction, tenant, day, end_us)
-            span = (tenant, bounds, bounds[0], end_us)
             seen = await transaction.fetch(
-                _SQL["seen"], *span, list(FAULT_LABELS), list(cameras) or None, None, None
+                _SQL["seen"], tenant, bounds, bounds[0], end_us,
+                list(FAULT_LABELS), list(cameras) or None, None, None,
+            )  # fmt: skip
+            watched = await transaction.fetch(
+                _SQL["watched"], tenant, bounds, _hour_near(bounds[0]), last_us
             )
-            watched = await transaction.fetch(_SQL["watched"], *span)
             middles = [(a + b) // 2 // SPAN_US * SPAN_US for a, b in pairwise(bounds)]
             left_out = await transaction.fetch(_SQL["left_out"], tenant, middles)
             hours = _analysed_parts(watched, bounds, now_us)

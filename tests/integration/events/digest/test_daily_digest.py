@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator, Iterable
 from datetime import date, timedelta
+from zoneinfo import ZoneInfo
 
 import pytest
 import pytest_asyncio
@@ -101,6 +102,13 @@ async def test_digest_has_anomalies_with_their_best_event(
     assert [(each.camera, each.gaps, each.is_missing) for each in digest.accounts] == [
         ("gate", (), False), ("yard", (), False),
     ]  # fmt: skip
+
+
+async def test_digest_of_a_day_that_ends_within_an_hour_of_utc(days: EventsFixture) -> None:
+    for name in ("Asia/Kolkata", "Asia/Kathmandu"):
+        digest = await digests(days).in_zone(ZoneInfo(name)).build("default", DAY, LONG_AGO)
+        assert [each.unusual.series.label for each in digest.unusual] == ["car"]
+        assert not any(each.is_missing for each in digest.accounts)
 
 
 async def test_digest_of_a_day_with_25_hours_is_complete(
