@@ -14,6 +14,7 @@ const RETRY_MOST_MS = 15_000;
 const AFTER_MS = 1_200_000;
 const LEAST_MS = 1000; // less than this after the last segment is its own last picture
 const LOOK_AHEAD_MS = 6 * 86_400_000;
+const INTO_PICTURE_S = 0.015; // a step of one picture from here ends inside the next one
 const HAVE_PICTURE = 2; // HTMLMediaElement.HAVE_CURRENT_DATA
 
 export type PlayerCallbacks = { trouble: (text: string) => void; caughtUp: () => void };
@@ -25,6 +26,7 @@ export class HlsPlayer {
   private details: LevelDetails | null = null;
   private until = 0;
   private start = 0; // media time of what was last asked for
+  private picture: number | null = null; // media time of the last picture that appeared since
   private retry = 0;
   private wait = RETRY_MS;
   wanted: number; // the moment last asked for
@@ -45,6 +47,7 @@ export class HlsPlayer {
   /** Show the picture of a moment, or of the first one after it that exists. */
   seek(at: number): void {
     this.wanted = at;
+    this.picture = null;
     const fragments = this.details?.fragments ?? [];
     const first = fragments[0];
     const last = fragments[fragments.length - 1];
@@ -55,9 +58,12 @@ export class HlsPlayer {
 
   /** Wall time of the picture shown, in ms. */
   get now(): number {
-    const { currentTime, readyState, seeking } = this.video;
+    const { currentTime, paused, readyState, seeking } = this.video;
     const there = readyState >= HAVE_PICTURE && !seeking && currentTime > this.start - 0.5;
-    return (there && this.wallTime(currentTime)) || this.wanted;
+    // A slow device stops on an earlier picture than the video's clock says.
+    const hasStopped = paused && currentTime > this.start + 0.001;
+    const time = hasStopped && this.picture !== null ? this.picture + INTO_PICTURE_S : currentTime;
+    return (there && this.wallTime(time)) || this.wanted;
   }
 
   private wallTime(time: number): number | null {
@@ -70,6 +76,7 @@ export class HlsPlayer {
 
   /** Notes the moment of each picture at the video as it appears, for whoever takes it. */
   private readonly appeared = (_: number, picture: VideoFrameCallbackMetadata): void => {
+    this.picture = picture.mediaTime;
     this.video.dataset.now = String(Math.round(this.wallTime(picture.mediaTime) ?? this.wanted));
     if (!this.gone.signal.aborted) this.video.requestVideoFrameCallback(this.appeared);
   };
@@ -86,7 +93,7 @@ export class HlsPlayer {
   private load(at: number): void {
     clearTimeout(this.retry);
     this.hls?.destroy();
-    this.details = null;
+    this.details = this.picture = null;
     this.until = at + AFTER_MS;
     const url = (to: number) => withH265(playlistUrl(this.camera, at - BEFORE_MS, to));
     const isFast = this.video.playbackRate > 2; // a short playlist would be over at once
