@@ -30,7 +30,9 @@ async def test_marks_count_each_event_once_and_jumps_go_by_start(api):
     car, other = await api.see(window=2, label="car"), await api.see(YARD, window=3)
     await api.see(window=20, label="car", opened_in=2)
     admin = api.admin()
-    marks = ok(await get(admin, "timeline", camera="gate,yard", steps=10))["items"]
+    # Steps count from 1970: take a length of which no step ends between the first two events.
+    step_s = next(each for each in range(10, 70) if T0 % (each * S) < (each - 3) * S)
+    marks = ok(await get(admin, "timeline", 0, 10 * step_s, camera="gate,yard", steps=10))["items"]
     assert [(m["camera"], m["class"], m["start"], m["end"], m["events"]) for m in marks] == [
         ("gate", "person", at(0), at(3), 2), ("gate", "car", at(4), at(41), 1),
         ("yard", "person", at(6), at(7), 1), ("gate", "person", at(80), at(81), 1),
