@@ -1,5 +1,6 @@
 """What a wall needs beside video: cheap pictures, and the cameras in which something moves."""
 
+import asyncio
 import os
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
@@ -31,7 +32,7 @@ _MAX_SUB_WIDTH = 640
 """Wider pictures come from the main stream."""
 _SHARE_OF_CORES = 0.02
 """For the single pictures of one wall, while the machine has more work than cores."""
-_REQUEST_CPU_S = 0.003
+_REQUEST_CPU_S = 0.004
 """Beside the picture itself."""
 
 
@@ -68,7 +69,7 @@ class WallOperations:
         self._statuses = statuses
         self._load_active = load_active
         self._stills = SharedResults[Jpeg](_MAX_STILLS)
-        self._cores = machine_cores()
+        self._cores = SharedResults[float](1)  # a container's quota can change while it runs
         self._fleet = SharedResults[Mapping[CameraKey, ReportedCameraStatus]](1)
         self._active = SharedResults[list[str]](_MAX_TENANTS)
 
@@ -110,7 +111,8 @@ class WallOperations:
         await self._cameras.check_view(caller, key, view)  # decoding may have waited in a queue
         taken = format_time(picture.taken_us)
         headers = {"Kilocam-Taken": taken, "Cache-Control": "private, no-store"}
-        if pause_ms := choose_pause_ms(picture.cpu_s, self._cores, os.getloadavg()[0]):
+        cores = await self._cores.get(None, MINUTE_US, partial(asyncio.to_thread, machine_cores))
+        if pause_ms := choose_pause_ms(picture.cpu_s, cores, os.getloadavg()[0]):
             headers["Kilocam-Pause-Ms"] = str(pause_ms)
         return BinaryAnswer(content_type="image/jpeg", body=picture.data, headers=headers)
 

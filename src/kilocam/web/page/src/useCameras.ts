@@ -2,11 +2,17 @@
 import { useEffect, useState } from "preact/hooks";
 import { ApiError, Camera, cameras, status } from "./api";
 import { language, t } from "./i18n";
+import { untilNext } from "./ui/useLoad";
 
 const STATES_MS = 3000;
 const MANY = 200; // of more cameras the states are some 40 kB for each 200, so they are asked less
 const LIST_MS = 30_000;
-const SHOWS_STATES = /^#?\/?($|\?|camera|settings|welcome)/;
+
+/** How many times more seldom a large fleet is read, by how many of its states the view shows. */
+function slownessOfView(): number {
+  if (/^#?\/?($|\?|settings|welcome)/.test(location.hash)) return 5;
+  return location.hash.startsWith("#/camera") ? 10 : 40;
+}
 
 export type CameraListState = {
   cameras: Camera[] | null;
@@ -37,11 +43,12 @@ export function useCameras(): [CameraListState, () => void] {
         silentSince: heardAt,
       }));
     let lookedAt = 0;
-    const slowness = () => ((listed?.length ?? 0) <= MANY ? 1 : SHOWS_STATES.test(location.hash) ? 4 : 20);
+    const slowness = () => ((listed?.length ?? 0) <= MANY ? 1 : slownessOfView());
     const again = () => {
-      const isEarly = performance.now() - lookedAt < (slowness() - 0.5) * STATES_MS;
+      const turnOf = (time: number) => Math.floor((time / STATES_MS + 0.1) / slowness());
+      const isEarly = slowness() > 1 && turnOf(Date.now()) === turnOf(lookedAt);
       if (document.hidden) document.addEventListener("visibilitychange", again, { once: true });
-      else if (isEarly) timer = window.setTimeout(again, STATES_MS);
+      else if (isEarly) timer = window.setTimeout(again, untilNext(STATES_MS));
       else void look();
     };
     const look = async () => {
@@ -73,8 +80,8 @@ export function useCameras(): [CameraListState, () => void] {
       } catch (error) {
         if (!gone) failed(error as ApiError);
       }
-      lookedAt = performance.now();
-      if (!gone) timer = window.setTimeout(again, STATES_MS);
+      lookedAt = Date.now();
+      if (!gone) timer = window.setTimeout(again, untilNext(STATES_MS));
     };
     void look();
     return () => {

@@ -2,14 +2,14 @@
 import { useEffect, useState } from "preact/hooks";
 import { CircleCheck, CircleHelp, CircleMinus, TriangleAlert } from "lucide-preact";
 import { HealthOut } from "../operations";
-import { Loaded, useLoad } from "../ui/useLoad";
+import { Loaded, untilNext, useLoad } from "../ui/useLoad";
 import { api } from "../api";
 import { faultsOf } from "../live/cameraState";
 import { useShared } from "../session";
 import { t } from "../i18n";
 
 const BRIEF_MS = 30_000;
-const FULL_MS = 10_000;
+const FULL_MS = 15_000;
 const CHANGED_MS = 3000; // the server keeps its result for 2 s
 const GIVE_UP_MS = 20_000; // a dead network answers nothing for minutes
 
@@ -30,7 +30,7 @@ const load = (brief: boolean) =>
 
 /** It asks again soon after the number of camera faults has changed. */
 function useHealth(brief: boolean, isWanted = true): Loaded<HealthOut | undefined> {
-  const everyMs = isWanted ? (brief ? BRIEF_MS : FULL_MS) : 0;
+  const everyMs = () => (isWanted ? untilNext(brief ? BRIEF_MS : FULL_MS) : 0);
   const health = useLoad(async () => (isWanted ? load(brief) : undefined), [isWanted], everyMs);
   const faults = useShared().cameras.flatMap(faultsOf).length;
   useEffect(() => {

@@ -10,6 +10,7 @@ import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 
 const AGAIN_MS = 20_000; // each new picture costs the server a decoding
+const BUSY_AGAIN_MS = 60_000; // where all pictures would be new each time
 const MAX_SHOWN = 8;
 const MAX_ALERTS = 3;
 const MAX_FILTER = 100; // cameras that a request can name
@@ -45,6 +46,11 @@ async function loadRecent(ids: string[], isUser: boolean): Promise<Recent[]> {
   return found.slice(0, MAX_SHOWN);
 }
 
+function intervalOf(recent: Recent[] = []): number {
+  const oldest = recent[MAX_SHOWN - 1];
+  return oldest && Date.now() - Date.parse(oldest.start) < 2 * BUSY_AGAIN_MS ? BUSY_AGAIN_MS : AGAIN_MS;
+}
+
 const shortTime = (time: number): string =>
   formatDay(time) === formatDay(Date.now()) ? formatMinute(time) : formatWhen(time);
 
@@ -52,7 +58,7 @@ export function RecentStrip({ cameras }: { cameras: Camera[] }) {
   const { user } = useShared().session;
   const nameOf = useCameraName();
   const ids = cameras.map(({ id }) => id);
-  const recent = useLoad(() => loadRecent(ids, !!user), [ids.join()], AGAIN_MS).data;
+  const recent = useLoad(() => loadRecent(ids, !!user), [ids.join()], intervalOf).data;
   if (!recent?.length) return null;
   return (
     <section class="wall-strip" aria-label={t("Latest events")} data-testid="recent">

@@ -13,7 +13,7 @@ import { Playback } from "./usePlayback";
 import { Player } from "./usePlayer";
 
 const PAGE = 6;
-const RENEW_MS = 10_000;
+const RENEW_MS = 30_000;
 
 /** Those that share a group with the camera, or else all; typed text looks among all. */
 function chooseOthers(cameras: Camera[], { ids, camera }: Player, typed: string): Camera[] {

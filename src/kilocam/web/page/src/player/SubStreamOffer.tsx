@@ -22,7 +22,7 @@ export function SubStreamOffer({ camera }: { camera: Camera }) {
   const lacksOne = /^rtsps?:/i.test(url) && !detect_url && status.state === "recording";
   const wanted = lacksOne && isOperator(session) && !isDeclined && !isUsed;
   const load = async () => (wanted ? await api("get_streams", { id }) : null);
-  const { data } = useLoad(load, [wanted], RENEW_MS);
+  const { data } = useLoad(load, [wanted], (streams) => (streams?.items[0]?.width ? 0 : RENEW_MS));
   if (!wanted || (data?.items[0]?.width ?? 0) < MIN_MAIN_WIDTH) return null;
 
   const undo = async () => {

@@ -7,6 +7,8 @@ import { t } from "../i18n";
 import { useLoad } from "../ui/useLoad";
 
 const EVERY_MS = 60_000;
+/** A count that has reached its limit costs the server most, and changes least. */
+export const FULL_COUNT_MS = 300_000;
 const changes = new EventTarget();
 
 export const recountUnseen = (): void => void changes.dispatchEvent(new Event("change"));
@@ -14,7 +16,7 @@ export const formatCount = ({ count, more }: IncidentCount): string => `${count}
 
 export function UnseenBadge() {
   const count = () => api("count_incidents", { unseen: true, timezone: shownZone() });
-  const { data, reload } = useLoad(count, [], EVERY_MS);
+  const { data, reload } = useLoad(count, [], (found) => (found?.more ? FULL_COUNT_MS : EVERY_MS));
   useLayoutEffect(() => {
     changes.addEventListener("change", reload);
     return () => changes.removeEventListener("change", reload);

@@ -2,11 +2,11 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { announce } from "../ui/Dialog";
 import { api } from "../api";
-import { IncidentCardOut } from "../operations";
+import { IncidentCardOut, IncidentCount } from "../operations";
 import { Listing, cardsOf } from "./useIncidents";
 import { loadSeen } from "../events/useReviewed";
-import { recountUnseen } from "./UnseenBadge";
-import { scopeOf } from "./filters";
+import { FULL_COUNT_MS, recountUnseen } from "./UnseenBadge";
+import { Scope, scopeOf } from "./filters";
 import { useLoad } from "../ui/useLoad";
 import { useShared } from "../session";
 
@@ -18,30 +18,36 @@ const changed = new WeakMap<IncidentCardOut, Mark>();
 export const markOf = (card: IncidentCardOut): Mark => changed.get(card) ?? card;
 const sampleOf = (card: IncidentCardOut): string => card.pictures[0]!.id;
 
-async function loadCounts({ scope, filters }: Listing) {
-  const unseen = await api("count_incidents", { ...scope, unseen: true });
+type Counts = { scope: Scope; seenCards: number; at: number; unseen: IncidentCount; fresh: IncidentCount };
+
+/** A full count of `last` stays until a card is marked. */
+async function loadCounts({ scope, filters }: Listing, seenCards: number, last?: Counts): Promise<Counts> {
+  const holds = last?.scope === scope && last.seenCards === seenCards && Date.now() - last.at < FULL_COUNT_MS;
+  const unseen = holds && last.unseen.more ? last.unseen : await api("count_incidents", { ...scope, unseen: true });
   const later = { ...scopeOf(filters), since: scope.as_of, unseen: !filters.show };
-  const fresh = await api("count_incidents", later);
-  return { scope, unseen, fresh };
+  const fresh = holds && last.fresh.more ? last.fresh : await api("count_incidents", later);
+  return { scope, seenCards, at: holds ? last.at : Date.now(), unseen, fresh };
 }
 
 export function useMarks(listing: Listing | undefined) {
   const { session } = useShared();
   const [, redraw] = useState({});
   const sending = useRef(Promise.resolve()); // one after the other: the last mark of a card counts
+  const lastCounts = useRef<Counts>();
   const follow = async () => {
     const sent = sending.current;
     if (!listing) return;
     await sent;
     const cards = cardsOf(listing);
-    const [counts, names] = await Promise.all([loadCounts(listing), loadSeen(cards.map(sampleOf))]);
+    const names = await loadSeen(cards.map(sampleOf));
+    const counts = (lastCounts.current = await loadCounts(listing, names.size, lastCounts.current));
     for (const card of sent === sending.current ? cards : [])
       changed.set(card, { seen: names.has(sampleOf(card)), seen_by: names.get(sampleOf(card)) ?? "" });
     return counts;
   };
   const shown = [listing?.items, listing && cardsOf(listing)[0]];
   const { data, trouble, reload } = useLoad(follow, shown, EVERY_MS);
-  useEffect(() => data && recountUnseen(), [data?.unseen.count, data?.fresh.count]);
+  useEffect(() => data && recountUnseen(), [data?.unseen.count, data?.unseen.more || data?.fresh.count]);
   const mark = (card: IncidentCardOut, seen: boolean) => {
     const before = markOf(card);
     changed.set(card, { seen, seen_by: seen && session.user ? session.name : "" });

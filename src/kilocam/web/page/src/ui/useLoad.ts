@@ -3,8 +3,14 @@ import { useEffect, useState } from "preact/hooks";
 
 export type Loaded<T> = { data?: T; trouble: string; reload: () => void };
 
+/** The wait until the clock's next multiple of an interval. Tabs that ask together share the server's work. */
+export const untilNext = (everyMs: number): number => 1.2 * everyMs - ((Date.now() + 0.2 * everyMs) % everyMs);
+
+/** A function chooses each wait by the data, which is undefined after a failure. */
+type Interval<T> = number | ((data?: T) => number);
+
 /** Load when `inputs` change, and again every `everyMs` while the tab is visible. Old data stays meanwhile. */
-export function useLoad<T>(load: () => Promise<T>, inputs: unknown[] = [], everyMs = 0): Loaded<T> {
+export function useLoad<T>(load: () => Promise<T>, inputs: unknown[] = [], everyMs: Interval<T> = 0): Loaded<T> {
   const [state, setState] = useState<{ data?: T; trouble: string }>({ trouble: "" });
   const [round, setRound] = useState(0);
   useEffect(() => {
@@ -15,11 +21,15 @@ export function useLoad<T>(load: () => Promise<T>, inputs: unknown[] = [], every
       else void run();
     };
     const run = async () => {
-      await load().then(
-        (data) => current && setState({ data, trouble: "" }),
-        (error: Error) => current && setState(({ data }) => ({ data, trouble: error.message })),
-      );
-      if (current && everyMs) timer = window.setTimeout(again, everyMs);
+      let loaded: T | undefined;
+      try {
+        loaded = await load();
+        if (current) setState({ data: loaded, trouble: "" });
+      } catch (error) {
+        if (current) setState(({ data }) => ({ data, trouble: (error as Error).message }));
+      }
+      const waitMs = typeof everyMs === "number" ? everyMs : everyMs(loaded);
+      if (current && waitMs) timer = window.setTimeout(again, waitMs);
     };
     void run();
     return () => {
