@@ -30,7 +30,7 @@ _MAX_STILLS = 256
 _MAX_TENANTS = 1000
 _MAX_SUB_WIDTH = 640
 """Wider pictures come from the main stream."""
-_SHARE_OF_CORES = 0.02
+_SHARE_OF_CORES = 0.01
 """For the single pictures of one wall, while the machine has more work than cores."""
 _REQUEST_CPU_S = 0.004
 """Beside the picture itself."""

@@ -9,7 +9,7 @@ export const SLOW_STILLS_MS = 10_000;
 const OLD_MS = 25_000;
 const LAST_PICTURE_MS = 120_000;
 const MAX_REQUESTS = 3; // of a browser's six connections; the others stay free for states and clicks
-const MAX_ROUND_MS = 30_000;
+const MAX_ROUND_MS = 60_000;
 
 /** By URL: the time that a busy server wants for each picture on the page. */
 const pauses = new Map<string, number>();
