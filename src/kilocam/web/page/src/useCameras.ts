@@ -53,13 +53,15 @@ export function useCameras(): [CameraListState, () => void] {
     };
     const look = async () => {
       let trouble: ApiError | null = null;
+      const firstList = lookedAt ? null : cameras(); // loads beside the states
+      firstList?.catch(() => undefined); // reported below, unless the states fail too
       try {
         const states = new Map((await status()).map((camera) => [camera.id, camera.status]));
         const known = new Set(listed?.map(({ id }) => id));
         const hasNew = [...states.keys()].some((id) => !known.has(id));
         if (!listed || hasNew || performance.now() - listedAt >= slowness() * LIST_MS) {
           try {
-            listed = await cameras();
+            listed = await (firstList ?? cameras());
             listedAt = performance.now();
           } catch (error) {
             trouble = error as ApiError;
