@@ -49,11 +49,11 @@ def report(api, cameras=None, *, warning="", roles=("recorder",), ready=True):
     (run / "status.json").write_text(json.dumps(status))
 
 
-def start_server(api, clock, model_problem=""):
+def start_server(api, clock, model_problem="", machines=()):
     models = json.dumps({"items": [], "problem": model_problem})
     return health_operations(
         api.installation, api.stores, api.application.health, clock=clock,
-        models=SimpleNamespace(machines=lambda: asyncio.sleep(0, [])),
+        models=SimpleNamespace(machines=lambda: asyncio.sleep(0, machines)),
         model_report=lambda: asyncio.sleep(0, models),
     )  # fmt: skip
 
@@ -109,6 +109,14 @@ async def test_answer_names_the_start_of_an_outage(api):
     answer = ok(await api.admin().post("/v1/ask", json=given))["answer"]
     assert format_time(DEAD.last_packet_us)[11:16] in answer
     assert format_time(DEAD.since_us)[11:16] not in answer
+
+
+async def test_failed_download_is_one_problem(api):
+    report(api, roles=("recorder", "analyst"))
+    failed = SimpleNamespace(name="b", state="failed", problem="b cannot be downloaded")
+    for text, count in (("", 1), (f"a replaces b: {failed.problem}", 1), ("c is broken", 2)):
+        server = start_server(api, FakeClock(T0), text, [SimpleNamespace(models=[failed])])
+        assert (await server.health(OWNER, HealthIn())).count == count
 
 
 async def test_all_is_well_needs_every_report_and_recent_analysis(api):

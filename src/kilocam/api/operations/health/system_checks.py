@@ -124,5 +124,7 @@ class SystemChecks:
         report = ModelList.model_validate_json(text)
         problems = _BUILT_IN_DETECTOR.sub("", report.problem).strip("; "), report.likeness_problem
         if detail := "; ".join(filter(None, problems)):
+            # The report repeats why a model that it misses was not added: that is one problem.
+            found = [each for each in found if not each.detail or each.detail not in detail]
             found.append(HealthFinding(kind="model_problem", detail=detail))
         return found
