@@ -33,6 +33,12 @@ FRONT = [{"role": "viewer", "groups": ["Front"]}]
 OWNER = Caller(tenant="default", principal=Principal(tenant=SYSTEM, role=Role.ADMIN, subject="a"))
 
 
+@pytest.fixture(autouse=True)
+def own_cache(monkeypatch, tmp_path):
+    """The machine's cache may hold a download that failed, which is a problem too."""
+    monkeypatch.setenv("KILOCAM_CACHE", str(tmp_path / "cache"))
+
+
 def report(api, cameras=None, *, warning="", roles=("recorder",), ready=True):
     """Write the files of the recorder and the supervisor."""
     run = api.installation.data.run
