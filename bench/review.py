@@ -1,12 +1,12 @@
 """Measures Review, the timeline and open tabs with many cameras and events.
 
-    python -m bench.review [--analysis] [--tabs]
+    python -m bench.review [--without-analysis] [--tabs]
 
 All cameras are recorded. One sends the campus film in 1080p, has a day of footage and 2 % of the
 events; the others are small. The events are of the last 24 hours. Each view is loaded in a new
 Chromium with an empty cache, and counts as usable when its cards or its events are drawn.
 
-Analysis is off, as the browser needs the cores. With `--analysis` it has more work than it can do.
+Analysis has more work than it can do. `--without-analysis` leaves its cores to the browser.
 
 `--tabs` measures that analysis instead, in turns with and without five visible tabs. Users'
 browsers do not run on the server, so Kilocam gets one half of the cores, and Chromium the other.
@@ -162,7 +162,7 @@ def main() -> int:
         __doc__,
         cameras=1000,
         events=1_000_000,
-        analysis=False,
+        without_analysis=False,
         tabs=False,
         seconds=(30.0, "of each turn"),
     )
@@ -175,7 +175,7 @@ def main() -> int:
         key=stored.key, start_us=stored.start_us - DAY_US, seconds=86_390, fps=1, piece_s=2,
         bitrate_kbps=16,
     )  # fmt: skip
-    roles = "" if options.analysis or options.tabs else "recorder,control,api"
+    roles = "recorder,control,api" if options.without_analysis and not options.tabs else ""
 
     def store(data: Path) -> None:
         (data / "footage").mkdir()
