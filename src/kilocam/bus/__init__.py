@@ -1,4 +1,4 @@
-"""The message queue on NATS JetStream: streams, work queues, key-value buckets, leases.
+"""The message queue on NATS JetStream: streams, key-value buckets, leases.
 
 Owns: the connection and its renewal, message encoding, dead letters, the streams on the server.
 Never does: carry media (messages refer to it), interpret the content of messages.
@@ -35,7 +35,6 @@ from kilocam.bus.message_codec import Schema
 from kilocam.bus.ordered_consumer import DeliveredMessage, StreamBacklog
 from kilocam.bus.partition_division import DIVIDE_ABOVE
 from kilocam.bus.peers import PeerGroup
-from kilocam.bus.work_queue import Job
 from kilocam.core import StreamPosition
 
 __all__ = [
@@ -52,7 +51,6 @@ __all__ = [
     "DeadLetter",
     "DeadLetterQueue",
     "DeliveredMessage",
-    "Job",
     "KeyValueChange",
     "KeyValueEntry",
     "KeyValueStore",

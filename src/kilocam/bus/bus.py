@@ -38,7 +38,6 @@ from kilocam.bus.partition_division import DIVIDE_ABOVE
 from kilocam.bus.peers import PeerGroup
 from kilocam.bus.publisher import EXPECTED_ID_HEADER, ID_HEADER, Publisher
 from kilocam.bus.task_restarter import TaskRestarter
-from kilocam.bus.work_queue import Job, WorkOptions, read_jobs
 from kilocam.core import Clock, StreamPosition, SystemClock
 from kilocam.core.ids import PARTITIONS
 from kilocam.core.metrics import Metrics
@@ -58,7 +57,7 @@ _log = logging.getLogger(__name__)
 
 
 class Bus:
-    """Client for streams, work queues, key-value buckets and leases. Use it as an async context.
+    """Client for streams, key-value buckets and leases. Use it as an async context.
 
     Entering returns at once. The connection is made in the background, and renewed after failures.
     """
@@ -295,30 +294,6 @@ class Bus:
         """
         found = await read_backlog(self._connection, WINDOWS_STREAM, _OLD_CHECK_SUBJECT, None)
         return None if found is None else found.upto
-
-    def work(
-        self,
-        stream: str,
-        name: str,
-        *,
-        subject: str,
-        max_attempts: int = 5,
-        ack_s: float = 30.0,
-        at_once: int = 64,
-    ) -> AsyncGenerator[Job, None]:
-        """Jobs of a work queue, shared by all processes that use the same `name`.
-
-        Each job is delivered at least once.
-        """
-        options = WorkOptions(
-            stream=stream,
-            name=name,
-            subject=subject,
-            max_attempts=max_attempts,
-            ack_s=ack_s,
-            at_once=at_once,
-        )
-        return read_jobs(self._connection, self._codec, self.dead_letters, options)
 
     # Values and leases
 

@@ -1,4 +1,4 @@
-"""Dead letters: messages that could not be read or processed, stored with the reason."""
+"""Dead letters: messages that could not be read, stored with the reason."""
 
 import json
 from collections.abc import Mapping

@@ -50,7 +50,7 @@ async def read_sessions(
 async def make_consumer(
     session: BusSession, server: str, stream: str, config: ConsumerConfig
 ) -> tuple[str, int]:
-    """Create a consumer or find a durable one; returns its name and number of waiting messages.
+    """Create a consumer; returns its name and number of waiting messages.
 
     Raises:
         BusUnavailable: the server cannot be reached.

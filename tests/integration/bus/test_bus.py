@@ -1,7 +1,6 @@
 """The bus with a real server that is killed and frozen."""
 
 import asyncio
-import re
 import signal
 from contextlib import aclosing
 from dataclasses import replace
@@ -293,50 +292,6 @@ async def test_reading_continues_after_an_invalid_message(server: Server) -> Non
         assert "Kilocam-Schema" in reasons[0]
         assert "Note.number" in reasons[2]
         assert "more" in reasons[3]
-
-
-async def test_failing_job_is_retried_then_becomes_a_dead_letter(server: Server) -> None:
-    async with connected(server.target) as bus:
-        for number in range(3):
-            await bus.send("insights.t", Note(number=number), id=str(number))
-        attempts: list[tuple[int, int]] = []
-        async with aclosing(
-            bus.work(EVENTS_STREAM, "alerts", subject="insights.>", max_attempts=3)
-        ) as jobs:
-            async for job in jobs:
-                assert isinstance(job.value, Note)
-                attempts.append((job.value.number, job.attempt))
-                if job.value.number == 1:
-                    await job.retry(0.05)
-                    if job.attempt == 3:
-                        break
-                else:
-                    await job.done()
-        assert sorted(attempts) == [(0, 1), (1, 1), (1, 2), (1, 3), (2, 1)]
-        (letter,) = await bus.dead_letters.list()
-        assert re.search(r"alerts.*3 times", letter.reason)
-        assert letter.body == b'{"number":1,"text":""}'
-
-
-async def test_job_that_crashes_workers_becomes_a_dead_letter(server: Server) -> None:
-    async with connected(server.target) as bus:
-        await bus.send("insights.t", Note(number=1), id="1")
-        for attempt in (1, 2):
-            async with aclosing(
-                bus.work(EVENTS_STREAM, "fatal", subject="insights.>", max_attempts=2, ack_s=0.3)
-            ) as jobs:
-                job = await anext(jobs)
-                assert job.attempt == attempt
-        async with aclosing(
-            bus.work(EVENTS_STREAM, "fatal", subject="insights.>", max_attempts=2, ack_s=0.3)
-        ) as jobs:
-            nobody = asyncio.ensure_future(anext(jobs))
-            while not (letters := await bus.dead_letters.list()):
-                await asyncio.sleep(0.05)
-            assert not nobody.done()
-            nobody.cancel()
-            await asyncio.wait([nobody])
-        assert re.search(r"fatal.*2 attempts", letters[0].reason)
 
 
 async def test_bucket_has_compare_and_set(server: Server) -> None:
