@@ -21,7 +21,7 @@ from kilocam.fleet.event_sourcing import tenant_transaction
 from kilocam.fleet.fleet import Fleet
 from kilocam.fleet.types import CameraInput
 
-_SQL = load_queries("kilocam.fleet")
+_SQL = {**load_queries("kilocam.fleet"), **load_queries("kilocam.fleet", "site_cameras.sql")}
 
 _MAX_RANGE_US = HOUR_US
 _SITE_MASK_NAME = re.compile(r"site-\d+")
@@ -45,6 +45,11 @@ class FootageRequest:
     ended: bool
     problem: str
     """Why the fetch failed."""
+
+    @property
+    def progress(self) -> float:
+        """Between 0 and 1."""
+        return min(1.0, self.come / self.size) if self.size else 0.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -176,10 +181,8 @@ class SiteCameras:
             rows = await transaction.fetch(_SQL["cameras_named"], tenant, f"{site}-")
         return {row["id"]: row["url"] for row in rows}
 
-    async def request_footage(
-        self, tenant: str, camera: str, from_us: int, to_us: int, *, actor: str
-    ) -> FootageRequest:
-        """Request footage from a site; an equal request that is still open is returned again.
+    async def site_of(self, tenant: str, camera: str, from_us: int, to_us: int) -> str:
+        """The site from which a range can be fetched.
 
         Raises:
             FleetNotFound: there is no such camera.
@@ -196,14 +199,32 @@ class SiteCameras:
             raise InvalidFleetRequest(
                 "'to' has to be after 'from', by an hour at most: fetch it in parts"
             )
-        site = url.partition("://")[2].partition("/")[0]
+        return url.partition("://")[2].partition("/")[0]
+
+    async def request_footage(
+        self, tenant: str, camera: str, from_us: int, to_us: int, *, actor: str, id_: str
+    ) -> FootageRequest:
+        """Request footage once for each `id_`, and return its state; raises as `site_of`."""
+        with suppress(FleetNotFound):
+            return await self.request(tenant, id_)
+        site = await self.site_of(tenant, camera, from_us, to_us)
         async with tenant_transaction(self._database, tenant) as transaction:
             await transaction.execute(_SQL["forget_orders"], tenant)
-            row = await transaction.fetchrow(
-                _SQL["order_footage"], tenant, site, camera, from_us, to_us, actor
+            await transaction.execute(
+                _SQL["add_order"], tenant, id_, site, camera, from_us, to_us, actor
             )
-        assert row is not None
-        return FootageRequest(**row)
+        return await self.request(tenant, id_)
+
+    async def find_request(self, tenant: str, camera: str, from_us: int, to_us: int) -> str:
+        """The id of an open request for this footage; empty if there is none."""
+        async with tenant_transaction(self._database, tenant) as transaction:
+            id_ = await transaction.fetchval(_SQL["equal_order"], tenant, camera, from_us, to_us)
+        return str(id_ or "")
+
+    async def cancel_request(self, tenant: str, id_: str) -> None:
+        """End a request, if it exists and is open."""
+        async with tenant_transaction(self._database, tenant) as transaction:
+            await transaction.execute(_SQL["cancel_order"], tenant, id_)
 
     async def open_requests(self, tenant: str, site: str) -> tuple[FootageRequest, ...]:
         """Open requests to a site, oldest first."""

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from errno import ENOSPC
 from typing import Annotated, Any, Protocol
-from uuid import UUID
+from uuid import UUID, uuid4
 
 from pydantic import AfterValidator, Field
 
@@ -408,11 +408,9 @@ class SiteOperations:
 
     async def fetch(self, caller: Caller, given: RangeIn) -> FetchOut:
         """Request footage from a site, which sends it when it has time."""
-        return _fetch_out(
-            await self._sites.request_footage(
-                caller.tenant, given.id, given.start, given.end, actor=caller.actor
-            )
-        )
+        footage = caller.tenant, given.id, given.start, given.end
+        id_ = await self._sites.find_request(*footage) or str(uuid4())
+        return _fetch_out(await self._sites.request_footage(*footage, actor=caller.actor, id_=id_))
 
     async def fetched(self, caller: Caller, given: OneFetch) -> FetchOut:
         """The progress of a fetch."""

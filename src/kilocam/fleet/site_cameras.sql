@@ -1,0 +1,14 @@
+-- name: add_order
+-- Request footage from a site, unless a request has this id.
+insert into footage_order (tenant, id, site, camera, start, ends, ordered_by)
+values ($1, $2::text::uuid, $3, $4, $5, $6, $7) on conflict do nothing;
+
+-- name: equal_order
+-- An open request for the same footage.
+select id::text from footage_order
+where tenant = $1 and camera = $2 and start = $3 and ends = $4 and ended is null limit 1;
+
+-- name: cancel_order
+-- End a request that is still open.
+update footage_order set ended = now(), problem = 'the fetch was cancelled'
+where tenant = $1 and id = $2::text::uuid and ended is null;
