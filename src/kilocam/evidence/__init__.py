@@ -6,14 +6,22 @@ Never does: read the footage log; decide who may see a case.
 Start reading at: `cases.py`.
 """
 
-from kilocam.evidence.cases import Case, CaseEvent, CaseNote, KeptClip, ShareLink
+from kilocam.evidence.cases import Case, CaseEvent, CaseNote, KeptClip, ShareLink, StoredFile
 from kilocam.evidence.clip_copies import ClipCopies, ClipUnavailable
 from kilocam.evidence.clip_files import ClipFiles, copy_clips
-from kilocam.evidence.clip_stores import BucketClips, ClipStore, DatabaseClips
+from kilocam.evidence.clip_stores import (
+    EXPORT_PREFIX,
+    BucketClips,
+    ClipStore,
+    DatabaseClips,
+    ExportsFull,
+)
 from kilocam.evidence.report import Handover
+from kilocam.evidence.stray_clips import remove_stray_clips
 from kilocam.evidence.zip_export import CaseExporter, name_zip
 
 __all__ = [
+    "EXPORT_PREFIX",
     "BucketClips",
     "Case",
     "CaseEvent",
@@ -24,9 +32,12 @@ __all__ = [
     "ClipStore",
     "ClipUnavailable",
     "DatabaseClips",
+    "ExportsFull",
     "Handover",
     "KeptClip",
     "ShareLink",
+    "StoredFile",
     "copy_clips",
     "name_zip",
+    "remove_stray_clips",
 ]

@@ -9,10 +9,17 @@ from kilocam.core import now_us
 from kilocam.fleet import Document, hash_secret, random_id
 
 
-class KeptClip(BaseModel):
-    """A copy of one camera's footage; its hash was taken when it was kept."""
+class StoredFile(BaseModel):
+    """A clip or an export; its hash was taken when it was written."""
 
     id: str
+    size: int
+    sha256: str
+
+
+class KeptClip(StoredFile):
+    """A copy of one camera's footage."""
+
     camera: str
     camera_name: str
     start_us: int
@@ -22,8 +29,6 @@ class KeptClip(BaseModel):
     masked: bool
     left_out: str = ""
     """Parts of the recording that the file lacks, such as sound in an unknown codec."""
-    size: int
-    sha256: str
 
     @property
     def file_name(self) -> str:

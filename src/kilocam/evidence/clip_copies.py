@@ -7,7 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from kilocam.core import KilocamError
-from kilocam.evidence.clip_stores import ClipStore
+from kilocam.evidence.clip_stores import ClipStore, ExportsFull
 
 _log = logging.getLogger(__name__)
 
@@ -30,19 +30,24 @@ class ClipCopies:
 
     async def add(self, tenant: str, clip_id: str, file: Path) -> None:
         """Copy or move a file; raises `ClipUnavailable` if no store takes it."""
+        with suppress(FileNotFoundError):  # it was moved or removed meanwhile
+            await self.put(tenant, clip_id, file)
+            if self.moves and self._stores:
+                await asyncio.to_thread(file.unlink)
+
+    async def put(self, tenant: str, clip_id: str, file: Path) -> None:
+        """Like `add`, but the file must exist, and stays."""
         for store in self._stores:
             try:
                 size = (await asyncio.to_thread(file.stat)).st_size
                 # The right size is not enough to give up the only other copy.
                 if self.moves or await store.size(tenant, clip_id) != size:
                     await store.put(tenant, clip_id, file)
-            except FileNotFoundError:  # it was moved or removed meanwhile
-                return
+            except (FileNotFoundError, ExportsFull):
+                raise
             except (KilocamError, OSError) as error:
                 _log.warning("clip %s was not copied: %s", clip_id, error)
                 continue
-            if self.moves:
-                await asyncio.to_thread(file.unlink, missing_ok=True)
             return
         if self._stores:
             raise _away(clip_id, "stored")
@@ -79,6 +84,10 @@ class ClipCopies:
             except KilocamError as error:
                 _log.warning("clip %s was not deleted: %s", clip_id, error)
                 raise _away(clip_id, "deleted") from None
+
+    async def list_ids(self, tenant: str) -> set[str]:
+        """The clips in all stores."""
+        return {id_ for store in self._stores for id_ in await store.list_ids(tenant)}
 
     async def discard(self, tenant: str, clip_id: str) -> None:
         """Delete a clip in those stores that answer."""

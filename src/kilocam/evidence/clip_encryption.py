@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing
 
-from kilocam.evidence.cases import KeptClip
+from kilocam.evidence.cases import StoredFile
 from kilocam.evidence.clip_copies import ClipUnavailable
 from kilocam.fleet import DecryptionFailed, FootageKeys
 from kilocam.fleet.keys.blob_encryption import (
@@ -48,7 +48,7 @@ class ClipEncryptor:
 
 
 async def read_plain(
-    keys: FootageKeys | None, tenant: str, clip: KeptClip, read: ReadStored, span: range
+    keys: FootageKeys | None, tenant: str, clip: StoredFile, read: ReadStored, span: range
 ) -> AsyncGenerator[bytes, None]:
     """Those bytes in `span` of the MP4 file that exist, whether it is stored encrypted or not.
 
@@ -65,7 +65,7 @@ async def read_plain(
 
 
 async def _decrypted(
-    keys: FootageKeys, tenant: str, clip: KeptClip, read: ReadStored, span: range
+    keys: FootageKeys, tenant: str, clip: StoredFile, read: ReadStored, span: range
 ) -> AsyncGenerator[bytes, None]:
     number, end = span.start // _PART_BYTES, -(-span.stop // _PART_BYTES)
     waiting = bytearray()

@@ -5,22 +5,27 @@ import errno
 import hashlib
 import os
 import shutil
+import tempfile
 from collections.abc import AsyncGenerator, AsyncIterable, Iterable
-from contextlib import aclosing, suppress
+from contextlib import ExitStack, aclosing, suppress
 from functools import partial
+from itertools import filterfalse
 from pathlib import Path
 from typing import BinaryIO
 
 from kilocam.core.files import sync_directory
-from kilocam.evidence.cases import KeptClip
+from kilocam.evidence.cases import StoredFile
 from kilocam.evidence.clip_copies import ClipCopies, ClipUnavailable
 from kilocam.evidence.clip_encryption import ClipEncryptor, read_plain
+from kilocam.evidence.clip_stores import EXPORT_PREFIX, ExportsFull, finish_in_thread
 from kilocam.fleet import FootageKeys
 
 _CHUNK_BYTES = 256 << 10
 _FETCH_BYTES = 1 << 20
 _RESERVE_BYTES = 256 << 20
 """Left for recording and the database. Retention frees more than this, so a full log is no bar."""
+_EXPORT_SHARE = 0.05
+"""Of the disk, for all exports together: retention deletes footage to make room for them."""
 
 
 class ClipFiles:
@@ -41,53 +46,78 @@ class ClipFiles:
         self._encrypts = encrypts
         self._folder = folder
         self._copies = copies or ClipCopies()
-        self._writing: set[Path] = set()
+        self._exporting: dict[str, int] = {}
+        """Bytes of the unfinished exports that have no name in the folder."""
 
     async def write(
         self, tenant: str, clip_id: str, chunks: AsyncIterable[bytes]
     ) -> tuple[int, str]:
         """Store a file durably; return its size and SHA-256. After an error, `remove` it."""
-        file = self._path(tenant, clip_id)
-        self._writing.add(file)
+        path, stack = self._path(tenant, clip_id), ExitStack()
         try:
-            written = await self._write_file(tenant, clip_id, chunks)
-            try:
-                await self._copies.add(tenant, clip_id, file)
-            except ClipUnavailable:
-                if self._copies.moves:  # otherwise `copy_remaining` tries again
-                    raise
-            return written
-        finally:
-            self._writing.discard(file)
-
-    async def copy_remaining(self) -> None:
-        """Copy the files of earlier times and of failed attempts; raises `ClipUnavailable`."""
-        for file in await asyncio.to_thread(lambda: sorted(self._folder.glob("*.*.mp4"))):
-            if file not in self._writing:
-                tenant, _, clip_id = file.stem.partition(".")
-                await self._copies.add(tenant, clip_id, file)
-
-    async def _write_file(
-        self, tenant: str, clip_id: str, chunks: AsyncIterable[bytes]
-    ) -> tuple[int, str]:
-        digest = hashlib.sha256()
-        encryptor = ClipEncryptor(self._keys if self._encrypts else None, tenant, clip_id)
-        try:
-            await asyncio.to_thread(self._folder.mkdir, mode=0o700, exist_ok=True)
-            with await asyncio.to_thread(lambda: self._path(tenant, clip_id).open("xb")) as file:
-                async for chunk in chunks:
-                    digest.update(chunk)
-                    stored = await asyncio.to_thread(encryptor.add, chunk)
-                    await asyncio.to_thread(self._append, file, stored)
-                stored = await asyncio.to_thread(encryptor.add, b"", is_last=True)
-                await asyncio.to_thread(self._append, file, stored)
-                await asyncio.to_thread(self._sync, file)
-                return encryptor.size, digest.hexdigest()
+            file = await finish_in_thread(lambda: stack.enter_context(self._create(path)))
+            written = await self._write_file(tenant, clip_id, file, chunks)
+            if self._copies.moves:
+                await self._copies.put(tenant, clip_id, Path(f"/proc/self/fd/{file.fileno()}"))
+                return written
+            await asyncio.to_thread(os.fsync, file)
+            await finish_in_thread(partial(self._publish, path))
+            if not _is_export(path):
+                with suppress(ClipUnavailable):  # `copy_remaining` tries again
+                    await self._copies.put(tenant, clip_id, path)
         except OSError as error:
             raise ClipUnavailable(
                 f"the clip cannot be stored ({error.strerror}): free space in the data directory, "
                 "or download the clip instead"
             ) from None
+        finally:
+            self._exporting.pop(clip_id, None)
+            with suppress(OSError):
+                await finish_in_thread(stack.close)
+        return written
+
+    async def copy_remaining(self) -> None:
+        """Copy the files of earlier times and of failed attempts; raises `ClipUnavailable`."""
+        for file in await asyncio.to_thread(lambda: sorted(self._folder.glob("*.*.mp4"))):
+            if not _is_export(file):
+                tenant, _, clip_id = file.stem.partition(".")
+                await self._copies.add(tenant, clip_id, file)
+
+    async def list_ids(self, tenant: str) -> set[str]:
+        """The clips on this machine and in the stores."""
+        files = await asyncio.to_thread(lambda: list(self._folder.glob(f"{tenant}.*.mp4")))
+        return {file.stem.partition(".")[2] for file in files} | await self._copies.list_ids(tenant)
+
+    def _create(self, path: Path) -> BinaryIO:
+        self._folder.mkdir(mode=0o700, exist_ok=True)
+        if self._copies.moves:  # after a crash, no other machine could delete a file with a name
+            return tempfile.TemporaryFile(dir=self._folder)
+        return path.with_suffix(".part").open("xb")
+
+    async def _write_file(
+        self, tenant: str, clip_id: str, file: BinaryIO, chunks: AsyncIterable[bytes]
+    ) -> tuple[int, str]:
+        digest, checked_bytes = hashlib.sha256(), 0
+        encryptor = ClipEncryptor(self._keys if self._encrypts else None, tenant, clip_id)
+        async for chunk in chunks:
+            digest.update(chunk)
+            stored = await asyncio.to_thread(encryptor.add, chunk)
+            if clip_id.startswith(EXPORT_PREFIX) and encryptor.size > checked_bytes:
+                self._exporting[clip_id] = encryptor.size if self._copies.moves else 0
+                await asyncio.to_thread(self._check_exports, sum(self._exporting.values()))
+                checked_bytes = encryptor.size + 8 * _FETCH_BYTES
+            await asyncio.to_thread(self._append, file, stored)
+        stored = await asyncio.to_thread(encryptor.add, b"", is_last=True)
+        await asyncio.to_thread(self._append, file, stored)
+        await asyncio.to_thread(file.flush)
+        return encryptor.size, digest.hexdigest()
+
+    def _check_exports(self, used_bytes: int) -> None:
+        for file in self._folder.glob(f"*.{EXPORT_PREFIX}*"):
+            with suppress(FileNotFoundError):
+                used_bytes += file.stat().st_size
+        if used_bytes > (limit := int(shutil.disk_usage(self._folder).total * _EXPORT_SHARE)):
+            raise ExportsFull(limit)
 
     def _append(self, file: BinaryIO, chunk: bytes) -> None:
         space = shutil.disk_usage(self._folder)
@@ -95,14 +125,13 @@ class ClipFiles:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
         file.write(chunk)
 
-    def _sync(self, file: BinaryIO) -> None:
-        file.flush()
-        os.fsync(file.fileno())
+    def _publish(self, path: Path) -> None:
+        path.with_suffix(".part").rename(path)
         sync_directory(self._folder)
         sync_directory(self._folder.parent)
 
     async def read(
-        self, tenant: str, clip: KeptClip, start: int, end: int
+        self, tenant: str, clip: StoredFile, start: int, end: int
     ) -> AsyncGenerator[bytes, None]:
         """The bytes [start, end) of a clip."""
         read, span = partial(self._read_stored, tenant, clip.id), range(start, end)
@@ -144,16 +173,22 @@ class ClipFiles:
     async def remove(self, tenant: str, clip_ids: Iterable[str]) -> None:
         """Delete those of the files that exist, and the copies that can be reached."""
         for clip_id in clip_ids:
-            await asyncio.to_thread(self._path(tenant, clip_id).unlink, missing_ok=True)
+            path = self._path(tenant, clip_id)
+            for file in (path.with_suffix(".part"), path):
+                await asyncio.to_thread(file.unlink, missing_ok=True)
             await self._copies.discard(tenant, clip_id)
 
     def _path(self, tenant: str, clip_id: str) -> Path:
         return self._folder / f"{tenant}.{clip_id}.mp4"
 
 
+def _is_export(file: Path) -> bool:
+    return f".{EXPORT_PREFIX}" in file.name
+
+
 def copy_clips(source: Path, target: Path) -> None:
     """Copy all clips into or out of a backup."""
-    for file in source.glob("*.mp4"):
+    for file in filterfalse(_is_export, source.glob("*.mp4")):
         target.mkdir(mode=0o700, exist_ok=True)
         with suppress(FileNotFoundError):  # its case was removed just now
             shutil.copyfile(file, target / file.name).chmod(0o600)

@@ -1,10 +1,12 @@
 """Places for the files of kept clips that every API server can reach."""
 
 import asyncio
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Protocol, TypeVar
 
+from kilocam.core import KilocamError
 from kilocam.database import BATCH_BLOBS, Row, TenantDatabase, delete_in_batches
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet import tenant_transaction
@@ -16,6 +18,30 @@ _SQL = load_queries("kilocam.evidence")
 _PART_BYTES = 1 << 20
 _OBJECT_BYTES = 8 << 20
 """Both are part of the stored format."""
+_MAX_EXPORT_PARTS = 4096
+"""Of one tenant in the database, whose free space is not known."""
+EXPORT_PREFIX = "export-"
+"""Of the ids of exports. They are stored like clips, but for a day and in limited space."""
+_T = TypeVar("_T")
+
+
+class ExportsFull(KilocamError):
+    """There is no room for an export."""
+
+    def __init__(self, limit_bytes: int) -> None:
+        super().__init__(
+            f"this export and those of the last day exceed {limit_bytes >> 20} MiB: choose a "
+            "shorter time, or download it directly"
+        )
+
+
+async def finish_in_thread(work: Callable[[], _T]) -> _T:
+    """Like `asyncio.to_thread`, but a cancel waits, so that no file appears after the clean-up."""
+    running = asyncio.ensure_future(asyncio.to_thread(work))
+    try:
+        return await asyncio.shield(running)
+    finally:
+        await asyncio.wait({running})
 
 
 class ClipStore(Protocol):
@@ -37,6 +63,10 @@ class ClipStore(Protocol):
         """Delete the copy if there is one."""
         ...
 
+    async def list_ids(self, tenant: str) -> set[str]:
+        """All clips, also incomplete ones."""
+        ...
+
 
 class BucketClips:
     """`kept/TENANT/CLIP.mp4` in the object store has the first 8 MiB, `CLIP.parts/` the others.
@@ -50,7 +80,9 @@ class BucketClips:
 
     async def put(self, tenant: str, clip_id: str, file: Path) -> None:
         """See `ClipStore`; each part is compared with what the store has received."""
-        await asyncio.to_thread(self._put, _stem(tenant, clip_id), file)
+        count = -(-(await asyncio.to_thread(file.stat)).st_size // _OBJECT_BYTES)
+        for number in (*range(1, count), 0):
+            await finish_in_thread(partial(self._put, _stem(tenant, clip_id), file, number))
 
     async def size(self, tenant: str, clip_id: str) -> int | None:
         """See `ClipStore`."""
@@ -64,14 +96,17 @@ class BucketClips:
         """See `ClipStore`."""
         await asyncio.to_thread(self._remove, _stem(tenant, clip_id))
 
-    def _put(self, stem: str, file: Path) -> None:
+    async def list_ids(self, tenant: str) -> set[str]:
+        """See `ClipStore`."""
+        found = await asyncio.to_thread(self._bucket.list, _stem(tenant, ""))
+        return {each.key.removeprefix(_stem(tenant, "")).partition(".")[0] for each in found}
+
+    def _put(self, stem: str, file: Path, number: int) -> None:
         with file.open("rb") as opened:
-            count = -(-opened.seek(0, 2) // _OBJECT_BYTES)
-            for number in (*range(1, count), 0):
-                opened.seek(number * _OBJECT_BYTES)
-                key, data = _key(stem, number), opened.read(_OBJECT_BYTES)
-                if not self._bucket.has_object(key, data):
-                    self._bucket.put(key, data)
+            opened.seek(number * _OBJECT_BYTES)
+            key, data = _key(stem, number), opened.read(_OBJECT_BYTES)
+        if not self._bucket.has_object(key, data):
+            self._bucket.put(key, data)
 
     def _size(self, stem: str) -> int | None:
         size = self._bucket.size(_key(stem, 0))
@@ -112,6 +147,10 @@ class DatabaseClips:
         """See `ClipStore`."""
         with await asyncio.to_thread(lambda: file.open("rb")) as opened:
             count = -(-opened.seek(0, 2) // _PART_BYTES)
+            if clip_id.startswith(EXPORT_PREFIX):
+                [others] = await self._run("count_parts", tenant, EXPORT_PREFIX)
+                if others["count"] + count > _MAX_EXPORT_PARTS:
+                    raise ExportsFull(_MAX_EXPORT_PARTS * _PART_BYTES)
             for number in (*range(1, count), 0):
                 opened.seek(number * _PART_BYTES)
                 data = await asyncio.to_thread(opened.read, _PART_BYTES)
@@ -132,6 +171,10 @@ class DatabaseClips:
         """See `ClipStore`."""
         begin = partial(tenant_transaction, self._database, tenant)
         await delete_in_batches(begin, _SQL["drop_parts"], tenant, clip_id, rows=BATCH_BLOBS)
+
+    async def list_ids(self, tenant: str) -> set[str]:
+        """See `ClipStore`."""
+        return {row["clip"] for row in await self._run("clip_ids", tenant)}
 
     async def _run(self, query: str, tenant: str, *values: object) -> list[Row]:
         async with tenant_transaction(self._database, tenant) as transaction:

@@ -67,23 +67,13 @@ class DocumentStore:
             FleetConflict: it exists, and `replace` is false.
             InvalidFleetRequest: the tenant has too many of this kind.
         """
-        kind = document.KIND
         async with tenant_transaction(self._database, tenant) as transaction:
-            others = await transaction.fetchval(_SQL["count_documents"], tenant, kind, document.id)
-            if others >= document.MAX_COUNT:
-                raise InvalidFleetRequest(f"{kind}: there are {others} already; remove one first")
-            if not await _write(transaction, tenant, document, replace=replace):
-                raise FleetConflict(f"{kind} {document.id!r} exists already")
+            await put_document(transaction, tenant, document, replace=replace)
 
     async def change(self, tenant: str, kind: type[_D], id_: str, edit: Callable[[_D], _D]) -> _D:
         """Replace a document by the result of `edit`; simultaneous changes wait for each other."""
         async with tenant_transaction(self._database, tenant) as transaction:
-            data = await transaction.fetchval(_SQL["hold_document"], tenant, kind.KIND, id_)
-            if data is None:
-                raise missing_document(kind, id_)
-            changed = edit(kind.model_validate(data))
-            await _write(transaction, tenant, changed, replace=True)
-        return changed
+            return await change_document(transaction, tenant, kind, id_, edit)
 
     async def remove(self, tenant: str, kind: type[Document], id_: str) -> None:
         """Remove a document if it exists."""
@@ -94,6 +84,30 @@ class DocumentStore:
         """Remove the documents whose field `owner` is this subject, unless they are `shared`."""
         async with tenant_transaction(self._database, tenant) as transaction:
             await transaction.execute(_SQL["drop_owned_documents"], tenant, owner)
+
+
+async def put_document(
+    transaction: Transaction, tenant: str, document: Document, *, replace: bool = True
+) -> None:
+    """`DocumentStore.put` in the caller's transaction."""
+    kind = document.KIND
+    others = await transaction.fetchval(_SQL["count_documents"], tenant, kind, document.id)
+    if others >= document.MAX_COUNT:
+        raise InvalidFleetRequest(f"{kind}: there are {others} already; remove one first")
+    if not await _write(transaction, tenant, document, replace=replace):
+        raise FleetConflict(f"{kind} {document.id!r} exists already")
+
+
+async def change_document(
+    transaction: Transaction, tenant: str, kind: type[_D], id_: str, edit: Callable[[_D], _D]
+) -> _D:
+    """`DocumentStore.change` in the caller's transaction."""
+    data = await transaction.fetchval(_SQL["hold_document"], tenant, kind.KIND, id_)
+    if data is None:
+        raise missing_document(kind, id_)
+    changed = edit(kind.model_validate(data))
+    await _write(transaction, tenant, changed, replace=True)
+    return changed
 
 
 def missing_document(kind: type[Document], id_: str) -> FleetNotFound:

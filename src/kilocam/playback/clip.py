@@ -63,6 +63,24 @@ class Clip:
         return _fragmented(self.parts)
 
 
+@dataclass(slots=True)
+class ClipProgress:
+    """Seconds of video that a clip has so far."""
+
+    made_s: float = 0
+
+    def count(self, parts: ClipParts) -> ClipParts:
+        """The same parts."""
+        rate = 1
+        with closing(parts):
+            for part in parts:
+                if isinstance(part, ClipHeader):
+                    rate = part.tracks[0].timescale
+                else:
+                    self.made_s += sum(e.duration for e in part if e.track == VIDEO_TRACK_ID) / rate
+                yield part
+
+
 def clip(library: FootageCache, wanted: FootageRange) -> Clip:
     """Make a clip of a range.
 

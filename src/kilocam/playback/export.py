@@ -1,7 +1,7 @@
 """`kilocam export`: write a range of footage to a plain MP4 file, damaged pictures included."""
 
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -38,13 +38,19 @@ class ExportResult:
 
 
 def export(
-    library: FootageCache, wanted: FootageRange, file: Path, *, as_h264: bool = False
+    library: FootageCache,
+    wanted: FootageRange,
+    file: Path,
+    *,
+    as_h264: bool = False,
+    report: Callable[[float], None] = lambda _share: None,
 ) -> ExportResult:
     """Write a range to `file`, beginning with the key frame at or before it.
 
     The file holds every access unit, damaged ones too, with the camera's presentation times. Each
     picture format gets its own sample entry. Pictures keep their codec, unless the range has
-    several or `as_h264` is set. Transcoded pictures keep the camera's size.
+    several or `as_h264` is set. Transcoded pictures keep the camera's size. `report` gets the
+    progress, from 0 to 1.
 
     Raises:
         PlaybackError: the range has no playable footage.
@@ -77,6 +83,9 @@ def export(
         for unit in units_until(_without_repeats(reader.read_all(pieces)), wanted.to_us):
             if muxer.origin_us is None and unit.wall_us < wanted.from_us and not unit.unit.key:
                 continue  # before the range, and not needed to decode it
+            if unit.video and unit.unit.key:
+                done_us = max(0, unit.wall_us - found.start_us)
+                report(min(1, done_us / max(1, found.end_us - found.start_us)))
             damaged += unit.video and unit.unit.damaged
             for sample in muxer.push(unit):
                 out.write(sample)
