@@ -1,5 +1,6 @@
 """HAProxy or nginx with the configuration in deploy/, before servers of a test."""
 
+import os
 import re
 import socket
 import subprocess
@@ -17,7 +18,7 @@ _FILES = {"haproxy": "haproxy.cfg", "nginx": "nginx.conf"}
 def configuration(
     kind: str, port: int, servers: Sequence[str], balance: str = "", certificate: Path | None = None
 ) -> str:
-    """The shipped file with other addresses; `balance` is one of its lines in comments."""
+    """The shipped file with other addresses; lines that begin with `balance` are uncommented."""
     text = (DEPLOY / _FILES[kind]).read_text()
     for shipped, server in zip(("10.0.0.11:8000", "10.0.0.12:8000"), servers, strict=True):
         text = text.replace(shipped, server)
@@ -43,7 +44,9 @@ def load_balancer(
             f"{each}_temp_path {folder}/{each}; "
             for each in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
         )
-        frame = f"daemon off; pid {folder}/pid; error_log {folder}/nginx.log; events {{}} "
+        text = text.replace("/var/cache/nginx-kilocam", f"{folder}/cache")
+        user = "user root; " if os.getuid() == 0 else ""  # others cannot enter the folder
+        frame = f"{user}daemon off; pid {folder}/pid; error_log {folder}/nginx.log; events {{}} "
         file.write_text(f"{frame}http {{ access_log off; {paths}\n{text}}}")
         command = ["nginx", "-p", str(folder), "-c", str(file), "-e", "stderr"]
     else:

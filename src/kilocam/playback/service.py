@@ -186,7 +186,7 @@ class Playback:
             MediaUrlRefused: the token is not valid for it.
             NoSuchSegment: it does not exist.
         """
-        verify_media_url(self._url_keys, token, _resource(key, name), self._clock.wall_us())
+        self.check_link(token, key, name)
         if name.startswith("init."):
             return make_init(name)
         segment = SegmentName.parse(name)
@@ -197,6 +197,11 @@ class Playback:
         made = await self._threads.run_patiently(limit, make, key, segment, view)
         await self._view(key, segment)  # masks may have changed while the segment was made
         return made
+
+    def check_link(self, token: str, key: CameraKey, name: str) -> int:
+        """When the link of a segment ends; raises `MediaUrlRefused`."""
+        verify_media_url(self._url_keys, token, _resource(key, name), self._clock.wall_us())
+        return media_url_end_us(token)
 
     def seconds_left(self, token: str) -> int:
         """How long a token that `media` has accepted is still valid."""
