@@ -13,6 +13,7 @@ from fastapi import FastAPI
 from kilocam.api import ApiServices, Catalogue, make_app, operations
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_stream import EventStreamRoutes
+from kilocam.api.routes.operation_socket import OperationSocket
 from kilocam.api.routes.share_links import ShareLinkRoutes
 from kilocam.api.routes.talk_websocket import TalkWebSocket
 from kilocam.api.routes.user_sign_in import UserSignInRoutes
@@ -27,12 +28,14 @@ def describe_api() -> tuple[FastAPI, Catalogue]:
                 inspect.isfunction(getattr(kind, "register", None))
                 and kind.__module__ == module.name
             ):
-                kind.register(object.__new__(kind), catalogue)
+                hollow = type(kind.__name__, (kind,), {"__getattr__": lambda *_: Mock()})
+                object.__new__(hollow).register(catalogue)
     services = _empty(ApiServices, catalogue=catalogue, page=Path(__file__).with_name("none"))
     app = make_app(services)
     EventStreamRoutes(Mock(), Mock(), Mock(), Mock()).mount(app)
     AlertStreamRoute(Mock(), Mock(), Mock(), Mock()).mount(app)
     TalkWebSocket(Mock(), Mock(), Mock(), Mock()).mount(app)
+    OperationSocket(catalogue, Mock(), Mock()).mount(app)
     for routes in (UserSignInRoutes, ShareLinkRoutes):
         _empty(routes, identity=services.identity).mount(app)
     return app, catalogue

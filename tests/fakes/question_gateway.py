@@ -26,6 +26,7 @@ from bench.harness.sample_windows import (
 )
 from fastapi import FastAPI
 from tests.fakes.image_files import no_picture
+from tests.fakes.long_calls import long_calls
 from tests.fakes.picture_searches import PictureSearches
 
 from kilocam.accounts import UserDirectory
@@ -42,6 +43,7 @@ from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.digest import DigestOperations
 from kilocam.api.operations.events import EventOperations
 from kilocam.api.operations.footage import FootageOperations
+from kilocam.api.operations.long.states import StateOperations
 from kilocam.api.operations.rules import RuleOperations
 from kilocam.api.operations.searches.by_words import SearchOperations
 from kilocam.api.picture_checks import PictureChecks
@@ -186,6 +188,7 @@ async def question_gateway(
             )
         cameras = CameraLookup(_NoRecorders(), archive.keys, fleet, events.known_cameras)
         limit, translator = RateLimit(), ProblemTranslator(PROBLEMS)
+        long = long_calls(database, fleet, folder)
         async with ChangeFeed(events) as feed:
             app, catalogue = FastAPI(), Catalogue()
             install_error_handlers(app, translator)
@@ -203,7 +206,9 @@ async def question_gateway(
             similarity.register(catalogue)
             backfills = BackfillRequestStore(database, share=0.5)
             AnalysisOperations(events, cameras, backfills).register(catalogue)
-            BackfillOperations(backfills, cameras).register(catalogue)
+            backfill = BackfillOperations(backfills, cameras)
+            backfill.register(catalogue)
+            StateOperations(long, backfill).register(catalogue)
             hits = RuleHitStore(database, load_camera_rules)
             RuleOperations(fleet, hits, cameras).register(catalogue)
             asking = asking or AskService(clock=FakeClock(NOW))

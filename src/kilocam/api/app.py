@@ -24,6 +24,7 @@ from kilocam.api.authentication import CallerAuthenticator, client_address
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.draining import Drain, DrainMiddleware
+from kilocam.api.long_calls import OPERATION_PROBLEMS
 from kilocam.api.mcp_endpoint import McpEndpoint
 from kilocam.api.middleware import (
     BodyLimitMiddleware,
@@ -99,6 +100,7 @@ PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     PlaybackError: (503, "no-pictures"),
     ProviderFailed: (503, "unavailable"),
     ClipUnavailable: (507, "storage"),
+    **OPERATION_PROBLEMS,
     **CONTROL_PROBLEMS,
     **EVENT_PROBLEMS,
     **OUTPUT_PROBLEMS,

@@ -81,6 +81,9 @@ class Caller:
     """When its session or token expires; None: never."""
     address: str = ""
     audit_log: AuditLog | None = None
+    key: str | None = None
+    """From the `Idempotency-Key` of a long call; `fingerprint` is the hash of its request."""
+    fingerprint: str = ""
 
     @property
     def actor(self) -> str:
@@ -204,6 +207,7 @@ class Operation(Generic[In, Out]):
         subject: The name of what the input only identifies, for the audit log.
         stream: Like `call`, as server-sent events for slow operations: pairs of a name and JSON,
             with the answer last. It is cancelled if the client disconnects.
+        begin: In place of `call` for `Prefer: respond-async`; see `LongCalls.starter`.
     """
 
     name: str
@@ -227,6 +231,7 @@ class Operation(Generic[In, Out]):
     location: Callable[[Out], str] | None = None
     subject: Callable[[Out], str] | None = None
     stream: Callable[[Caller, In], AsyncGenerator[tuple[str, str], None]] | None = None
+    begin: Callable[[Caller, In], Awaitable[BaseModel]] | None = None
 
     def authorise(self, caller: Caller, given: Mapping[str, object]) -> Caller:
         """The caller with its role for this input; raises if it may not call the operation."""

@@ -21,6 +21,13 @@ from kilocam.api.byte_ranges import choose_part, wait_for_body
 from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Operation, close_body
 from kilocam.api.catalogue import Body as ReadBody
 from kilocam.api.input_checks import REPEATABLE, check_storable_text, read_query
+from kilocam.api.long_requests import (
+    ACCEPTED,
+    LongHeaders,
+    accepted_response,
+    prefers_async,
+    with_key,
+)
 from kilocam.api.sse import (
     SSE_CONTENT,
     ClientDisconnected,
@@ -58,7 +65,7 @@ def mount_operations(app: FastAPI, catalogue: Catalogue, identity: CallerAuthent
             status_code=operation.status,
             response_model=None if binary or operation.status == 204 else operation.gives,
             response_class=Response if binary else JSONResponse,
-            responses=_other_content(operation),
+            responses=_other_content(operation) | (ACCEPTED if operation.begin else {}),
             openapi_extra=_other_body(operation),
         )
 
@@ -97,8 +104,16 @@ def _endpoint(operation: _Op, identity: CallerAuthenticator) -> Callable[..., Aw
         request: Request = given.pop("request")
         caller = operation.authorise(caller, given)
         given |= _repeatable_values(request, queried, file=operation.gives is BinaryAnswer)
+        prefer, key = given.pop("prefer", None), given.pop("idempotency_key", None)
         taken = _input(operation, request, given)
         try:
+            if key is not None:
+                file = await _body_reader(request)() if operation.accepts else b""
+                caller = with_key(caller, key, operation.name, taken, file)
+            if operation.begin and (operation.call is operation.begin or prefers_async(prefer)):
+                begun = await operation.begin(caller, taken)
+                operation.audit(caller, taken)
+                return accepted_response(request, begun)
             return await _respond(
                 operation, caller, taken, request, partial(identity.check_session, request)
             )
@@ -110,6 +125,8 @@ def _endpoint(operation: _Op, identity: CallerAuthenticator) -> Callable[..., Aw
         *(_parameter(name, fields[name], Header) for name in operation.in_header),
         *(_parameter(name, field, Query) for name, field in queried.items()),
     ]
+    if operation.begin:
+        parameters += [_parameter(n, f, Header) for n, f in LongHeaders.model_fields.items()]
     if has_body and others:
         body = _body_model(operation, others) if beside else operation.takes
         parameters.append(_keyword("body", Annotated[body, Body()]))

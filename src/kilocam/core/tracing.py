@@ -43,6 +43,16 @@ class TraceBackend(Protocol):
         """A span inside the current one."""
         ...
 
+    def continued_span(
+        self, name: str, traceparent: str, attributes: Attributes
+    ) -> AbstractContextManager[object]:
+        """A span below a stored one."""
+        ...
+
+    def traceparent(self) -> str:
+        """The current span as text."""
+        ...
+
     def window_span(self, name: str, window: WindowName) -> AbstractContextManager[object]:
         """A span in the trace of a window."""
         ...
@@ -89,6 +99,19 @@ def child_span(
     """A span inside the current one; nothing outside a trace. `calls_out`: to another server."""
     backend = _Process.backend
     return backend.child_span(name, attributes or {}, calls_out=calls_out) if backend else _NO_SPAN
+
+
+def current_traceparent() -> str:
+    """The current span as W3C `traceparent`; empty outside a trace."""
+    return _Process.backend.traceparent() if _Process.backend else ""
+
+
+def continued_span(
+    name: str, traceparent: str, attributes: Attributes
+) -> AbstractContextManager[object]:
+    """A span below an earlier `current_traceparent` of any process."""
+    backend = _Process.backend
+    return backend.continued_span(name, traceparent, attributes) if backend else _NO_SPAN
 
 
 def window_span(name: str, window: WindowName) -> AbstractContextManager[object]:

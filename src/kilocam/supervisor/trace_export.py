@@ -134,6 +134,19 @@ class OtlpTraces:
             return nullcontext()
         return self._span(name, attributes, SpanKind.CLIENT if calls_out else SpanKind.INTERNAL)
 
+    def continued_span(
+        self, name: str, traceparent: str, attributes: Attributes
+    ) -> AbstractContextManager[object]:
+        """A span below a stored one; without one, it begins a trace."""
+        parent = TraceContextTextMapPropagator().extract({"traceparent": traceparent}, Context())
+        return self._span(name, attributes, SpanKind.CONSUMER, parent)
+
+    def traceparent(self) -> str:
+        """The current span as text."""
+        headers: dict[str, str] = {}
+        TraceContextTextMapPropagator().inject(headers)
+        return headers.get("traceparent", "")
+
     def window_span(self, name: str, window: WindowName) -> AbstractContextManager[object]:
         """A span below the root span of a window, which the recorder sends."""
         ids = self._sampled_ids(window)

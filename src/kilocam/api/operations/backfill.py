@@ -1,18 +1,15 @@
 """Back-fills, which detect classes in stored footage that were switched off earlier."""
 
-import asyncio
-from collections.abc import AsyncGenerator
 from typing import Annotated, Literal
 
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Catalogue, Operation
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.events import refuse_unknown_cameras
 from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.rules import check_classes
-from kilocam.api.sse import KEEPALIVE_S, ListenerLimit
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events import (
@@ -20,14 +17,10 @@ from kilocam.events import (
     BackfillEstimate,
     BackfillRequestStore,
     BackfillScope,
-    BackfillState,
     labels_of_class,
 )
 from kilocam.fleet import Role
 
-_POLL_S = 1.0
-_MAX_FOLLOWERS = 50
-"""Each of them queries the database once a second."""
 Kind = Annotated[Literal["look_again"], Field(description="Kind of the operation: a back-fill.")]
 
 
@@ -56,12 +49,6 @@ class BeginOperation(LookAgain):
             description="A second request with the same key returns the same operation.",
         ),
     ] = None  # fmt: skip
-
-
-class OneOperation(ApiModel):
-    """A back-fill."""
-
-    id: Annotated[str, Field(max_length=80)]
 
 
 class PlanOut(ApiModel):
@@ -115,22 +102,12 @@ class OperationOut(ApiModel):
     updated: str
 
 
-class OperationList(ApiModel):
-    """The newest 100 back-fills."""
-
-    items: list[OperationOut]
-    next_cursor: None = None
-
-
 class BackfillOperations:
     """The operations for back-fills."""
 
     def __init__(self, backfills: BackfillRequestStore, cameras: CameraLookup) -> None:
         self._backfills = backfills
         self._cameras = cameras
-        self._followers = ListenerLimit(
-            "back-fills", _MAX_FOLLOWERS, hint="get the state without a stream"
-        )
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -148,27 +125,6 @@ class BackfillOperations:
             takes=BeginOperation, gives=OperationOut, call=self.begin, in_header=("key",),
             location=lambda made: f"/v1/operations/{made.id}",
         ))  # fmt: skip
-        add(Operation(
-            name="list_operations", summary="List back-fills with their state.",
-            method="GET", path="/v1/operations", needs=Role.VIEWER,
-            takes=Nothing, gives=OperationList, call=self.list,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_operation", summary="Get the state of a back-fill.",
-            method="GET", path="/v1/operations/{id}", needs=Role.VIEWER,
-            takes=OneOperation, gives=OperationOut, call=self.get,
-        ))  # fmt: skip
-        add(Operation(
-            name="follow_operation",
-            summary="Follow the state of a back-fill until it ends (server-sent events).",
-            method="GET", path="/v1/operations/{id}/stream", needs=Role.VIEWER,
-            takes=OneOperation, gives=OperationOut, call=self.get, stream=self.follow,
-        ))  # fmt: skip
-        add(Operation(
-            name="cancel_operation", summary="Cancel a back-fill; events that it found stay.",
-            method="DELETE", path="/v1/operations/{id}", needs=Role.OPERATOR,
-            takes=OneOperation, gives=OperationOut, call=self.cancel,
-        ))  # fmt: skip
 
     async def plan(self, caller: Caller, given: LookAgain) -> PlanOut:
         """Estimate a back-fill; nothing starts."""
@@ -180,35 +136,9 @@ class BackfillOperations:
         scope = await self._scope(caller, given)
         return _out(await self._backfills.create(caller.tenant, scope, key=given.key))
 
-    async def list(self, caller: Caller, _: Nothing) -> OperationList:
-        """The newest back-fills."""
-        found = await self._backfills.list_requests(caller.tenant)
-        return OperationList(items=[_out(each) for each in found])
-
-    async def get(self, caller: Caller, given: OneOperation) -> OperationOut:
+    async def describe(self, tenant: str, id_: str) -> OperationOut:
         """The state of a back-fill."""
-        return _out(await self._backfills.get(caller.tenant, given.id))
-
-    async def cancel(self, caller: Caller, given: OneOperation) -> OperationOut:
-        """Cancel a back-fill; one that has ended stays unchanged."""
-        return _out(await self._backfills.cancel(caller.tenant, given.id))
-
-    async def follow(
-        self, caller: Caller, given: OneOperation
-    ) -> AsyncGenerator[tuple[str, str], None]:
-        """Each new state, as the event `operation`."""
-        clock = asyncio.get_running_loop().time
-        sent, sent_s = "", 0.0
-        with self._followers.count():
-            while True:
-                found = await self._backfills.get(caller.tenant, given.id)
-                now = _out(found).model_dump_json(by_alias=True)
-                if now != sent or clock() - sent_s >= KEEPALIVE_S:
-                    sent, sent_s = now, clock()
-                    yield "operation", now
-                if found.state not in (BackfillState.QUEUED, BackfillState.RUNNING):
-                    return
-                await asyncio.sleep(_POLL_S)
+        return _out(await self._backfills.get(tenant, id_))
 
     async def _scope(self, caller: Caller, given: LookAgain) -> BackfillScope:
         check_time_order(given.start, given.end)

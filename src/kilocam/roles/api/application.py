@@ -35,6 +35,7 @@ from kilocam.api.rate_limit import GuessLimit
 from kilocam.api.request_tracing import TracingMiddleware
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_stream import EventStreamRoutes
+from kilocam.api.routes.operation_socket import OperationSocket
 from kilocam.api.routes.share_links import ShareLinkRoutes
 from kilocam.api.routes.talk_websocket import TalkWebSocket
 from kilocam.api.routes.user_sign_in import UserSignInRoutes
@@ -189,6 +190,7 @@ async def build_application(
     EventStreamRoutes(stores.feed, stores.cameras, identity, ProblemTranslator(PROBLEMS)).mount(app)
     AlertStreamRoute(stores.searches, stores.cameras, stores.feed, identity).mount(app)
     TalkWebSocket(controls, identity, ProblemTranslator(PROBLEMS), peers).mount(app)
+    OperationSocket(catalogue, identity, ProblemTranslator(PROBLEMS)).mount(app)
     sign_in.mount(app)
     ShareLinkRoutes(
         documents=documents, files=clips, sessions=stores.sessions, identity=identity,

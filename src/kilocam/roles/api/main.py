@@ -91,7 +91,9 @@ async def main(child: RoleProcess) -> None:
         is_first = child.name == API_NAME
         shared = SharedApiState(bus, is_first=is_first) if installation.has_api_peers else None
         await stack.enter_async_context(bus)
-        stores = await open_stores(installation, database, _change_notifications(bus), stack)
+        stores = await open_stores(
+            installation, database, _change_notifications(bus), stack, child.name
+        )
         server = shared.server if shared else ApiServer()
         metrics = child.metrics("api")
         application = await build_application(installation, stores, metrics, stack, server)
@@ -100,6 +102,7 @@ async def main(child: RoleProcess) -> None:
             stores.users.run(),
             receive_device_reports(bus, server.devices),
             stores.audit_log.run(),
+            stores.operations.worker.run(),
             application.notifications.run(),
             application.health.run(),
             application.overview.run(),

@@ -22,6 +22,7 @@ from kilocam.api.operations.charts.counts import ChartOperations
 from kilocam.api.operations.digest import DigestOperations
 from kilocam.api.operations.events import EventOperations
 from kilocam.api.operations.footage import FootageOperations
+from kilocam.api.operations.long.states import StateOperations
 from kilocam.api.operations.models import ModelOperations
 from kilocam.api.operations.outputs import OutputOperations
 from kilocam.api.operations.player.timeline import TimelineOperations
@@ -171,7 +172,8 @@ async def event_operations(
         AlertPlanOperations(notifications, fleet.rules, cameras, pictures),
         similarity,
         AnalysisOperations(events, cameras, backfills),
-        BackfillOperations(backfills, cameras),
+        backfill := BackfillOperations(backfills, cameras),
+        StateOperations(stores.operations, backfill),
         digests,
         IncidentOperations(ReviewService(database), fleet, cameras, stores.users, digests),
         CropOperations(stores.playback, cameras),

@@ -11,8 +11,11 @@ from kilocam.accounts.revocations import Revocations
 from kilocam.accounts.sessions import SessionManager
 from kilocam.analysis import RedactionDetector, models_directory
 from kilocam.api import CameraLookup
+from kilocam.api.app import PROBLEMS
+from kilocam.api.long_calls import LongCalls
 from kilocam.api.mask_access import MaskAccess
 from kilocam.api.operations.sites import SiteCameraStatuses
+from kilocam.api.problems import ProblemTranslator
 from kilocam.api.stream_choice import StreamChooser
 from kilocam.database import TenantDatabase
 from kilocam.events import (
@@ -25,8 +28,9 @@ from kilocam.fleet import AuditLog, Fleet, Keyring, KeyUse, load_zone_names
 from kilocam.installation.archive_footage import ArchiveFootage
 from kilocam.installation.archives import open_archive, open_live_footage, watch_machines
 from kilocam.installation.camera_status_reader import CameraStatusReader
-from kilocam.installation.installation import Installation
+from kilocam.installation.installation import API_NAME, Installation
 from kilocam.media.hwaccel import DecoderSelector
+from kilocam.operations import OperationStore, OperationWorker
 from kilocam.playback import MediaUrlKeys, Playback
 from kilocam.playback.worker_threads import PlaybackLimits
 from kilocam.roles.api.stream_reports import StreamReports
@@ -73,6 +77,7 @@ class ApiStores:
     decoders: DecoderSelector
     users: UserDirectory
     audit_log: AuditLog
+    operations: LongCalls
 
 
 async def open_stores(
@@ -80,6 +85,7 @@ async def open_stores(
     database: TenantDatabase,
     changes: ChangeNotifications,
     stack: AsyncExitStack,
+    process: str = API_NAME,
 ) -> ApiStores:
     """Open the stores until `stack` closes; `changes` says when events have changed."""
     fleet = Fleet(database, installation.keyring)
@@ -108,6 +114,11 @@ async def open_stores(
     stack.push_async_callback(audit_log.close)
     streams = StreamReports(archive)
     chooser = StreamChooser(statuses, playback, streams)
+    users = UserDirectory(fleet, installation.data.users, installation.settings.site.zone)
+    operations, errors = OperationStore(database), ProblemTranslator(PROBLEMS)
+    worker = OperationWorker(
+        operations, f"{installation.machine_name}/{process}", lambda e: errors.problem(e).body()
+    )
     return ApiStores(
         database=database,
         fleet=fleet,
@@ -126,8 +137,9 @@ async def open_stores(
         searches=SavedSearchStore(database, events),
         masks=masks,
         decoders=decoders,
-        users=UserDirectory(fleet, installation.data.users, installation.settings.site.zone),
+        users=users,
         audit_log=audit_log,
+        operations=LongCalls(operations, worker, users, fleet.tokens, audit_log),
     )
 
 

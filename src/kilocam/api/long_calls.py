@@ -1,0 +1,172 @@
+"""Calls of the API that run as operations: keys, waiting, and the permissions of their actors."""
+
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, replace
+from typing import Annotated, Any
+
+from pydantic import Field
+
+from kilocam.accounts import UserDirectory
+from kilocam.api.catalogue import Caller, In, role_allows
+from kilocam.api.problems import Problem
+from kilocam.core import KilocamError, format_time
+from kilocam.core.types.api_model import ApiModel
+from kilocam.fleet import AuditLog, Principal, Role, TokenStore
+from kilocam.operations import (
+    NewOperation,
+    OperationConflict,
+    OperationFailed,
+    OperationKind,
+    OperationNotFound,
+    OperationRecord,
+    OperationRefused,
+    OperationRun,
+    OperationState,
+    OperationStore,
+    OperationsUnavailable,
+    OperationWorker,
+)
+
+KINDS = (
+    "look_again", "keep_footage", "export", "fetch_footage", "apply_rule", "import_cameras",
+    "add_model", "resend_dead_letters", "analyse_windows", "erase_tenant", "move_tenant",
+)  # fmt: skip
+OPERATION_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
+    OperationNotFound: (404, "not-found"),
+    OperationRefused: (422, "invalid"),
+    OperationConflict: (409, "conflict"),
+    OperationFailed: (409, "failed"),
+    OperationsUnavailable: (503, "unavailable"),
+}
+Prepare = Callable[[Caller, In], Awaitable[NewOperation]]
+"""Checks an input quickly, and makes the order."""
+
+
+class OperationStatus(ApiModel):
+    """The state of an operation."""
+
+    id: str
+    kind: Annotated[str, Field(json_schema_extra={"enum": list(KINDS)})]
+    title: Annotated[str, Field(description="The name of its object, such as the case.")]
+    state: Annotated[
+        str, Field(description="`queued`, `running`, `succeeded`, `failed` or `cancelled`.")
+    ]
+    progress: Annotated[float, Field(description="From 0 to 1.")]
+    cancellable: bool
+    cameras: Annotated[list[str], Field(description="Empty: it concerns the whole tenant.")]
+    actor: Annotated[str, Field(description="The name of the user or token that began it.")]
+    # `Any`: JSON whose members depend on the kind.
+    result: Annotated[dict[str, Any], Field(description="Empty until it has succeeded.")]
+    problem: Annotated[
+        dict[str, Any] | None,
+        Field(description="Why it has failed, or waits for another attempt (RFC 9457)."),
+    ]
+    created: str
+    updated: str
+
+
+def operation_status(record: OperationRecord) -> OperationStatus:
+    """An operation as clients see it."""
+    return OperationStatus(
+        id=record.id, kind=record.kind, title=record.title, state=record.state,
+        progress=round(record.progress, 4), cameras=list(record.cameras),
+        cancellable=record.is_open and not (record.is_final or record.ending),
+        actor=record.actor.get("name", ""), result=dict(record.result),
+        problem=_problem(record).body() if record.error else None,
+        created=format_time(record.created_us), updated=format_time(record.updated_us),
+    )  # fmt: skip
+
+
+def is_permitted(caller: Caller, record: OperationRecord) -> bool:
+    """Whether the caller has the operation's role for all of its cameras."""
+    principal, role = caller.principal, Role(record.role)
+    if not record.cameras:
+        return principal.cameras is None and role_allows(principal.role, role)
+    return not principal.live_only and all(
+        principal.sees(each) and role_allows(caller.for_camera(each).principal.role, role)
+        for each in record.cameras
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class LongCalls:
+    """Begins operations for callers; `worker` runs the kinds of the API's role."""
+
+    store: OperationStore
+    worker: OperationWorker
+    users: UserDirectory
+    tokens: TokenStore
+    audit_log: AuditLog | None = None
+
+    def add(self, kind: OperationKind) -> None:
+        """Run this kind in the API's processes."""
+        self.worker.add(kind)
+
+    def starter(self, prepare: Prepare[In]) -> Callable[[Caller, In], Awaitable[OperationStatus]]:
+        """The function for `Operation.begin`, which returns at once."""
+
+        async def begin(caller: Caller, given: In) -> OperationStatus:
+            record = await self._order(caller, given, prepare, waits=False)
+            self.worker.wake()
+            return operation_status(record)
+
+        return begin
+
+    async def run(self, caller: Caller, given: In, prepare: Prepare[In]) -> OperationRecord:
+        """The operation after its success; its first failure is raised as a `Problem`."""
+        record = await self._order(caller, given, prepare, waits=True)
+        record = await self.worker.finish(record.tenant, record.id)
+        if record.state is not OperationState.SUCCEEDED:
+            raise _problem(record)
+        return record
+
+    async def caller(self, run: OperationRun) -> Caller:
+        """The actor with its present permissions; raises 403 if they no longer suffice."""
+        actor = run.record.actor
+        if principal := await self._principal(run.record):
+            caller = Caller(
+                tenant=run.tenant, principal=principal, address=actor["address"],
+                audit_log=self.audit_log,
+            )  # fmt: skip
+            if is_permitted(caller, run.record):
+                return caller
+        detail = f"{actor['subject']} began this operation, and no longer has the permission for it"
+        raise Problem(403, "forbidden", f"{detail}: begin it again as somebody who has")
+
+    async def _principal(self, record: OperationRecord) -> Principal | None:
+        tenant, subject = record.actor["tenant"], record.actor["subject"]
+        kind, _, id_ = subject.partition("/")
+        if kind == "token":
+            token = await self.tokens.describe(tenant, id_)
+            return token.principal if token and token.revoked_us is None else None
+        if kind != "user":
+            return Principal(tenant=tenant, role=Role(record.actor["role"]), subject=subject)
+        if self.users.principal(tenant, id_) is None:  # this process may not have read it yet
+            await self.users.reload(tenant)
+        return self.users.principal(tenant, id_)
+
+    async def _order(
+        self, caller: Caller, given: In, prepare: Prepare[In], *, waits: bool
+    ) -> OperationRecord:
+        # Before the checks: the first request may have changed what they look at.
+        if caller.key:
+            earlier = await self.store.find_repeated(caller.tenant, caller.key, caller.fingerprint)
+            if earlier and is_permitted(caller, earlier):
+                return earlier
+        new, principal = await prepare(caller, given), caller.principal
+        actor = {
+            "tenant": principal.tenant, "subject": principal.subject, "role": principal.role,
+            "name": principal.name, "address": caller.address,
+        }  # fmt: skip
+        new = replace(new, actor=actor, key=caller.key, fingerprint=caller.fingerprint)
+        return await self.store.create(
+            caller.tenant, replace(new, max_failures=1) if waits else new
+        )
+
+
+def _problem(record: OperationRecord) -> Problem:
+    if record.error is None:
+        return Problem(409, "cancelled", f"operation {record.id} was cancelled")
+    facts = {name: value for name, value in record.error.items() if name != "title"}
+    kind = facts.pop("type", "failed").rpartition(":")[2]
+    return Problem(facts.pop("status"), kind, facts.pop("detail"), **facts)

@@ -1,0 +1,62 @@
+"""The HTTP side of long calls: `Prefer: respond-async` (RFC 7240) and `Idempotency-Key`."""
+
+import json
+import re
+from dataclasses import replace
+from typing import Annotated, Any
+
+from blake3 import blake3
+from pydantic import BaseModel, Field
+from pydantic_core import to_jsonable_python
+from starlette.requests import Request
+from starlette.responses import JSONResponse, Response
+
+from kilocam.api.catalogue import Caller
+
+ACCEPTED: dict[int | str, dict[str, Any]] = {
+    202: {
+        "description": "The operation has begun; the body is its `OperationStatus`.",
+        "headers": {"Location": {"schema": {"type": "string"}}},
+    }
+}
+"""OpenAPI description. With a schema, generated clients would change the call's result type."""
+_RESPOND_ASYNC = re.compile(r"(^|,)\s*respond-async\s*($|[,;=])", re.IGNORECASE)
+
+
+class LongHeaders(BaseModel):
+    """The headers of each long call."""
+
+    prefer: Annotated[
+        list[str] | None,
+        Field(alias="Prefer", description="`respond-async`: answer 202 at once with an operation."),
+    ] = None
+    idempotency_key: Annotated[
+        str | None,
+        Field(
+            alias="Idempotency-Key", min_length=1, max_length=200,
+            description="A second request with the same key gets the same operation.",
+        ),
+    ] = None  # fmt: skip
+
+
+def prefers_async(prefer: list[str] | None) -> bool:
+    """Whether one of the `Prefer` headers asks for 202."""
+    return any(map(_RESPOND_ASYNC.search, prefer or ()))
+
+
+def with_key(caller: Caller, key: str, name: str, given: BaseModel, file: bytes) -> Caller:
+    """The caller with its own form of the key, and the hash of the request.
+
+    The key itself is not stored. It salts the hash, since a file may hold passwords.
+    """
+    values = to_jsonable_python({field: value for field, value in given if field != "body"})
+    request = json.dumps([key, name, values], sort_keys=True).encode() + file
+    own = json.dumps([caller.principal.tenant, caller.actor, key]).encode()
+    return replace(caller, key=blake3(own).hexdigest(), fingerprint=blake3(request).hexdigest())
+
+
+def accepted_response(request: Request, status: BaseModel) -> Response:
+    """202 with the address of the operation."""
+    body, tenant = status.model_dump(mode="json"), request.query_params.get("tenant")
+    location = f"/v1/operations/{body['id']}" + (f"?tenant={tenant}" if tenant else "")
+    return JSONResponse(body, 202, {"Location": location, "Cache-Control": "no-store"})

@@ -1,0 +1,1 @@
+"""Long tasks: the state of operations, and kinds that have no other home."""

@@ -1,0 +1,61 @@
+"""The states of an operation by WebSocket: the same as by server-sent events."""
+
+import asyncio
+from contextlib import aclosing
+from dataclasses import dataclass
+from functools import partial
+
+from fastapi import FastAPI
+from starlette.websockets import WebSocket, WebSocketDisconnect
+
+from kilocam.api.authentication import CallerAuthenticator
+from kilocam.api.catalogue import Caller, Catalogue
+from kilocam.api.problems import ProblemTranslator
+from kilocam.api.routes.websocket import (
+    SEND_TIMEOUT_S,
+    close_socket,
+    close_with_problem,
+    send_until_disconnect,
+)
+from kilocam.core import KilocamError
+
+
+@dataclass(frozen=True, slots=True)
+class OperationSocket:
+    """Sends each state as one message, and closes after the last."""
+
+    catalogue: Catalogue
+    identity: CallerAuthenticator
+    translator: ProblemTranslator
+
+    def mount(self, app: FastAPI) -> None:
+        """Add the route."""
+        app.add_api_websocket_route("/v1/operations/{id}/ws", self.socket, name="operation_socket")
+
+    async def socket(self, socket: WebSocket) -> None:
+        """Follow the state of an operation until it ends (WebSocket)."""
+        await socket.accept()
+        try:
+            sending = self._send(socket, await self.identity.caller(socket))
+            await send_until_disconnect(
+                socket, sending, partial(self.identity.check_session, socket)
+            )
+            await close_socket(socket, 1000, "the operation has ended")
+        except KilocamError as error:
+            await close_with_problem(socket, self.translator.problem(error))
+        except TimeoutError:
+            await close_socket(socket, 1008, "the client does not read the states")
+        except WebSocketDisconnect:
+            pass
+
+    async def _send(self, socket: WebSocket, caller: Caller) -> None:
+        [(follow, stream)] = [
+            (each, each.stream)
+            for each in self.catalogue
+            if each.stream and each.name == "follow_operation"
+        ]
+        given = follow.takes.model_validate({"id": socket.path_params["id"][:80]})
+        async with aclosing(stream(follow.authorise(caller, {}), given)) as states:
+            async for _, state in states:
+                async with asyncio.timeout(SEND_TIMEOUT_S):
+                    await socket.send_text(state)
