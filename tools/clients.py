@@ -24,6 +24,7 @@ from kilocam.fleet import Role
 COMMAND = "python -m tools.clients"
 SOURCE = Path(__file__).parents[1] / "src/kilocam"
 _FILE = {"type": "file"}
+_STATUS = {"$ref": "#/components/schemas/OperationStatus"}
 Json = dict[str, Any]
 
 
@@ -36,6 +37,8 @@ class Signature:
     takes: Json
     gives: Json
     headers: dict[str, str]
+    is_long: bool
+    """Whether it answers `Prefer: respond-async` with an operation."""
 
 
 class TypeWriter:
@@ -76,7 +79,8 @@ def _signatures(document: Json) -> Iterator[Signature]:
             if list(content) == ["text/event-stream"]:
                 continue
             gives = content.get("application/json", {"schema": _FILE})["schema"]
-            parameters = [e for e in found.get("parameters", ()) if e["name"] != "tenant"]
+            named = {each["name"]: each for each in found.get("parameters", ())}
+            parameters = [each for name, each in named.items() if name not in ("tenant", "Prefer")]
             names = {e["name"]: e["name"].lower().replace("-", "_") for e in parameters}
             takes = _body(document, found)
             yield Signature(
@@ -89,6 +93,7 @@ def _signatures(document: Json) -> Iterator[Signature]:
                 },
                 gives if content else {"type": "null"},
                 {names[e["name"]]: e["name"] for e in parameters if e["in"] == "header"},
+                "Prefer" in named and gives != _STATUS,
             )  # fmt: skip
 
 
@@ -118,6 +123,12 @@ def _python(schemas: Json, signatures: list[Signature]) -> tuple[str, str]:
             f"    def {each.name}(self{given and ', *'}{given}) -> {types.write(each.gives)}:\n"
             f'        """{each.summary}"""\n'
         )
+        if each.is_long:
+            methods.append(
+                f"    @operation({each.method!r}, {each.path!r}{headers}, is_async=True)\n"
+                f"    def start_{each.name}(self, *{given}) -> {types.write(_STATUS)}:\n"
+                f'        """Begin `{each.name}` as an operation."""\n'
+            )
     head = f'`{COMMAND}` writes this file."""\n'
     head += '# mypy: disable-error-code="empty-body, assignment"\n'
     head += "from typing import Any, Literal, NotRequired, TypedDict\n"

@@ -86,6 +86,7 @@ class ApiClient:
         query: Mapping[str, object] | None = None,
         body: Mapping[str, object] | None = None,
         wait_s: float = _TIMEOUT_S,
+        headers: Mapping[str, str] | None = None,
     ) -> Any:
         """Send a request; returns the JSON answer, or None if it is empty.
 
@@ -98,7 +99,11 @@ class ApiClient:
             url,
             method=method,
             data=None if body is None else json.dumps(body).encode(),
-            headers={"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"},
+            headers={
+                "Authorization": f"Bearer {self.token}",
+                "Content-Type": "application/json",
+                **(headers or {}),
+            },
         )
         try:
             with self._opener.open(request, timeout=wait_s) as answer:

@@ -26,6 +26,7 @@ class ProgressLine:
         self._is_terminal = self._stream.isatty()
         self._every_s = TERMINAL_EVERY_S if self._is_terminal else log_every_s
         self._progress: SetupProgress | None = None
+        self._share: float | None = None
         self._begun_s = time.monotonic()
         self._writing = threading.Lock()
         self._ended = threading.Event()
@@ -45,7 +46,11 @@ class ProgressLine:
         last = self._progress
         if last is None or (last.subject, last.step) != (progress.subject, progress.step):
             self._begun_s = time.monotonic()
-        self._progress = progress
+        self._progress, self._share = progress, None
+
+    def show_share(self, subject: str, step: str, share: float) -> None:
+        """The same for work that is not counted in bytes; `share` goes from 0 to 1."""
+        self._progress, self._share = SetupProgress(subject, step), share
 
     def say(self, line: str) -> None:
         """Write a line that stays."""
@@ -61,11 +66,12 @@ class ProgressLine:
 
     def _describe(self, progress: SetupProgress) -> str:
         start = f"{progress.subject}: {progress.step}"
-        if not progress.total_bytes:
+        total = progress.total_bytes
+        share = progress.done_bytes / total if total else self._share
+        if share is None:
             return f"{start} ({time.monotonic() - self._begun_s:.0f} s)"
-        share = progress.done_bytes / progress.total_bytes
         bar = f" [{'#' * int(share * _BAR_LENGTH):-<{_BAR_LENGTH}}]" if self._is_terminal else ""
-        return f"{start}{bar} {int(share * 100)} % of {format_size(progress.total_bytes)}"
+        return f"{start}{bar} {int(share * 100)} %" + (f" of {format_size(total)}" if total else "")
 
     def _write(self, text: str) -> None:
         with self._writing:

@@ -78,6 +78,7 @@ class RemoteMethod(Generic[_P, _R]):
     method: str
     path: str
     headers: Mapping[str, str]
+    is_async: bool
     declared: Callable[Concatenate[Any, _P], _R]
 
     @overload
@@ -98,6 +99,7 @@ class RemoteMethod(Generic[_P, _R]):
         values = {name.removesuffix("_"): value for name, value in given.items()}
         in_path = {n: quote(str(values.pop(n)), safe="") for n in given if f"{{{n}}}" in self.path}
         headers = {header: values.pop(n) for n, header in self.headers.items() if n in values}
+        headers |= {"Prefer": "respond-async"} if self.is_async else {}
         request = {"method": self.method, "url": self.path.format(**in_path), "headers": headers}
         file = values.pop("body", None)
         if file is None and self.method not in ("GET", "DELETE"):
@@ -109,10 +111,10 @@ class RemoteMethod(Generic[_P, _R]):
 
 
 def operation(
-    method: str, path: str, headers: Mapping[str, str] | None = None
+    method: str, path: str, headers: Mapping[str, str] | None = None, *, is_async: bool = False
 ) -> Callable[[Callable[Concatenate[Any, _P], _R]], RemoteMethod[_P, _R]]:
-    """Make a method without a body call this route."""
-    return partial(RemoteMethod, method, path, headers or {})
+    """Make a method without a body call this route; with `is_async`, as an operation."""
+    return partial(RemoteMethod, method, path, headers or {}, is_async)
 
 
 def _options(server: str, token: str, tenant: str) -> _Json:

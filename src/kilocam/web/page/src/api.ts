@@ -67,15 +67,19 @@ export function urlOf<N extends Name>(name: N, given: Partial<Operations[N][0]>)
   return String(query) ? `${path}?${query}` : path;
 }
 
-export function api<N extends Name>(name: N, given: Operations[N][0]): Promise<Operations[N][1]> {
+export function api<N extends Name>(
+  name: N,
+  given: Operations[N][0],
+  headers: Record<string, string> = {},
+): Promise<Operations[N][1]> {
   const [method, path] = ROUTES[name];
   const { body, ...fields } = given as { body?: Blob };
   const url = urlOf(name, fields as Operations[N][0]);
-  if (body || method === "GET" || method === "DELETE") return call(url, { method, body });
+  if (body || method === "GET" || method === "DELETE") return call(url, { method, body, headers });
   const json = Object.fromEntries(Object.entries(fields).filter(([field]) => !path.includes(`{${field}}`)));
   return call(url.split("?")[0]!, {
     method,
-    headers: { "content-type": "application/json" },
+    headers: { "content-type": "application/json", ...headers },
     body: JSON.stringify(json),
   });
 }

@@ -1,11 +1,12 @@
 // What every view has above it: the search field, health, alerts and the user's menu.
-import { Bell, CircleUser, LogOut, UserCog, UserPlus } from "lucide-preact";
+import { Bell, CircleUser, ListChecks, LogOut, UserCog, UserPlus } from "lucide-preact";
 import { api } from "../api";
 import { attempt } from "../ui/Dialog";
 import { HealthStatus } from "../health/HealthStatus";
 import { IconButton } from "../ui/IconButton";
 import { Logo } from "../ui/Logo";
 import { Menu } from "../ui/Menu";
+import { OperationsSign } from "../operations/OperationsPage";
 import { PHONE, useMedia } from "../ui/useMedia";
 import { restart, useShared } from "../session";
 import { SearchField, SearchInput } from "../events/SearchField";
@@ -38,6 +39,7 @@ export function TopBar({ place, wanted, want, unseen, isFirst }: Given) {
       {isFirst && place !== "welcome" && !!cameras.length && (
         <IconButton icon={UserPlus} label={t("Create your account")} href="#/welcome/account" showLabel={!isPhone} />
       )}
+      <OperationsSign />
       <HealthStatus />
       {session.user && (
         <a href="#/notifications" class="button icon" title={t("Alerts")} data-testid="notifications">
@@ -48,6 +50,7 @@ export function TopBar({ place, wanted, want, unseen, isFirst }: Given) {
       )}
       <Menu label={t("Account")} icon={CircleUser}>
         <IconButton icon={UserCog} label={t("My account")} href="#/settings/account" showLabel />
+        <IconButton icon={ListChecks} label={t("Operations")} href="#/operations" showLabel />
         <IconButton icon={LogOut} label={t("Sign out")} onClick={attempt(() => signOut(session))} showLabel />
       </Menu>
     </header>

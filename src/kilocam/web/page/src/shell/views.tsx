@@ -10,6 +10,7 @@ import { FollowPage } from "../follow/FollowPage";
 import { SearchPage } from "../events/SearchPage";
 import { HealthPage } from "../health/HealthPage";
 import { NotificationsPage } from "../notifications/NotificationsPage";
+import { OperationsPage } from "../operations/OperationsPage";
 import { ReviewPage } from "../review/ReviewPage";
 import { Route } from "../route";
 import { SearchInput } from "../events/SearchField";
@@ -46,6 +47,8 @@ export function viewOf({ place, id, query, visit, fleet, wanted, want, inbox }: 
       return <AnalysisStatus />;
     case "notifications":
       return <NotificationsPage inbox={inbox} />;
+    case "operations":
+      return <OperationsPage />;
     case "settings":
       return <SettingsPage part={id} />;
     case "welcome":

@@ -1,0 +1,83 @@
+"""Waits for an operation in a command, and shows its progress on standard error."""
+
+import time
+import uuid
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from kilocam.cli.api_client import ApiClient, ServerError, one_line
+from kilocam.cli.progress_line import ProgressLine
+from kilocam.core import KilocamError
+
+if TYPE_CHECKING:  # commands that only call the API start faster without the database's driver
+    from kilocam.operations import OperationRecord, OperationStore
+
+_POLL_S = 0.3
+_MAX_SILENCE_S = 120.0
+"""A server that restarts continues the operation."""
+_Json = Mapping[str, Any]
+
+
+def run_operation(
+    client: ApiClient,
+    subject: str,
+    method: str,
+    path: str,
+    *,
+    query: _Json | None = None,
+    body: _Json | None = None,
+) -> _Json:
+    """Begin a long call of the API, and return its result; Ctrl-C cancels it.
+
+    Raises:
+        KilocamError: it was refused, has failed, or was cancelled.
+    """
+    headers = {"Prefer": "respond-async", "Idempotency-Key": str(uuid.uuid4())}
+    status = client.call(method, path, query=query, body=body, headers=headers)
+    place, tenant = f"/v1/operations/{status['id']}", {"tenant": (query or {}).get("tenant")}
+    try:
+        with ProgressLine() as line:
+            while status["state"] in ("queued", "running"):
+                line.show_share(
+                    subject, _step(status["state"], status["problem"]), status["progress"]
+                )
+                status = _next_status(client, place, tenant)
+    except KeyboardInterrupt:
+        with suppress(ServerError):
+            client.call("DELETE", place, query=tenant)
+        raise
+    _check_end(subject, status["state"], status["problem"])
+    return dict(status["result"])
+
+
+async def watch_operation(
+    store: "OperationStore", record: "OperationRecord", subject: str
+) -> "OperationRecord":
+    """The same for a command that uses the database; the operation goes on after Ctrl-C."""
+    last = record
+    with ProgressLine() as line:
+        async for last in store.follow(record.tenant, record.id):
+            line.show_share(subject, _step(last.state, last.error), last.progress)
+    _check_end(subject, last.state, last.error)
+    return last
+
+
+def _next_status(client: ApiClient, place: str, query: _Json) -> _Json:
+    deadline_s = time.monotonic() + _MAX_SILENCE_S
+    while True:
+        time.sleep(_POLL_S)
+        try:
+            return dict(client.call("GET", place, query=query))
+        except ServerError as error:
+            if error.status not in (0, 429, 502, 503, 504) or time.monotonic() > deadline_s:
+                raise
+
+
+def _step(state: str, problem: _Json | None) -> str:
+    return f"waiting ({one_line(problem['detail'])})" if problem else state
+
+
+def _check_end(subject: str, state: str, problem: _Json | None) -> None:
+    if state != "succeeded":
+        raise KilocamError(one_line(problem["detail"]) if problem else f"{subject}: {state}")
