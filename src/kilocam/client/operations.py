@@ -66,6 +66,7 @@ from kilocam.client.schemas import (
     OneEventOut,
     OperationList,
     OperationOut,
+    OperationStatus,
     OutputList,
     PasskeyHandleOut,
     PipelineOut,
@@ -232,20 +233,8 @@ class ClientOperations:
         """Start a back-fill; Location names its state."""
 
     @operation("GET", "/v1/operations")
-    def list_operations(self) -> OperationList:
-        """List back-fills with their state."""
-
-    @operation("GET", "/v1/operations/{id}")
-    def get_operation(self, *, id: str) -> OperationOut:
-        """Get the state of a back-fill."""
-
-    @operation("DELETE", "/v1/operations/{id}")
-    def cancel_operation(self, *, id: str) -> OperationOut:
-        """Cancel a back-fill; events that it found stay."""
-
-    @operation("GET", "/v1/operations/{id}/stream")
-    def follow_operation(self, *, id: str) -> OperationOut:
-        """Follow the state of a back-fill until it ends (server-sent events)."""
+    def list_operations(self, *, kind: str = ...) -> OperationList:
+        """List long operations with their state."""
 
     @operation("GET", "/v1/cameras/{id}/card")
     def get_card(self, *, id: str) -> CardOut:
@@ -660,6 +649,18 @@ class ClientOperations:
     @operation("GET", "/v1/layouts/{id}/plan")
     def get_plan(self, *, id: str) -> bytes:
         """Get the site plan of a layout."""
+
+    @operation("GET", "/v1/operations/{id}")
+    def get_operation(self, *, id: str) -> OperationOut | OperationStatus:
+        """Get the state of an operation."""
+
+    @operation("DELETE", "/v1/operations/{id}")
+    def cancel_operation(self, *, id: str) -> OperationOut | OperationStatus:
+        """Cancel an operation; its files are deleted, and events that it found stay."""
+
+    @operation("GET", "/v1/operations/{id}/stream")
+    def follow_operation(self, *, id: str) -> OperationOut | OperationStatus:
+        """Follow the state of an operation until it ends (server-sent events)."""
 
     @operation("GET", "/v1/machines")
     def list_machines(self) -> MachineList:

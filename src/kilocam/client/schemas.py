@@ -302,8 +302,35 @@ OperationOut = TypedDict(
 )
 
 
+class OperationStatus(TypedDict):
+    id: str
+    kind: Literal[
+        "look_again",
+        "keep_footage",
+        "export",
+        "fetch_footage",
+        "apply_rule",
+        "import_cameras",
+        "add_model",
+        "resend_dead_letters",
+        "analyse_windows",
+        "erase_tenant",
+        "move_tenant",
+    ]
+    title: str
+    state: str
+    progress: float
+    cancellable: bool
+    cameras: list[str]
+    actor: str
+    result: dict[str, Any]
+    problem: dict[str, Any] | None
+    created: str
+    updated: str
+
+
 class OperationList(TypedDict):
-    items: list[OperationOut]
+    items: list[OperationOut | OperationStatus]
     next_cursor: NotRequired[None]
 
 

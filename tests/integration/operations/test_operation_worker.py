@@ -24,6 +24,8 @@ from kilocam.operations import (
 from kilocam.operations.store import MAX_OPEN
 from kilocam.operations.worker import MAX_CRASHES, MAX_RUNNING_ALIKE
 
+pytestmark = pytest.mark.anyio
+
 
 @dataclass
 class Tenant:

@@ -32,7 +32,8 @@ export type AuditList = { items: Array<AuditEntryOut>; next_cursor: string | nul
 export type PlanOut = { stretches: number; windows: number; looks: number; core_seconds: number; wall_seconds: number; basis: string; };
 export type Came = { events: number; looked: number; unreadable: number; core_seconds: number; };
 export type OperationOut = { id: string; kind: "look_again"; state: string; progress: number; remaining_seconds: number | null; classes: Array<string>; cameras: Array<string>; from: string; to: string; plan: PlanOut; result: Came; error?: null; created: string; updated: string; };
-export type OperationList = { items: Array<OperationOut>; next_cursor?: null; };
+export type OperationStatus = { id: string; kind: "look_again" | "keep_footage" | "export" | "fetch_footage" | "apply_rule" | "import_cameras" | "add_model" | "resend_dead_letters" | "analyse_windows" | "erase_tenant" | "move_tenant"; title: string; state: string; progress: number; cancellable: boolean; cameras: Array<string>; actor: string; result: Record<string, unknown>; problem: Record<string, unknown> | null; created: string; updated: string; };
+export type OperationList = { items: Array<OperationOut | OperationStatus>; next_cursor?: null; };
 export type CardFillOut = { start: string; end: string; cause: "not_connected" | "refused" | "timed_out" | "unauthorized" | "not_found" | "protocol_error" | "ended_by_camera" | "silent" | "stalled" | "recorder_stopped" | "recorder_died" | "recorder_frozen" | "disk_full" | "disk_failed" | "disk_slow" | "damaged" | "camera_removed" | "at_site" | "away" | "expired" | "unknown"; state: "open" | "waiting" | "filled" | "partly" | "failed"; seconds: number; filled_seconds: number; by_clock: boolean; problem: string; };
 export type CardOut = { state: "off" | "on" | "unavailable"; problem?: string; waiting?: number; fills?: Array<CardFillOut>; };
 export type ControlsOut = { pan_tilt: boolean; zoom: boolean; home: boolean; presets: boolean; talk: boolean; };
@@ -207,10 +208,7 @@ export type Operations = {
   export_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; }, Blob];
   plan_operation: [{ kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, PlanOut];
   begin_operation: [{ idempotency_key?: string | null; kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, OperationOut];
-  list_operations: [{ }, OperationList];
-  get_operation: [{ id: string; }, OperationOut];
-  cancel_operation: [{ id: string; }, OperationOut];
-  follow_operation: [{ id: string; }, OperationOut];
+  list_operations: [{ kind?: string; }, OperationList];
   get_card: [{ id: string; }, CardOut];
   get_controls: [{ id: string; }, ControlsOut];
   move_camera: [{ id: string; pan?: number; tilt?: number; zoom?: number; seconds?: number; }, null];
@@ -272,6 +270,9 @@ export type Operations = {
   remove_layout: [{ id: string; }, null];
   put_plan: [{ id: string; body: Blob; }, null];
   get_plan: [{ id: string; }, Blob];
+  get_operation: [{ id: string; }, OperationOut | OperationStatus];
+  cancel_operation: [{ id: string; }, OperationOut | OperationStatus];
+  follow_operation: [{ id: string; }, OperationOut | OperationStatus];
   list_machines: [{ }, MachineList];
   drain_machine: [{ name: string; }, null];
   resume_machine: [{ name: string; }, null];
@@ -385,9 +386,6 @@ export const ROUTES = {
   plan_operation: ["POST", "/v1/operations/plan"],
   begin_operation: ["POST", "/v1/operations"],
   list_operations: ["GET", "/v1/operations"],
-  get_operation: ["GET", "/v1/operations/{id}"],
-  cancel_operation: ["DELETE", "/v1/operations/{id}"],
-  follow_operation: ["GET", "/v1/operations/{id}/stream"],
   get_card: ["GET", "/v1/cameras/{id}/card"],
   get_controls: ["GET", "/v1/cameras/{id}/controls"],
   move_camera: ["POST", "/v1/cameras/{id}/ptz/move"],
@@ -449,6 +447,9 @@ export const ROUTES = {
   remove_layout: ["DELETE", "/v1/layouts/{id}"],
   put_plan: ["PUT", "/v1/layouts/{id}/plan"],
   get_plan: ["GET", "/v1/layouts/{id}/plan"],
+  get_operation: ["GET", "/v1/operations/{id}"],
+  cancel_operation: ["DELETE", "/v1/operations/{id}"],
+  follow_operation: ["GET", "/v1/operations/{id}/stream"],
   list_machines: ["GET", "/v1/machines"],
   drain_machine: ["POST", "/v1/machines/{name}/drain"],
   resume_machine: ["POST", "/v1/machines/{name}/resume"],
