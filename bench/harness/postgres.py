@@ -205,6 +205,19 @@ class Installation:
         finally:
             await connection.close()
 
+    async def add_shard(
+        self, name: str, server: PostgresServer | None = None, *, partitions: bool = False
+    ) -> "Installation":
+        """Add a prepared, closed shard. The result gives its `server`, `name` and `url`."""
+        added = Installation(server or self.server, self.migrations)
+        await added.prepare(partitions=partitions)
+        async with added.control() as control, control.all_tenants() as transaction:
+            await transaction.execute("delete from directory")
+            await transaction.execute("update shard_name set name = $1", name)
+        shard = Shard(name=name, url=added.url(ADMIN), is_open=False)
+        added.shards = self.shards = (*self.shards, shard)
+        return added
+
     async def migrate(self) -> None:
         """Prepare the database as the control role does."""
         await bootstrap(self.url(ADMIN), SECRETS)
@@ -254,3 +267,14 @@ async def running_postgres(*, in_memory: bool = False) -> AsyncIterator[Postgres
         finally:
             server.thaw()
             await asyncio.to_thread(server.discard)
+
+
+@asynccontextmanager
+async def two_servers(
+    migrations: Sequence[MigrationPackage] = MIGRATIONS, *, partitions: bool = False
+) -> AsyncIterator[tuple[Installation, Installation]]:
+    """The shards `home` and `far` of one installation, each on a server of its own."""
+    async with running_postgres() as first, running_postgres() as second:
+        home = Installation(first, migrations)
+        await home.prepare(partitions=partitions)
+        yield home, await home.add_shard("far", second, partitions=partitions)

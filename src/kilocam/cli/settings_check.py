@@ -21,8 +21,13 @@ def check_settings(settings: Settings) -> None:
         from kilocam.outputs import check_outputs
 
         check_outputs(settings.stream)
-    if settings.database.url:
-        check_url(settings.database.url)
+    urls = {"database.url": settings.database.url, "database.read_url": settings.database.read_url}
+    for shard in settings.database.shard:
+        urls[f"url of database shard {shard.name!r}"] = shard.url
+        urls[f"read_url of database shard {shard.name!r}"] = shard.read_url
+    for setting, url in urls.items():
+        if url:
+            check_url(url, setting)
     if settings.analysis.classes or settings.edge.footage:
         _check_classes(settings)
 

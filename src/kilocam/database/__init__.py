@@ -1,6 +1,6 @@
 """Access to Postgres: logins, tenant isolation, placement of tenants, migrations and the outbox.
 
-Owns: the directory of tenants (region, shard, mode), connection pools, the proof of the tenant,
+Owns: the directory of tenants and the fence, connection pools, the proof of the tenant,
 roles, the migration runner, SQL functions for row security and partitions, the outbox.
 Never does: interpret rows; each package has its own `.sql` files and queries.
 Start reading at: `tenant_database.py`, then `migrations/0001_base.sql`.
@@ -30,6 +30,7 @@ from kilocam.database.errors import (
     NoPartition,
     RowRejected,
     StatementTimeout,
+    TenantUnavailable,
     UnknownShard,
     UnknownTenant,
 )
@@ -37,11 +38,11 @@ from kilocam.database.long_transactions import LongTransactionCheck
 from kilocam.database.migration_runner import MigrationPackage
 from kilocam.database.outbox import Outbox, OutboxMessage
 from kilocam.database.pool import PoolLimits, ping
+from kilocam.database.shard_survey import ShardState
 from kilocam.database.tenant_database import TenantDatabase
 from kilocam.database.tenant_placement import (
     HOME,
     SYSTEM,
-    IsolationMode,
     Placement,
     SchemaLocation,
     Shard,
@@ -62,7 +63,6 @@ __all__ = [
     "DatabaseSecrets",
     "DatabaseUnavailable",
     "IsolationError",
-    "IsolationMode",
     "LoginRefused",
     "LongTransactionCheck",
     "MigrationError",
@@ -76,8 +76,10 @@ __all__ = [
     "RowRejected",
     "SchemaLocation",
     "Shard",
+    "ShardState",
     "StatementTimeout",
     "TenantDatabase",
+    "TenantUnavailable",
     "Transaction",
     "UnknownShard",
     "UnknownTenant",

@@ -29,7 +29,7 @@ from kilocam.database.named_queries import load_queries
 from kilocam.database.pool import PoolLimits
 from kilocam.database.primary import connect_to_primary, host_urls
 from kilocam.database.tenant_database import TenantProofSigner
-from kilocam.database.tenant_placement import EXTENSION_SCHEMAS, MAIN_SCHEMA
+from kilocam.database.tenant_placement import EXTENSION_SCHEMAS, HOME, MAIN_SCHEMA, check_shard_name
 
 _log = logging.getLogger(__name__)
 _SQL = load_queries("kilocam.database")
@@ -40,12 +40,13 @@ UNFINISHED_IMPORT = "unfinished import"
 """The comment on the main schema while a dump is loaded."""
 
 
-async def bootstrap(url: str, secrets: DatabaseSecrets) -> None:
+async def bootstrap(url: str, secrets: DatabaseSecrets, shard: str = HOME) -> None:
     """Prepare the database of `url` with the login in `url`.
 
     Raises:
         DatabaseUnavailable: the database cannot be reached, or is only partly restored.
         DatabaseAccessDenied: the login may not create roles or schemas.
+        ConfigError: the database is that of another shard.
     """
     where = redact_url(url)
     try:
@@ -59,6 +60,8 @@ async def bootstrap(url: str, secrets: DatabaseSecrets) -> None:
         with map_driver_errors(where):
             await _check_sessions(url, connection)
             await _check_schema(where, connection)
+            with suppress(pg.InvalidSchemaNameError, pg.SyntaxOrAccessError):  # it has none yet
+                check_shard_name(shard, await connection.fetchval(_SQL["shard_name"]))
             try:
                 await _prepare(connection, secrets, database_name(url))
             except pg.InsufficientPrivilegeError as error:

@@ -5,25 +5,24 @@ which cannot.
 """
 
 from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from functools import cache
 
 from kilocam.database.credentials import MIGRATE, DatabaseSecrets, redact_url
-from kilocam.database.errors import IsolationError
+from kilocam.database.errors import DatabaseError, IsolationError
 from kilocam.database.migration_runner import MigrationPackage, migrate
 from kilocam.database.named_queries import load_queries
 from kilocam.database.outbox import Outbox
 from kilocam.database.pool import PoolLimits, connect
 from kilocam.database.tenant_database import DatabaseLogin
 from kilocam.database.tenant_placement import (
-    HOME,
-    IsolationMode,
+    MAIN_SCHEMA,
+    SEARCH_PATH,
     Placement,
     SchemaLocation,
     Shard,
-    read_placement,
-    schema_location,
-    search_path,
+    check_shard_name,
+    explain_misplacement,
 )
 from kilocam.database.transaction import Transaction
 
@@ -53,46 +52,46 @@ class ControlDatabase(DatabaseLogin):
         super().__init__(shards, secrets, MIGRATE, limits)
         self._packages = tuple(packages)
 
-    async def migrate(self) -> list[str]:
-        """Run missing migrations on every shard and tenant schema, then check isolation.
+    async def migrate(self, *shards: str) -> list[str]:
+        """Run missing migrations on `shards`, by default on all, then check isolation.
 
         Returns the names of the files. Call `bootstrap` for each shard first.
 
         Raises:
             MigrationError: a file failed, or was changed after it had been applied.
             IsolationError: a table is open to other tenants.
+            ConfigError: a database is that of another shard.
         """
         ran: list[str] = []
-        for shard in self._shards.all:
-            url = self._shards.url(shard.name)
-            ran += await migrate(
-                url, SchemaLocation(shard=shard.name), DATABASE_MIGRATIONS.migrations()
-            )
-            await self._install_context_key(shard.name)
-        for location in await self.schema_locations():
+        for shard in shards or self.shard_names:
+            url, location = self._shards.url(shard), SchemaLocation(shard=shard)
+            ran += await migrate(url, location, DATABASE_MIGRATIONS.migrations())
+            await self._install_name_and_key(shard)
             for package in self._packages:
-                ran += await migrate(
-                    self._shards.url(location.shard), location, package.migrations()
-                )
-        await self.check_isolation()
+                ran += await migrate(url, location, package.migrations())
+            await self.check_isolation(shard)
         return ran
 
-    async def prepare_schema(self, tenant: str, shard: str = HOME) -> None:
-        """Create the schema of a tenant placed with `IsolationMode.SCHEMA`."""
-        placement = Placement(
-            region=self._shards.region(shard), shard=shard, mode=IsolationMode.SCHEMA
-        )
-        location = schema_location(tenant, placement)
-        for package in self._packages:
-            await migrate(self._shards.url(shard), location, package.migrations())
-        await self.check_isolation()
-
     async def schema_locations(self) -> list[SchemaLocation]:
-        """All schemas: one per shard, and those of single tenants."""
+        """The tables of each shard."""
+        return [SchemaLocation(shard=shard) for shard in self.shard_names]
+
+    async def misplaced_tenants(self) -> dict[str, str]:
+        """A message for each tenant whose shard answers, but lacks the directory's epoch."""
         async with self.all_tenants() as transaction:
-            rows = await transaction.fetch(_SQL["own_schemas"])
-        own = [schema_location(row["tenant"], read_placement(row)) for row in rows]
-        return [*(SchemaLocation(shard=shard.name) for shard in self._shards.all), *own]
+            placed = await transaction.fetch(_SQL["other_placements"])
+        found = {}
+        for location in await self.schema_locations():
+            with suppress(DatabaseError):
+                async with self.all_tenants(location) as transaction:
+                    rows = await transaction.fetch(_SQL["fences"])
+                epochs = {row["tenant"]: row["epoch"] * row["is_open"] for row in rows}
+                for tenant, shard, epoch in (row.values() for row in placed):
+                    if shard == location.shard and epochs.get(tenant, 1) != epoch:
+                        found[tenant] = explain_misplacement(
+                            tenant, Placement(shard=shard, epoch=epoch)
+                        )
+        return found
 
     @asynccontextmanager
     async def all_tenants(
@@ -100,7 +99,7 @@ class ControlDatabase(DatabaseLogin):
     ) -> AsyncIterator[Transaction]:
         """A transaction that sees the rows of all tenants; by default in the home shard."""
         location = location or SchemaLocation()
-        context = {"search_path": search_path(location)}
+        context = {"search_path": SEARCH_PATH}
         async with self._shards.pool(location.shard).transaction(context) as transaction:
             yield transaction
 
@@ -120,7 +119,7 @@ class ControlDatabase(DatabaseLogin):
         connection = await connect(url, "kilocam-tidy", PoolLimits(statement_s=statement_s))
         try:
             transaction = Transaction(connection, redact_url(url), statement_s + 1)
-            await transaction.execute(_SQL["look_in"], search_path(location))
+            await transaction.execute(_SQL["look_in"], SEARCH_PATH)
             yield transaction
         finally:
             connection.terminate()
@@ -128,7 +127,7 @@ class ControlDatabase(DatabaseLogin):
     async def sizes(self, location: SchemaLocation | None = None) -> dict[str, tuple[int, int]]:
         """Bytes on disk by table, including all partitions: rows, and indexes."""
         async with self.all_tenants(location) as transaction:
-            rows = await transaction.fetch(_SQL["sizes"], (location or SchemaLocation()).schema)
+            rows = await transaction.fetch(_SQL["sizes"], MAIN_SCHEMA)
         return {row["name"]: (row["rows"], row["indexes"]) for row in rows}
 
     async def make_partition(self, location: SchemaLocation, table: str, day: str) -> str:
@@ -136,19 +135,19 @@ class ControlDatabase(DatabaseLogin):
         async with self.all_tenants(location) as transaction:
             return str(await transaction.fetchval(_SQL["make_partition"], table, day))
 
-    async def check_isolation(self) -> None:
-        """Check every table that the app login can access, in every shard.
+    async def check_isolation(self, *shards: str) -> None:
+        """Check every table that the app login can access, in `shards` or in all.
 
         Raises:
             IsolationError: a table lacks the policies of `kilocam.secure()`.
         """
-        for shard in self._shards.all:
-            async with self.all_tenants(SchemaLocation(shard=shard.name)) as transaction:
+        for shard in shards or self.shard_names:
+            async with self.all_tenants(SchemaLocation(shard=shard)) as transaction:
                 exposed = await transaction.fetch(_SQL["exposed"])
             if exposed:
                 first = exposed[0]
                 raise IsolationError(
-                    f"table {first['name']} in database shard {shard.name!r} is open to other "
+                    f"table {first['name']} in database shard {shard!r} is open to other "
                     f"tenants: {first['why']}; close it with kilocam.secure()"
                 )
 
@@ -159,8 +158,10 @@ class ControlDatabase(DatabaseLogin):
             for shard in self._shards.all
         ]
 
-    async def _install_context_key(self, shard: str) -> None:
+    async def _install_name_and_key(self, shard: str) -> None:
         async with self.all_tenants(SchemaLocation(shard=shard)) as transaction:
+            await transaction.execute(_SQL["name_shard"], shard)
+            check_shard_name(shard, await transaction.fetchval(_SQL["shard_name"]))
             key_id = self._signer.key_id
             await transaction.execute(_SQL["context_key"], key_id, *self._signer.pads())
             await transaction.execute(_SQL["forget_other_context_keys"], key_id)

@@ -57,7 +57,7 @@ def scram_verifier(password: str, salt: bytes | None = None) -> str:
     return f"SCRAM-SHA-256${_SCRAM_ROUNDS}:{b64[0]}${b64[1]}:{b64[2]}"
 
 
-def check_url(url: str) -> str:
+def check_url(url: str, setting: str = "database.url") -> str:
     """Return `url` if it is a PostgreSQL address.
 
     Raises:
@@ -74,7 +74,7 @@ def check_url(url: str) -> str:
         shown = repr(redact_url(url))
     except ValueError:  # show nothing of it: any part may belong to the password
         raise ConfigError(
-            "database.url is not valid: write it as postgresql://user:password@host:5432/name, "
+            f"{setting} is not valid: write it as postgresql://user:password@host:5432/name, "
             "and in a password / as %2F, ? as %3F, # as %23"
         ) from None
     if not good:

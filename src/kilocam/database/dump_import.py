@@ -125,8 +125,8 @@ async def import_dump(
         with map_driver_errors(where):
             await connection.execute(SESSION_SETTINGS)
             await connection.execute(f"comment on schema {MAIN_SCHEMA} is '{UNFINISHED_IMPORT}'")
-            for schema, migrations in plan.items():
-                await migrate(login, SchemaLocation(schema=schema), migrations)
+            for migrations in plan.values():
+                await migrate(login, SchemaLocation(), migrations)
             for table in contents.tables:
                 await _load_table(connection, table, folder)
             await _continue_numbers(connection, contents)

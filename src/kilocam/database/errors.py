@@ -4,6 +4,8 @@ KilocamError
 └── DatabaseError                a statement failed for an unexpected reason
     ├── DatabaseUnavailable      the database cannot be reached or does not answer
     │   ├── DatabaseBusy         all connections of this process are in use
+    │   ├── TenantUnavailable    the tenant's shard has no valid copy of it just now
+    │   │   └── UnknownShard     the tenant's shard is not configured
     │   └── LoginRefused         the server refuses the login
     ├── StatementTimeout         the statement or its wait for a lock took too long
     ├── DatabaseConflict         another transaction was first: unique key, deadlock
@@ -11,7 +13,6 @@ KilocamError
     │   └── NoPartition          the table has no partition for the row's day
     ├── DatabaseAccessDenied     the role lacks a permission, or the tenant is not proven
     ├── UnknownTenant            the tenant does not exist
-    ├── UnknownShard             the tenant's shard is not configured
     ├── MigrationError           a migration failed, or was changed after it had been applied
     └── IsolationError           a table is open to other tenants
 """
@@ -28,6 +29,15 @@ class DatabaseUnavailable(DatabaseError):
 
     If a commit raises it, the outcome is unknown: repeat only idempotent work.
     """
+
+    is_counted = False
+    """The pool that it concerns has seen it; a transaction around it is not at fault."""
+
+
+class TenantUnavailable(DatabaseUnavailable):
+    """The tenant's shard has no valid copy of it just now."""
+
+    is_counted = True
 
 
 class DatabaseBusy(DatabaseUnavailable):
@@ -69,7 +79,7 @@ class UnknownTenant(DatabaseError):
         self.tenant = tenant
 
 
-class UnknownShard(DatabaseError):
+class UnknownShard(TenantUnavailable):
     """The tenant's shard is not configured on this machine."""
 
 

@@ -26,7 +26,7 @@ from kilocam.database.errors import (
     StatementTimeout,
 )
 from kilocam.database.pool import PoolLimits, connect
-from kilocam.database.tenant_placement import MAIN_SCHEMA, SchemaLocation, search_path
+from kilocam.database.tenant_placement import MAIN_SCHEMA, SEARCH_PATH, SchemaLocation
 
 _FILE = re.compile(r"(\d{4})_([a-z0-9_]+)\.sql")
 _LOCK = 0x6B_63_61_6D  # "kcam"
@@ -105,7 +105,7 @@ def _read(room: str, file: str, sql: str) -> Migration:
 
 
 async def migrate(url: str, location: SchemaLocation, migrations: Sequence[Migration]) -> list[str]:
-    """Run the missing migrations of one schema; returns the names of the files.
+    """Run the missing migrations of one shard; returns the names of the files.
 
     Raises:
         MigrationError: a file failed and was rolled back, or an applied file has changed.
@@ -117,11 +117,6 @@ async def migrate(url: str, location: SchemaLocation, migrations: Sequence[Migra
         with map_driver_errors(redact_url(url)):
             await connection.execute(f"set role {OWNER}")
             await connection.execute(_VERSIONS)
-            if location.schema != MAIN_SCHEMA:
-                await connection.execute(f"create schema if not exists {location.schema}")
-                await connection.execute(
-                    f"grant usage on schema {location.schema} to kilocam_app, kilocam_migrate"
-                )
         return [str(m) for m in migrations if await _apply(connection, location, m)]
     finally:
         connection.terminate()
@@ -131,9 +126,9 @@ async def _apply(
     connection: "asyncpg.Connection[Any]", location: SchemaLocation, migration: Migration
 ) -> bool:
     try:
-        with map_driver_errors(location.schema):
+        with map_driver_errors(f"shard {location.shard!r}"):
             async with connection.transaction():
-                return await _apply_locked(connection, location, migration)
+                return await _apply_locked(connection, migration)
     except (MigrationError, DatabaseUnavailable, StatementTimeout):
         raise
     except DatabaseError as error:
@@ -142,14 +137,12 @@ async def _apply(
         ) from error
 
 
-async def _apply_locked(
-    connection: "asyncpg.Connection[Any]", location: SchemaLocation, migration: Migration
-) -> bool:
+async def _apply_locked(connection: "asyncpg.Connection[Any]", migration: Migration) -> bool:
     await connection.execute("select pg_advisory_xact_lock($1)", _LOCK)
     known = await connection.fetchval(
         f"select checksum from {MAIN_SCHEMA}.migration"  # noqa: S608 - a constant
         " where schema = $1 and room = $2 and number = $3",
-        location.schema,
+        MAIN_SCHEMA,
         migration.room,
         migration.number,
     )
@@ -158,18 +151,18 @@ async def _apply_locked(
     if known is not None:
         raise MigrationError(
             f"migration {migration} was changed after it had been applied to schema "
-            f"{location.schema}: restore the file as it was and put the change into a new one"
+            f"{MAIN_SCHEMA}: restore the file as it was and put the change into a new one"
         )
     await connection.execute(
         "select set_config('search_path', $1, true), set_config('lock_timeout', $2, true)",
-        search_path(location),
+        SEARCH_PATH,
         _LOCK_WAIT,
     )
     await connection.execute(migration.sql)
     await connection.execute(
         f"insert into {MAIN_SCHEMA}.migration (schema, room, number, name, checksum)"  # noqa: S608
         " values ($1, $2, $3, $4, $5)",
-        location.schema,
+        MAIN_SCHEMA,
         migration.room,
         migration.number,
         migration.name,

@@ -27,7 +27,7 @@ from kilocam.core import RetryDelay
 from kilocam.database.errors import DatabaseError
 from kilocam.database.named_queries import load_queries
 from kilocam.database.pool import Pool, PoolLimits, connect
-from kilocam.database.tenant_placement import SchemaLocation, search_path
+from kilocam.database.tenant_placement import SEARCH_PATH
 from kilocam.database.transaction import Transaction
 
 _SQL = load_queries("kilocam.database")
@@ -77,7 +77,7 @@ class Outbox:
         If `publish` raises, the messages published before are deleted first.
         """
         failed: list[Exception] = []
-        context = {"search_path": search_path(SchemaLocation())}
+        context = {"search_path": SEARCH_PATH}
         async with self._pool.transaction(context) as holding:
             messages = await self._take(holding)
             done: list[int] = []
@@ -97,9 +97,7 @@ class Outbox:
 
     async def waiting(self) -> tuple[int, int | None]:
         """Number of waiting messages, and the time of the oldest one in microseconds."""
-        async with self._pool.transaction(
-            {"search_path": search_path(SchemaLocation())}
-        ) as transaction:
+        async with self._pool.transaction({"search_path": SEARCH_PATH}) as transaction:
             row = await transaction.fetchrow(_SQL["outbox_waiting"])
         return (row["waiting"], row["oldest_us"]) if row else (0, None)
 

@@ -9,7 +9,6 @@ connection that did not answer in time is closed, never reused.
 import asyncio
 import json
 import random
-import re
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
@@ -18,7 +17,7 @@ from weakref import WeakSet
 
 import asyncpg
 
-from kilocam.core import CircuitBreaker, Clock, SystemClock
+from kilocam.core import CircuitBreaker, SystemClock
 from kilocam.database.credentials import redact_url
 from kilocam.database.error_mapping import CONNECTION_ERRORS, connection_error, map_driver_errors
 from kilocam.database.errors import DatabaseBusy, DatabaseError, DatabaseUnavailable
@@ -29,9 +28,7 @@ _PG_EPOCH_US = 946_684_800_000_000
 _IDLE_IN_TRANSACTION_MS = 60_000
 _ROLLBACK_S = 1.0
 _KEEP_IDLE_S = 300.0
-_PUBLIC_SETTINGS = frozenset({"search_path", "synchronous_commit"})
-"""Their values are no secrets, so they may stand in the text of a statement."""
-_PLAIN_VALUE = re.compile(r'[\w", ]*', re.ASCII)
+_PROBE_S = 0.5
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,41 +44,80 @@ class PoolLimits:
 
 
 class Pool:
-    """Transactions for one login on one server."""
+    """Transactions for one login on one server.
+
+    With `probes`, a task tests a failed server, and callers are refused at once until it answers.
+    So a frozen server does not slow down loops that also serve others.
+    """
 
     def __init__(
-        self, url: str, *, application: str, limits: PoolLimits, clock: Clock | None = None
+        self, url: str, *, application: str, limits: PoolLimits, probes: bool = False
     ) -> None:
         self.where = redact_url(url)
         self._url = url
         self._application = application
         self._limits = limits
         self._free = asyncio.Semaphore(limits.connections)
-        self._breaker = CircuitBreaker(clock or SystemClock(), random.Random())  # noqa: S311 - jitter
+        self._breaker = CircuitBreaker(SystemClock(), random.Random())  # noqa: S311 - jitter
         self._pool: asyncpg.Pool[asyncpg.Record] | None = None
         self._opening = asyncio.Lock()
         self._connections: WeakSet[asyncpg.Connection[Any]] = WeakSet()
+        self._probes = probes
+        self._probe: asyncio.Task[None] | None = None
+        self._problem = ""
+        """Why callers are refused while the probe runs."""
 
     async def close(self) -> None:
         """Close all connections, including those in use."""
+        self._probes = False
+        if self._probe is not None:
+            self._probe.cancel()
+            await asyncio.wait([self._probe])
         if self._pool is not None:
             self._pool.terminate()
 
     @asynccontextmanager
-    async def transaction(self, context: Mapping[str, str]) -> AsyncIterator[Transaction]:
-        """One transaction, with the settings in `context`."""
-        async with self._slot(), self._connection() as connection:
-            await self._begin(connection, context)
-            timeout_s = self._limits.statement_s + 1
+    async def transaction(
+        self, context: Mapping[str, str], first: str = "", *args: object
+    ) -> AsyncIterator[Transaction]:
+        """One transaction, with the constant settings in `context`.
+
+        The statement `first` runs within the time limit of BEGIN, and gives `first_value`.
+        """
+        try:
+            async with self._connection() as connection:
+                transaction = Transaction(connection, self.where, self._limits.statement_s + 1)
+                transaction.first_value = await self._begin(connection, context, first, args)
+                try:
+                    yield transaction
+                except BaseException as error:
+                    await self._undo(connection, error)
+                    raise
+                await self._commit(connection)
+        except DatabaseUnavailable as error:
+            error.is_counted = True
+            raise
+
+    def _record_failure(self, error: Exception) -> None:
+        if not self._probes:
+            self._breaker.record_failure()
+        elif not self._problem:
+            self._problem = str(error)
+            self._probe = asyncio.create_task(self._probe_until_answered())
+
+    async def _probe_until_answered(self) -> None:
+        while self._problem:
             try:
-                yield Transaction(connection, self.where, timeout_s)
-            except BaseException as error:
-                await self._undo(connection, error)
-                raise
-            await self._commit(connection)
+                (await connect(self._url, self._application, self._limits)).terminate()
+                self._problem = ""
+            except DatabaseError as error:
+                self._problem = str(error)
+                await asyncio.sleep(_PROBE_S)
 
     @asynccontextmanager
-    async def _slot(self) -> AsyncIterator[None]:
+    async def _connection(self) -> AsyncIterator["asyncpg.Connection[Any]"]:
+        if self._problem:
+            raise DatabaseUnavailable(self._problem)
         try:
             async with asyncio.timeout(self._limits.free_place_s):
                 await self._free.acquire()
@@ -91,13 +127,16 @@ class Pool:
                 f"in use for {self._limits.free_place_s:g} s: ask for less at a time"
             ) from None
         try:
-            yield
+            pool, connection = await self._acquire()
+            try:
+                yield connection
+            finally:
+                await self._give_back(pool, connection)
         finally:
             self._free.release()
 
-    @asynccontextmanager
-    async def _connection(self) -> AsyncIterator["asyncpg.Connection[Any]"]:
-        if not self._breaker.allow_call():
+    async def _acquire(self) -> tuple["asyncpg.Pool[asyncpg.Record]", Any]:
+        if self._problem or not self._breaker.allow_call():
             raise DatabaseUnavailable(
                 f"database {self.where} did not answer a moment ago; "
                 "it is tried again within seconds"
@@ -106,33 +145,36 @@ class Pool:
             with map_driver_errors(self.where):
                 async with asyncio.timeout(self._limits.connect_s):
                     pool = await self._opened()
-                    connection = await pool.acquire()
-        except DatabaseError:
-            self._breaker.record_failure()
+                    return pool, await pool.acquire()
+        except DatabaseError as error:
+            self._record_failure(error)
             raise
-        try:
-            yield connection  # type: ignore[misc]  # the proxy has the connection's methods
-        finally:
-            await self._give_back(pool, connection)
 
     async def _give_back(self, pool: "asyncpg.Pool[asyncpg.Record]", connection: Any) -> None:
         # `Any`: the driver's proxy type is private to it.
         try:
             await pool.release(connection, timeout=self._limits.begin_s)
-        except CONNECTION_ERRORS:  # the driver has closed it; the next caller opens another
-            self._breaker.record_failure()
+        except CONNECTION_ERRORS as error:  # the driver has closed it
+            self._record_failure(connection_error(self.where, error))
 
     async def _begin(
-        self, connection: "asyncpg.Connection[Any]", context: Mapping[str, str]
-    ) -> None:
+        self,
+        connection: "asyncpg.Connection[Any]",
+        context: Mapping[str, str],
+        first: str,
+        args: tuple[object, ...],
+    ) -> object:
+        settings = "".join(f"; set local {name} = {value}" for name, value in context.items())
         try:
             with map_driver_errors(self.where):
                 async with asyncio.timeout(self._limits.begin_s):
-                    await _begin_with(connection, context)
+                    await connection.execute("begin" + settings)
+                    value = await connection.fetchval(first, *args) if first else None
         except BaseException as error:
             await self._undo(connection, error)
             raise
         self._breaker.record_success()
+        return value
 
     async def _commit(self, connection: "asyncpg.Connection[Any]") -> None:
         try:
@@ -148,8 +190,8 @@ class Pool:
             )
 
     async def _undo(self, connection: "asyncpg.Connection[Any]", error: BaseException) -> None:
-        if isinstance(error, DatabaseUnavailable):
-            self._breaker.record_failure()
+        if isinstance(error, DatabaseUnavailable) and not error.is_counted:
+            self._record_failure(error)
             _cut(connection)
             # After a failover the idle ones are dead too, and each would cost a deadline.
             for other in list(self._connections):
@@ -185,19 +227,6 @@ class Pool:
                     server_settings=_startup(self._application),
                 )
             return self._pool
-
-
-async def _begin_with(connection: "asyncpg.Connection[Any]", context: Mapping[str, str]) -> None:
-    """BEGIN and set the context; without secrets in one round trip."""
-    if context.keys() <= _PUBLIC_SETTINGS and all(map(_PLAIN_VALUE.fullmatch, context.values())):
-        calls = [f"set_config('{name}', '{value}', true)" for name, value in context.items()]
-        await connection.execute(f"begin; select {', '.join(calls)}")
-        return
-    await connection.execute("begin")
-    # As parameters: other sessions of this login can see the text of statements.
-    calls = [f"set_config(${2 * i + 1}, ${2 * i + 2}, true)" for i in range(len(context))]
-    pairs = [part for pair in context.items() for part in pair]
-    await connection.execute(f"select {', '.join(calls)}", *pairs)
 
 
 def _cut(connection: "asyncpg.Connection[Any]") -> None:

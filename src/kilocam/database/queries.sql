@@ -1,16 +1,46 @@
 -- name: placement
 -- Placement of the proven tenant; the policy shows only its own row.
-select region, shard, mode, epoch from kilocam.directory where tenant = $1;
+select shard, epoch from kilocam.directory where tenant = $1;
 
 -- name: place
 -- Places a new tenant; an existing one keeps its placement.
-insert into kilocam.directory (tenant, region, shard, mode) values ($1, $2, $3, $4)
+insert into kilocam.directory (tenant, region, shard, mode) values ($1, 'home', $2, 'rows')
 on conflict (tenant) do nothing;
 
--- name: own_schemas
--- Tenants with a schema of their own; control only.
-select tenant, region, shard, mode, epoch from kilocam.directory
-where mode = 'schema' order by tenant;
+-- name: prove_tenant
+-- Sets search path, tenant and proof. As parameters: other sessions can see the text of statements.
+select 1, set_config('search_path', $1, true), set_config('kilocam.tenant', $2, true),
+  set_config('kilocam.proof', $3, true);
+
+-- name: pass_fence
+-- The same, and the epoch of the tenant's copy on shard $4.
+select kilocam.pass_fence($2, $4), set_config('search_path', $1, true),
+  set_config('kilocam.tenant', $2, true), set_config('kilocam.proof', $3, true);
+
+-- name: other_placements
+-- Tenants that are not at home, or have been away.
+select tenant, shard, epoch from kilocam.directory where shard <> 'home' or epoch > 1;
+
+-- name: fences
+-- The fences of this shard.
+select tenant, epoch, is_open, is_moving from kilocam.fence order by tenant;
+
+-- name: name_shard
+-- Stores the name of this shard, unless it has one.
+insert into kilocam.shard_name values ($1) on conflict do nothing;
+
+-- name: shard_name
+-- The name under which this database became a shard.
+select kilocam.own_shard_name();
+
+-- name: shard_state
+-- Size of the database, and whether it has pgvector.
+select pg_database_size(current_database()) as size_bytes,
+  exists (select from pg_extension where extname = 'vector') as has_pgvector;
+
+-- name: tenant_counts
+-- The number of tenants on each shard.
+select shard, count(*) from kilocam.directory group by shard;
 
 -- name: context_key
 -- Stores the installation's key, with which proofs are checked.

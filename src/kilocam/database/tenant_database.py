@@ -1,31 +1,36 @@
 """Database access for the API and analysts: one tenant at a time."""
 
+import asyncio
 import hmac
 import time
-from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
 from typing import Self
 
 from blake3 import blake3
 
 from kilocam.core import Clock, SystemClock
 from kilocam.core.cache import Cache
-from kilocam.database.credentials import APP, DatabaseSecrets, with_login
-from kilocam.database.errors import UnknownShard, UnknownTenant
+from kilocam.database.credentials import APP, MIGRATE, DatabaseSecrets, with_login
+from kilocam.database.errors import (
+    DatabaseError,
+    DatabaseUnavailable,
+    TenantUnavailable,
+    UnknownShard,
+    UnknownTenant,
+)
 from kilocam.database.named_queries import load_queries
 from kilocam.database.pool import Pool, PoolLimits
+from kilocam.database.shard_survey import ShardState, choose_shard, survey_shards
 from kilocam.database.tenant_placement import (
     HOME,
+    SEARCH_PATH,
     SYSTEM,
-    IsolationMode,
     Placement,
-    SchemaLocation,
     Shard,
     check_shards,
     check_tenant,
-    read_placement,
-    schema_location,
-    search_path,
+    explain_misplacement,
 )
 from kilocam.database.transaction import Transaction
 from kilocam.database.upgrade_wait import UpgradeWait
@@ -33,7 +38,9 @@ from kilocam.database.upgrade_wait import UpgradeWait
 _SQL = load_queries("kilocam.database")
 
 _PLACEMENT_CACHE_US = 10_000_000
-"""Placements are cached for 10 s, so a moved tenant is found after that time."""
+"""Placements are read again after 10 s, so an erased tenant is refused after that time."""
+_FENCE_WAIT_S = 5.0
+_FENCE_POLL_S = 0.05
 _MAX_CACHED = 10_000
 _BLOCK = 64
 _VALID_S = 900
@@ -93,25 +100,25 @@ class ShardPools:
         if name not in self._shards:
             raise UnknownShard(
                 f"database shard {name!r} is not configured on this machine: "
-                "add it as [[database.shard]]"
+                "add it as [[database.shard]] and restart Kilocam"
             )
         return with_login(self._shards[name].url, self._role, self._secrets.password(self._role))
-
-    def region(self, name: str) -> str:
-        """The region of shard `name`."""
-        self.url(name)
-        return self._shards[name].region
 
     def pool(self, name: str) -> Pool:
         """The pool of shard `name`."""
         if name not in self._pools:
             application = self._role.replace("_", "-")
-            self._pools[name] = Pool(self.url(name), application=application, limits=self._limits)
+            self._pools[name] = Pool(
+                self.url(name),
+                application=application,
+                limits=self._limits,
+                probes=len(self._shards) > 1,
+            )
         return self._pools[name]
 
     async def close(self) -> None:
         """Close all connections."""
-        for pool in self._pools.values():
+        for pool in list(self._pools.values()):
             await pool.close()
 
 
@@ -127,6 +134,19 @@ class DatabaseLogin:
     ) -> None:
         self._shards = ShardPools(shards, secrets, role, limits or PoolLimits())
         self._signer = TenantProofSigner(secrets.context_key())
+        self._secrets = secrets
+        self._limits = limits or PoolLimits()
+        self.shard_names = tuple(shard.name for shard in self._shards.all)
+        """The home shard is the first."""
+
+    async def survey(self) -> list[ShardState]:
+        """The state of each shard now, also of those that do not answer."""
+        # New connections of the control login, as only that can count the tenants.
+        pools = ShardPools(self._shards.all, self._secrets, MIGRATE, self._limits)
+        try:
+            return await survey_shards({each: pools.pool(each.name) for each in pools.all})
+        finally:
+            await pools.close()
 
     async def __aenter__(self) -> Self:
         return self
@@ -152,7 +172,9 @@ class TenantDatabase(DatabaseLogin):
     ) -> None:
         super().__init__(shards, secrets, APP, limits)
         self._clock = clock or SystemClock()
-        self._known = Cache[str, Placement](_MAX_CACHED, self._clock)
+        self._known = Cache[str, tuple[Placement, int]](_MAX_CACHED)
+        """Placements, and until when they need not be read again."""
+        self._refused_since: dict[str, float] = {}
         self._upgrades = {each.name: UpgradeWait(each.migrations, self._clock) for each in shards}
 
     @asynccontextmanager
@@ -163,52 +185,105 @@ class TenantDatabase(DatabaseLogin):
             UnknownTenant: the tenant does not exist.
             DatabaseUnavailable: the database cannot be reached, or does not answer in time.
         """
-        location = schema_location(tenant, await self.placement(tenant))
-        async with self._acting_for(tenant, location) as transaction:
+        placement = await self.placement(tenant)
+        while True:
+            async with self._acting_for(tenant, placement.shard) as transaction:
+                if transaction.first_value == placement.epoch:
+                    self._refused_since.pop(tenant, None)
+                    yield transaction
+                    return
+            placement = await self._wait_at_fence(tenant, placement)
+
+    @asynccontextmanager
+    async def for_system(self, shard: str) -> AsyncIterator[Transaction]:
+        """A transaction of `_system` on `shard`; raises `DatabaseUnavailable`."""
+        async with self._acting_for(SYSTEM, shard) as transaction:
+            if not transaction.first_value:
+                raise TenantUnavailable(
+                    f"database shard {shard!r} is not prepared under this name: check its url"
+                )
             yield transaction
 
     async def placement(self, tenant: str) -> Placement:
-        """The placement of `tenant`.
+        """The placement of `tenant`; the last known one while the home shard does not answer.
 
         Raises:
             UnknownTenant: the tenant does not exist.
         """
-        if check_tenant(tenant) == SYSTEM:
-            return Placement(region=self._shards.region(HOME))
-        if (known := self._known.get(tenant)) is not None:
-            return known
-        async with self._acting_for(tenant, SchemaLocation()) as transaction:
+        if tenant == SYSTEM:
+            return Placement()
+        known = self._known.get(tenant)
+        if known is None:
+            return await self._read_placement(check_tenant(tenant), None)
+        placement, until_us = known
+        if self._clock.monotonic_us() >= until_us:
+            try:
+                return await self._read_placement(tenant, placement)
+            except DatabaseUnavailable:
+                if placement.shard == HOME:
+                    raise
+        return placement
+
+    async def place_tenant(self, tenant: str, *, shard: str | None = None) -> Placement:
+        """Place a new tenant, by default on the emptiest open shard; an existing one stays.
+
+        Raises:
+            ConfigError: the shard is unknown or full, or all are closed or full.
+            DatabaseUnavailable: the shard has a problem.
+        """
+        with suppress(UnknownTenant):
+            return await self.placement(tenant)
+        home, *others = self._shards.all
+        if others or shard not in (None, HOME) or home.max_bytes or not home.is_open:
+            shard = choose_shard(await self.survey(), shard)
+        async with self._acting_for(tenant, HOME) as transaction:
+            await transaction.execute(_SQL["place"], tenant, shard or HOME)
+        return await self.placement(tenant)
+
+    async def _read_placement(self, tenant: str, known: Placement | None) -> Placement:
+        async with self._acting_for(tenant, HOME) as transaction:
             row = await transaction.fetchrow(_SQL["placement"], tenant)
         if row is None:
             self._known.drop(tenant)
             raise UnknownTenant(tenant)
-        return self._known.put(tenant, read_placement(row), lifetime_us=_PLACEMENT_CACHE_US)
+        placement = Placement(**row)
+        if known is None or placement.epoch < known.epoch:
+            # A restored directory may name a copy that the tenant has left since.
+            others = [name for name in self.shard_names if name != placement.shard]
+            copies = await asyncio.gather(*(self._find_copy(tenant, name) for name in others))
+            placement = max([placement, *copies], key=lambda each: each.epoch)
+        self._known.put(tenant, (placement, self._clock.monotonic_us() + _PLACEMENT_CACHE_US))
+        return placement
 
-    async def place_tenant(
-        self, tenant: str, *, shard: str = HOME, mode: IsolationMode = IsolationMode.ROWS
-    ) -> Placement:
-        """Place a new tenant; an existing tenant keeps its placement.
+    async def _find_copy(self, tenant: str, shard: str) -> Placement:
+        """The epoch that `shard` has open; if it does not answer, the one last seen there."""
+        first = _SQL["pass_fence"], SEARCH_PATH, tenant, "", shard
+        with suppress(DatabaseError):
+            async with self._shards.pool(shard).transaction({}, *first) as transaction:
+                return Placement(shard=shard, epoch=transaction.first_value)
+        known = self._known.get(tenant)
+        return known[0] if known and known[0].shard == shard else Placement(epoch=0)
 
-        For a schema of its own, call `ControlDatabase.prepare_schema` first.
-        """
-        region = self._shards.region(shard)
-        async with self._acting_for(check_tenant(tenant), SchemaLocation()) as transaction:
-            await transaction.execute(_SQL["place"], tenant, region, shard, mode)
-        return await self.placement(tenant)
+    async def _wait_at_fence(self, tenant: str, refused: Placement) -> Placement:
+        """Where to try again. Once a tenant has waited for 5 s, its callers fail at once."""
+        since = self._refused_since.setdefault(tenant, time.monotonic())
+        placement = await self._read_placement(tenant, refused)
+        if placement == refused:
+            if time.monotonic() - since > _FENCE_WAIT_S:
+                raise TenantUnavailable(explain_misplacement(tenant, placement))
+            await asyncio.sleep(_FENCE_POLL_S)
+        return placement
 
     @asynccontextmanager
-    async def _acting_for(
-        self, tenant: str, location: SchemaLocation
-    ) -> AsyncIterator[Transaction]:
-        context: Mapping[str, str] = {
-            "search_path": search_path(location),
-            "kilocam.tenant": tenant,
+    async def _acting_for(self, tenant: str, shard: str) -> AsyncIterator[Transaction]:
+        """A transaction whose `first_value` is the epoch of the tenant's copy, 0 if closed."""
+        pool, upgrade = self._shards.pool(shard), self._upgrades[shard]
+        async with upgrade.guard(pool):
             # Real time, not `self._clock`: the database compares it with its `now()`.
-            "kilocam.proof": self._signer.proof(tenant, int(time.time())),
-        }
-        pool = self._shards.pool(location.shard)
-        async with (
-            self._upgrades[location.shard].guard(pool),
-            pool.transaction(context) as transaction,
-        ):
-            yield transaction
+            proven = SEARCH_PATH, tenant, self._signer.proof(tenant, int(time.time()))
+            async with (
+                pool.transaction({}, _SQL["pass_fence"], *proven, shard)
+                if upgrade.has_fence
+                else pool.transaction({}, _SQL["prove_tenant"], *proven)
+            ) as transaction:
+                yield transaction

@@ -1,19 +1,8 @@
-"""The placement of tenants: region, shard, isolation mode, epoch.
+"""Shards, and the placement of tenants on them. The directory of tenants is in the home shard."""
 
-    rows      rows in the shard's common schema `kilocam`, separated by policies
-    schema    the same tables in a schema of the tenant's own
-    database  a database of the tenant's own, which is a shard
-
-The policies apply in every mode. The directory of tenants is in the home shard.
-"""
-
-from dataclasses import dataclass
-from enum import StrEnum
-
-from blake3 import blake3
+from dataclasses import dataclass, field
 
 from kilocam.core import ConfigError, check_id
-from kilocam.database.transaction import Row
 
 HOME = "home"
 """The shard with the directory of tenants (`database.url`)."""
@@ -24,68 +13,53 @@ No other tenant can have this name, since `check_id` refuses the underscore."""
 MAIN_SCHEMA = "kilocam"
 EXTENSION_SCHEMAS = ("public", "extensions")
 """Schemas with extensions: ours, and that of providers such as Supabase."""
-
-
-class IsolationMode(StrEnum):
-    """How a tenant is separated from others."""
-
-    ROWS = "rows"
-    SCHEMA = "schema"
-    DATABASE = "database"
+SEARCH_PATH = ", ".join((MAIN_SCHEMA, *EXTENSION_SCHEMAS))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Placement:
     """The placement of a tenant; `epoch` grows with every move."""
 
-    region: str
     shard: str = HOME
-    mode: IsolationMode = IsolationMode.ROWS
     epoch: int = 1
-
-
-def read_placement(row: Row) -> Placement:
-    """Create a placement from its row in the directory."""
-    return Placement(
-        region=row["region"],
-        shard=row["shard"],
-        mode=IsolationMode(row["mode"]),
-        epoch=row["epoch"],
-    )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, order=True)
 class SchemaLocation:
-    """One schema on one shard; the control role reads all its tenants together."""
+    """The tables of one shard; the control role reads all its tenants together."""
 
     shard: str = HOME
-    schema: str = MAIN_SCHEMA
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Shard:
     """One database of the installation; the login in `url` is replaced by that of a role."""
 
-    url: str
+    url: str = field(repr=False)
     name: str = HOME
-    region: str = "home"
+    read_url: str = field(default="", repr=False)
+    is_open: bool = True
+    max_bytes: int | None = None
     migrations: tuple[tuple[str, int], ...] = ()
     """The last migration of each package; tenants' transactions wait for them after an upgrade."""
 
 
-def schema_location(tenant: str, placement: Placement) -> SchemaLocation:
-    """The schema with the rows of `tenant`."""
-    if placement.mode is IsolationMode.SCHEMA:
-        # A name in Postgres has 63 bytes at most, and a tenant id may have as many.
-        own = f"{MAIN_SCHEMA}_{blake3(tenant.encode()).hexdigest(8)}"
-        return SchemaLocation(shard=placement.shard, schema=own)
-    return SchemaLocation(shard=placement.shard)
+def explain_misplacement(tenant: str, placement: Placement) -> str:
+    """The message for a tenant whose copy does not fit the directory."""
+    return (
+        f"tenant {tenant!r} has no valid copy on database shard {placement.shard!r} (epoch "
+        f"{placement.epoch}): wait for its move to end; if none runs, check the shard's url, or "
+        "restore all shards from a backup made after the last move"
+    )
 
 
-def search_path(location: SchemaLocation) -> str:
-    """The search path for `location`, including the schemas with extensions."""
-    own = MAIN_SCHEMA if location.schema == MAIN_SCHEMA else f"{location.schema}, {MAIN_SCHEMA}"
-    return ", ".join((own, *EXTENSION_SCHEMAS))
+def check_shard_name(name: str, stored: str | None) -> None:
+    """Raise `ConfigError` if the database of shard `name` has stored another name."""
+    if stored not in (None, name):
+        raise ConfigError(
+            f"database shard {name!r} is the database of shard {stored!r}: give each shard a "
+            "database of its own, and keep its name"
+        )
 
 
 def check_tenant(tenant: str) -> str:

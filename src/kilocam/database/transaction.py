@@ -40,6 +40,8 @@ class Transaction:
         self._connection = connection
         self._where = where
         self._timeout_s = timeout_s
+        self.first_value: Any = None
+        """The result of the statement with which the pool began it."""
 
     async def fetch(self, sql: str, *args: object) -> list[Row]:
         """All rows of a statement."""

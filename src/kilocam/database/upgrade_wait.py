@@ -22,6 +22,7 @@ from kilocam.database.pool import Pool
 _SQL = load_queries("kilocam.database")
 _WAIT_US = 10_000_000
 _POLL_S = 0.1
+_FENCE_MIGRATION = 6
 _NOT_OF_THE_SCHEMA = (
     DatabaseUnavailable, StatementTimeout, DatabaseConflict, NoPartition, UnknownTenant,
 )  # fmt: skip
@@ -35,6 +36,8 @@ class UpgradeWait:
         self._clock = clock
         self._is_current = not self._needed
         self._until_us: int | None = None
+        self.has_fence = True
+        """False for a database from before shards, which no tenant can have left."""
 
     @asynccontextmanager
     async def guard(self, pool: Pool) -> AsyncIterator[None]:
@@ -57,7 +60,7 @@ class UpgradeWait:
             ) from error
 
     async def _wait(self, pool: Pool) -> bool:
-        while not await self._has_migrations(pool):
+        while not await self.has_migrations(pool):
             now_us = self._clock.monotonic_us()
             if self._until_us is None:
                 self._until_us = now_us + _WAIT_US
@@ -67,13 +70,15 @@ class UpgradeWait:
         self._is_current = True
         return True
 
-    async def _has_migrations(self, pool: Pool) -> bool:
+    async def has_migrations(self, pool: Pool) -> bool:
+        """Ask the database now."""
         try:
             async with pool.transaction({"search_path": "pg_catalog"}) as transaction:
                 rows = await transaction.fetch(_SQL["applied_migrations"])
         except (DatabaseUnavailable, StatementTimeout):
             raise
         except DatabaseError:  # it lacks even the function
-            return False
+            rows = []
         applied = {row["room"]: row["number"] for row in rows}
+        self.has_fence = applied.get("database", 0) >= _FENCE_MIGRATION
         return all(applied.get(room, 0) >= number for room, number in self._needed.items())

@@ -8,7 +8,7 @@ from typing import Literal
 from kilocam.core import CameraKey, Clock, SystemClock, check_id
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.camera_address import CameraHosts, connected_hosts
-from kilocam.database import SYSTEM, Row, TenantDatabase, Transaction, UnknownTenant
+from kilocam.database import HOME, SYSTEM, Row, TenantDatabase, Transaction, UnknownTenant
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.camera_names import load_camera_names
@@ -35,6 +35,7 @@ from kilocam.fleet.pagination import check_limit, make_page, read_all_pages
 from kilocam.fleet.rules import CameraRuleStore
 from kilocam.fleet.tokens import TokenStore
 from kilocam.fleet.types import (
+    DEFAULT_TENANT,
     Assignment,
     Camera,
     CameraChange,
@@ -95,8 +96,10 @@ class Fleet:
             return False
         return True
 
-    async def add_tenant(self, tenant: str, *, actor: str, name: str = "") -> Tenant:
-        """Add a tenant in the home shard.
+    async def add_tenant(
+        self, tenant: str, *, actor: str, name: str = "", shard: str | None = None
+    ) -> Tenant:
+        """Add a tenant on `shard`, or on the emptiest open one; the default tenant at home.
 
         Raises:
             FleetConflict: it exists.
@@ -109,7 +112,9 @@ class Fleet:
                     f"tenant {tenant!r}: the name is longer than {_MAX_NAME_LENGTH} characters"
                 )
             try:
-                await self._database.place_tenant(tenant)
+                await self._database.place_tenant(
+                    tenant, shard=HOME if tenant == DEFAULT_TENANT else shard
+                )
             except UnknownTenant:
                 raise InvalidFleetRequest(
                     f"tenant {tenant!r} was erased, and its name cannot be used again: "

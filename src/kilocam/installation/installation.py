@@ -13,7 +13,8 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.machine.limits import MachineLimits, machine_limits
 from kilocam.core.machine.resources import machine_cores, machine_memory
 from kilocam.core.settings import Settings, StorageSettings
-from kilocam.database import ADMIN, DatabaseSecrets, MigrationPackage, Shard, last_migrations
+from kilocam.core.settings.machine import DatabaseSettings, ShardSettings
+from kilocam.database import ADMIN, HOME, DatabaseSecrets, MigrationPackage, Shard, last_migrations
 from kilocam.engines.postgres import EmbeddedPostgres
 from kilocam.fleet import FootageKeys, Keyring, KeyUse
 from kilocam.installation.local_machine import machine_name
@@ -169,5 +170,15 @@ class Installation:
 
     @property
     def shards(self) -> tuple[Shard, ...]:
-        """The databases of the installation."""
-        return (Shard(url=self.database_url, migrations=last_migrations(MIGRATION_PACKAGES)),)
+        """The databases of the installation, the home shard first."""
+        home = self.settings.database
+        named: dict[str, DatabaseSettings | ShardSettings] = {HOME: home}
+        named.update((each.name, each) for each in home.shard)
+        return tuple(
+            Shard(
+                name=name, url=each.url or self.database_url, read_url=each.read_url,
+                is_open=each.open, max_bytes=each.max_bytes,
+                migrations=last_migrations(MIGRATION_PACKAGES),
+            )
+            for name, each in named.items()
+        )  # fmt: skip

@@ -7,18 +7,17 @@ import pytest
 from bench.harness.postgres import SECRETS, Installation, PostgresServer, running_postgres
 from tests.fakes.sql_injection import run_as_admin
 
+from kilocam.core import ConfigError
 from kilocam.database import (
     ADMIN,
     DatabaseAccessDenied,
     DatabaseSecrets,
     DatabaseUnavailable,
     IsolationError,
-    IsolationMode,
     MigrationError,
     SchemaLocation,
     Shard,
     TenantDatabase,
-    UnknownShard,
     UnknownTenant,
     bootstrap,
 )
@@ -73,6 +72,8 @@ async def test_concurrent_control_processes_migrate_once(postgres: PostgresServe
         "database/0002_attached_partitions.sql",
         "database/0003_erased_tenants.sql",
         "database/0004_migration_state.sql",
+        "database/0005_operations.sql",
+        "database/0006_shards.sql",
         "fleet/0001_fleet.sql",
         "fleet/0002_rules.sql",
         "fleet/0003_weight.sql",
@@ -82,46 +83,26 @@ async def test_concurrent_control_processes_migrate_once(postgres: PostgresServe
     ]
 
 
-async def test_a_tenant_may_have_a_schema_of_its_own(installation: Installation) -> None:
-    async with installation.control() as control, installation.database() as database:
-        await control.prepare_schema("apart")
-        await database.place_tenant("apart", mode=IsolationMode.SCHEMA)
-        insert = "insert into tenant (tenant, id, name, created) values ($1, 'x', 'x', now())"
-        for tenant in ("apart", "default"):
-            async with database.for_tenant(tenant) as transaction:
-                await transaction.execute(insert, tenant)
-                assert [row["tenant"] for row in await transaction.fetch("table tenant")] == [
-                    tenant
-                ]
-        places = await control.schema_locations()
-        seen = []
-        for place in places:
-            async with control.all_tenants(place) as transaction:
-                seen.append([row["tenant"] for row in await transaction.fetch("table tenant")])
-        assert seen == [["default"], ["apart"]]
-        assert await control.migrate() == []
-
-
 async def test_a_tenant_may_live_in_another_shard(postgres: PostgresServer) -> None:
     installation, other = Installation(postgres), Installation(postgres)
-    shards = (*installation.shards, Shard(name="eu-1", region="eu", url=other.url(ADMIN)))
+    shards = (*installation.shards, Shard(name="eu-1", url=other.url(ADMIN)))
     for shard in shards:
-        await bootstrap(shard.url, SECRETS)
+        await bootstrap(shard.url, SECRETS, shard.name)
     installation.shards = shards
     async with installation.control() as control, installation.database() as database:
         await control.migrate()
-        placement = await database.place_tenant("far", shard="eu-1", mode=IsolationMode.DATABASE)
-        assert (placement.region, placement.shard, placement.epoch) == ("eu", "eu-1", 1)
+        placement = await database.place_tenant("far", shard="eu-1")
+        assert (placement.shard, placement.epoch) == ("eu-1", 1)
         async with database.for_tenant("far") as transaction:
             assert await transaction.fetchval("select current_database()") == other.name
-        with pytest.raises(UnknownShard, match="'us-1'"):
+        with pytest.raises(ConfigError, match="'us-1'"):
             await database.place_tenant("farther", shard="us-1")
 
 
 async def test_existing_tenant_keeps_its_placement(installation: Installation) -> None:
     async with installation.database() as database:
         first = await database.place_tenant("shop")
-        assert await database.place_tenant("shop", mode=IsolationMode.SCHEMA) == first
+        assert await database.place_tenant("shop", shard="other") == first
         with pytest.raises(UnknownTenant, match="'nobody'"):
             await database.placement("nobody")
 

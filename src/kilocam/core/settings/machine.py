@@ -1,5 +1,6 @@
 """The sections `machine`, `bus` and `database`, by which machines work together."""
 
+import os
 import re
 from typing import Annotated
 from urllib.parse import urlsplit
@@ -8,6 +9,7 @@ from pydantic import (
     AfterValidator,
     BeforeValidator,
     Field,
+    model_validator,
 )
 
 from kilocam.core.settings.fields import (
@@ -84,6 +86,39 @@ def _enough_cache(size: int) -> int:
     return size
 
 
+class ShardSettings(Section):
+    """A further database for tenants. Give all machines the same shards."""
+
+    name: Annotated[str, written_as(r"[a-z0-9][a-z0-9-]{0,62}", _BAD_MACHINE_NAME)]
+    """Its name, which cannot be changed later. The first database is called `home`."""
+    url: Annotated[str, Field(min_length=1)]
+    """Its address, written like `database.url`. To keep the password out of the file, set the
+    environment variable `KILOCAM_SHARD_NAME_URL` instead: `KILOCAM_SHARD_EU_1_URL` for `eu-1`."""
+    read_url: str = ""
+    """Its read replica, like `database.read_url`. Or set `KILOCAM_SHARD_NAME_READ_URL`."""
+    open: bool = True
+    """Whether new tenants are placed here. A closed shard takes only tenants that you add or move
+    to it by name, so it can be the database of one tenant."""
+    max_bytes: SizeBytes | None = None
+    """Size from which it takes no more tenants, such as `500GB`. Default: no limit."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _add_environment(cls, values: object) -> object:
+        if not isinstance(values, dict):
+            return values
+        prefix = f"KILOCAM_SHARD_{values.get('name')}_".replace("-", "_")
+        found = {key: os.environ.get((prefix + key).upper()) for key in ("url", "read_url")}
+        return values | {key: url for key, url in found.items() if url}
+
+
+def _distinct_shards(shards: list[ShardSettings]) -> list[ShardSettings]:
+    names = ["home", *(shard.name for shard in shards)]
+    if twice := next((name for name in names if names.count(name) > 1), None):
+        raise ValueError(f"another database is called {twice!r} already: choose another name")
+    return shards
+
+
 class DatabaseSettings(Section):
     """The database. Kilocam brings its own Postgres server."""
 
@@ -98,3 +133,12 @@ class DatabaseSettings(Section):
     each 4 cores beyond the first 4."""
     cache: Annotated[SizeBytes, AfterValidator(_enough_cache)] | None = None
     """Cache of the embedded server. Default: an eighth of the memory, up to 2 GiB for each core."""
+    read_url: str = ""
+    """A streaming replica that serves searches, lists of events and digests:
+    `postgresql://host/name`. While it is down or behind, the primary serves them."""
+    open: bool = True
+    """Whether new tenants are placed in this database, the shard `home`."""
+    max_bytes: SizeBytes | None = None
+    """Size from which it takes no more tenants, such as `500GB`. Default: no limit."""
+    shard: Annotated[list[ShardSettings], AfterValidator(_distinct_shards)] = []
+    """Further databases, each in a table `[[database.shard]]`."""

@@ -181,7 +181,8 @@ class _ControlLoop:
         secrets = self._installation.database_secrets
         if self._placement is not None:
             await self._placement.check_keys()
-        await bootstrap(self._installation.database_url, secrets)
+        for shard in self._installation.shards:
+            await bootstrap(shard.url, secrets, shard.name)
         await self._control.migrate()
         # Among several machines, a camera that this file lacks may be in another one.
         await self._cameras.apply_declared(
