@@ -164,20 +164,6 @@ from token where tenant = $1 and id = $2;
 select tenant, id, role, name, created as created_us, expires as expires_us, revoked as revoked_us
 from token where tenant = $1 and id > $2 order by id limit $3;
 
--- name: order_footage
--- Request footage from a site; an equal open request is returned instead of a new one.
-with same as (
-  select * from footage_order
-  where tenant = $1 and camera = $3 and start = $4 and ends = $5 and ended is null limit 1
-), made as (
-  insert into footage_order (tenant, site, camera, start, ends, ordered_by)
-  select $1, $2, $3, $4, $5, $6 where not exists (select from same)
-  returning *
-)
-select id::text as id, site, camera, start as start_us, ends as end_us, come, size,
-  ended is not null as ended, problem
-from (select * from same union all select * from made) found;
-
 -- name: footage_orders
 -- Open requests to a site, oldest first.
 select id::text as id, site, camera, start as start_us, ends as end_us, come, size,
