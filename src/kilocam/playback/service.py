@@ -26,7 +26,7 @@ from kilocam.media import (
     open_video_decoder,
 )
 from kilocam.playback.browser_transcoding import TranscoderPool
-from kilocam.playback.clip import Clip, clip
+from kilocam.playback.clip import Clip, ClipProgress, clip
 from kilocam.playback.clip_file import ClipFile, ClipFileCache, write_clip
 from kilocam.playback.clip_layout import check_playable
 from kilocam.playback.errors import NoSuchSegment, PlaybackError
@@ -82,6 +82,7 @@ class ClipStream:
     mime: str
     left_out: tuple[str, ...]
     chunks: AsyncGenerator[bytes, None]
+    progress: ClipProgress
 
 
 class Playback:
@@ -317,7 +318,10 @@ class Playback:
         return self._streamed(await self._read(timelapse, self._cache, wanted, seconds))
 
     def _streamed(self, made: Clip) -> ClipStream:
+        progress = ClipProgress()
+        made = replace(made, parts=progress.count(made.parts))
         return ClipStream(
+            progress=progress,
             mime=made.mime,
             left_out=made.left_out,
             chunks=self._threads.iterate(self._limit(made), made.chunks),
