@@ -6,6 +6,7 @@ import re
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, tzinfo
+from email.utils import formatdate
 from pathlib import Path
 from typing import Any
 
@@ -323,10 +324,20 @@ def _mount_hls_segments(app: FastAPI, playback: Playback, limit: RateLimit) -> N
     async def get_media(
         request: Request, token: str, tenant: str, camera: str, name: str
     ) -> Response:
-        limit.take(client_address(request))
-        data = await playback.media(token, CameraKey(tenant, camera), name)
-        caching = f"public, max-age={playback.seconds_left(token)}, immutable"
-        return Response(data, media_type="video/mp4", headers={"Cache-Control": caching})
+        key, address = CameraKey(tenant, camera), client_address(request)
+        try:
+            end_us = playback.check_link(token, key, name)
+        except MediaUrlRefused:
+            limit.take(address)
+            raise
+        limit.take(f"{address} {key}")  # a cache has one address for all its viewers
+        data = await playback.media(token, key, name)
+        headers = {
+            "Cache-Control": f"public, max-age={playback.seconds_left(token)}, immutable",
+            # nginx still serves a copy during the second that this names.
+            "Expires": formatdate(end_us // 1_000_000 - 1, usegmt=True),
+        }
+        return Response(data, media_type="video/mp4", headers=headers)
 
 
 class _Assets(StaticFiles):
