@@ -43,7 +43,7 @@ TABLE = [
         set_timezone set_privacy list_audit_entries"""),
     (OPERATORS, None, """add_camera list_brands probe_camera get_storage export_cameras set_mode
         create_alert
-        import_cameras save_search remove_search begin_operation cancel_operation put_plan"""),
+        import_cameras save_search remove_search begin_operation put_plan"""),
     (OPERATORS, None, "discover_cameras find_streams preview_retention"),
     (OPERATORS, None, "get_retention list_retention_rules change_retention_rule"),
     (OPERATORS, None, "get_default_retention forecast_default_retention"),
@@ -65,8 +65,8 @@ TABLE = [
     ({"admin"}, None, "export_audit_entries"),
     (PEOPLE, None, "preview_notification_rule"),
     (PEOPLE, None, "get_timezone get_privacy list_zones"),
-    (VIEWERS, None, """show_digest list_models plan_operation list_operations get_operation
-        follow_operation"""),
+    (VIEWERS, None, "show_digest list_models plan_operation list_operations"),
+    (PEOPLE, None, "get_operation follow_operation cancel_operation"),  # see test_long_calls.py
     (PEOPLE, VIEWERS, """get_camera get_footage get_playlist get_clip get_timelapse fetch_footage
         list_rules get_rule list_hits count_hits list_events poll_events get_event search
         list_similar_events get_route search_by_picture show_analysis put_layout

@@ -4,6 +4,7 @@ import asyncio
 from dataclasses import dataclass
 
 import pytest
+import pytest_asyncio
 from bench.harness.postgres import Installation
 
 from kilocam.core.background import in_background
@@ -24,7 +25,7 @@ from kilocam.operations import (
 from kilocam.operations.store import MAX_OPEN
 from kilocam.operations.worker import MAX_CRASHES, MAX_RUNNING_ALIKE
 
-pytestmark = pytest.mark.anyio
+pytestmark = pytest.mark.asyncio
 
 
 @dataclass
@@ -48,7 +49,7 @@ class Tenant:
             return await transaction.fetchval(text)
 
 
-@pytest.fixture
+@pytest_asyncio.fixture
 async def acme(postgres, monkeypatch):
     for module in ("store", "run", "worker"):
         monkeypatch.setattr(f"kilocam.operations.{module}.POLL_S", 0.02)
