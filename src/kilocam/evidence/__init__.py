@@ -16,8 +16,9 @@ from kilocam.evidence.clip_stores import (
     DatabaseClips,
     ExportsFull,
 )
+from kilocam.evidence.operation_files import OperationFiles
 from kilocam.evidence.report import Handover
-from kilocam.evidence.stray_clips import remove_stray_clips
+from kilocam.evidence.stray_clips import report_stray_clips
 from kilocam.evidence.zip_export import CaseExporter, name_zip
 
 __all__ = [
@@ -35,9 +36,10 @@ __all__ = [
     "ExportsFull",
     "Handover",
     "KeptClip",
+    "OperationFiles",
     "ShareLink",
     "StoredFile",
     "copy_clips",
     "name_zip",
-    "remove_stray_clips",
+    "report_stray_clips",
 ]

@@ -6,7 +6,9 @@ from datetime import UTC, datetime
 from pydantic import BaseModel, Field
 
 from kilocam.core import now_us
-from kilocam.fleet import Document, hash_secret, random_id
+from kilocam.fleet import Document, InvalidFleetRequest, hash_secret, random_id
+
+_MAX_PARTS = 200
 
 
 class StoredFile(BaseModel):
@@ -84,6 +86,14 @@ class Case(Document):
     events: tuple[CaseEvent, ...] = ()
     notes: tuple[CaseNote, ...] = ()
     links: tuple[ShareLink, ...] = ()
+
+    def check_size(self) -> "Case":
+        """The case itself; raises if it has too many parts."""
+        if max(len(self.clips), len(self.notes), len(self.links)) > _MAX_PARTS:
+            raise InvalidFleetRequest(
+                f"a case holds {_MAX_PARTS} clips, notes and links each: begin a new one"
+            )
+        return self
 
     def find_link(self, secret: str) -> ShareLink | None:
         """The link with this secret, even if it has ended."""

@@ -85,15 +85,14 @@ class ClipCopies:
                 _log.warning("clip %s was not deleted: %s", clip_id, error)
                 raise _away(clip_id, "deleted") from None
 
-    async def list_ids(self, tenant: str) -> set[str]:
-        """The clips in all stores."""
-        return {id_ for store in self._stores for id_ in await store.list_ids(tenant)}
-
-    async def discard(self, tenant: str, clip_id: str) -> None:
-        """Delete a clip in those stores that answer."""
+    async def discard(self, tenant: str, clip_id: str) -> bool:
+        """Delete a clip in those stores that answer; return whether all did."""
+        count = 0
         for store in self._stores:
             with suppress(KilocamError):
                 await store.remove(tenant, clip_id)
+                count += 1
+        return count == len(self._stores)
 
 
 def _away(clip_id: str, action: str) -> ClipUnavailable:

@@ -63,10 +63,6 @@ class ClipStore(Protocol):
         """Delete the copy if there is one."""
         ...
 
-    async def list_ids(self, tenant: str) -> set[str]:
-        """All clips, also incomplete ones."""
-        ...
-
 
 class BucketClips:
     """`kept/TENANT/CLIP.mp4` in the object store has the first 8 MiB, `CLIP.parts/` the others.
@@ -95,11 +91,6 @@ class BucketClips:
     async def remove(self, tenant: str, clip_id: str) -> None:
         """See `ClipStore`."""
         await asyncio.to_thread(self._remove, _stem(tenant, clip_id))
-
-    async def list_ids(self, tenant: str) -> set[str]:
-        """See `ClipStore`."""
-        found = await asyncio.to_thread(self._bucket.list, _stem(tenant, ""))
-        return {each.key.removeprefix(_stem(tenant, "")).partition(".")[0] for each in found}
 
     def _put(self, stem: str, file: Path, number: int) -> None:
         with file.open("rb") as opened:
@@ -171,10 +162,6 @@ class DatabaseClips:
         """See `ClipStore`."""
         begin = partial(tenant_transaction, self._database, tenant)
         await delete_in_batches(begin, _SQL["drop_parts"], tenant, clip_id, rows=BATCH_BLOBS)
-
-    async def list_ids(self, tenant: str) -> set[str]:
-        """See `ClipStore`."""
-        return {row["clip"] for row in await self._run("clip_ids", tenant)}
 
     async def _run(self, query: str, tenant: str, *values: object) -> list[Row]:
         async with tenant_transaction(self._database, tenant) as transaction:

@@ -18,10 +18,6 @@ order by number;
 delete from clip_part where tenant = $1 and clip = $2 and number = any(array(
   select number from clip_part where tenant = $1 and clip = $2 order by number limit $3));
 
--- name: clip_ids
--- All clips of a tenant, also incomplete ones.
-select distinct clip from clip_part where tenant = $1;
-
 -- name: count_parts
 -- The parts of all clips whose id begins with $2.
 select count(*) from clip_part where tenant = $1 and starts_with(clip, $2);

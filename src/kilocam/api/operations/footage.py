@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
-from contextlib import aclosing, asynccontextmanager
+from contextlib import asynccontextmanager
 from datetime import UTC, datetime, tzinfo
 from typing import Annotated
 
@@ -15,6 +15,8 @@ from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Operation, Re
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.mask_access import redact_urls_for
 from kilocam.api.operations.cameras import CameraId
+from kilocam.api.operations.files.exports import EXPORT, ExportAnswer, ExportOperations
+from kilocam.api.operations.files.stored_files import while_masks_hold
 from kilocam.api.problems import Problem
 from kilocam.api.stream_choice import StreamParams, StreamRequest
 from kilocam.api.view_params import FisheyeParams, ViewParams
@@ -22,6 +24,7 @@ from kilocam.core import CameraKey, ConfigError, Gap, Span, format_time, now_us,
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import HOUR_US
 from kilocam.fleet import Role
+from kilocam.operations import NewOperation
 from kilocam.playback import (
     CONTENT_TYPE,
     Busy,
@@ -172,14 +175,16 @@ class FootageOperations:
         playback: Playback,
         cameras: CameraLookup,
         zone_of: Callable[[str], tzinfo] = lambda _tenant: UTC,
+        exports: ExportOperations | None = None,
     ) -> None:
+        self._exports = exports
         self._playback = playback
         self._cameras = cameras
         self._zone_of = zone_of
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
-        add = catalogue.add
+        add, exports, prepare = catalogue.add, self._exports, self._prepare_export
         add(Operation(
             name="get_footage",
             summary="List the recorded ranges of a camera, and its gaps with their causes.",
@@ -202,6 +207,7 @@ class FootageOperations:
             name="get_clip", summary="Get a range as an MP4 file.",
             method="GET", path="/v1/cameras/{id}/clip.mp4", needs=Role.VIEWER, tool=True,
             takes=ClipIn, gives=BinaryAnswer, call=self.clip, media_type="video/mp4",
+            begin=exports.starter("clip", ClipIn, self.clip, prepare) if exports else None,
             reach=Reach.CAMERA,
         ))  # fmt: skip
 
@@ -210,6 +216,8 @@ class FootageOperations:
             summary="Get a time-lapse of up to 31 days as an MP4 file without sound.",
             method="GET", path="/v1/cameras/{id}/timelapse.mp4", needs=Role.VIEWER,
             takes=TimelapseIn, gives=BinaryAnswer, call=self.timelapse, media_type="video/mp4",
+            begin=exports.starter("timelapse", TimelapseIn, self.timelapse, prepare)
+            if exports else None,
             reach=Reach.CAMERA,
         ))  # fmt: skip
 
@@ -273,7 +281,18 @@ class FootageOperations:
         headers = {"Kilocam-Taken": format_time(picture.taken_us), **caching}
         return BinaryAnswer(content_type="image/jpeg", body=picture.data, headers=headers)
 
-    async def clip(self, caller: Caller, given: ClipIn) -> BinaryAnswer:
+    async def _prepare_export(self, caller: Caller, given: ClipIn | TimelapseIn) -> NewOperation:
+        longest_us = MAX_PLAYLIST_US if isinstance(given, ClipIn) else MAX_TIMELAPSE_US
+        check_range(given.start, given.end, longest_us)
+        given.shown((await self._cameras.view(caller, given.id))[1])
+        name = self._name_file(caller, given)
+        return NewOperation(EXPORT, title=name, cameras=[given.id], role=Role.VIEWER)
+
+    def _name_file(self, caller: Caller, given: ClipIn | TimelapseIn) -> str:
+        what = given.id if isinstance(given, ClipIn) else f"{given.id}_timelapse"
+        return _file_name(what, given.start, self._zone_of(caller.tenant))
+
+    async def clip(self, caller: Caller, given: ClipIn) -> ExportAnswer:
         """An MP4 file, written while it is sent."""
         check_range(given.start, given.end, MAX_PLAYLIST_US)
         key, view = await self._cameras.view(caller, given.id)
@@ -283,15 +302,19 @@ class FootageOperations:
         headers = file_headers(given.id, given.start, self._zone_of(caller.tenant))
         if made.left_out:
             headers["Kilocam-Left-Out"] = header_text("; ".join(made.left_out))
-        body = self._while_masks_hold(caller, key, view, made.chunks)
+        body = while_masks_hold(self._cameras, caller, key, view, made.chunks)
 
         async def sized() -> SizedBody | None:
             file = await self._playback.clip_file(stream, given.start, given.end, shown)
             return self._sized(caller, key, view, file)
 
-        return BinaryAnswer(content_type=made.mime, body=body, headers=headers, sized=sized)
+        return ExportAnswer(
+            content_type=made.mime, body=body, headers=headers, sized=sized, masks=view.masks,
+            file_name=self._name_file(caller, given),
+            progress=lambda _: made.progress.made_s * 1e6 / (given.end - given.start),
+        )  # fmt: skip
 
-    async def timelapse(self, caller: Caller, given: TimelapseIn) -> BinaryAnswer:
+    async def timelapse(self, caller: Caller, given: TimelapseIn) -> ExportAnswer:
         """An MP4 file, written while it is sent."""
         check_range(given.start, given.end, MAX_TIMELAPSE_US)
         key, view = await self._cameras.view(caller, given.id)
@@ -301,7 +324,7 @@ class FootageOperations:
             made = await self._playback.timelapse(
                 key, given.start, given.end, given.seconds, given.shown(view)
             )
-        body = self._while_masks_hold(caller, key, view, made.chunks)
+        body = while_masks_hold(self._cameras, caller, key, view, made.chunks)
         headers = file_headers(f"{given.id}_timelapse", given.start, self._zone_of(caller.tenant))
 
         async def sized() -> SizedBody | None:
@@ -310,7 +333,11 @@ class FootageOperations:
             )
             return self._sized(caller, key, view, file)
 
-        return BinaryAnswer(content_type=made.mime, body=body, headers=headers, sized=sized)
+        return ExportAnswer(
+            content_type=made.mime, body=body, headers=headers, sized=sized, masks=view.masks,
+            file_name=self._name_file(caller, given),
+            progress=lambda _: made.progress.made_s / given.seconds,
+        )  # fmt: skip
 
     async def _stream(
         self, key: CameraKey, view: ViewOptions, given: ClipIn | PlaylistIn, end_us: int
@@ -327,18 +354,9 @@ class FootageOperations:
             return None
 
         def read(start: int, end: int) -> AsyncGenerator[bytes, None]:
-            return self._while_masks_hold(caller, key, view, file.chunks(start, end))
+            return while_masks_hold(self._cameras, caller, key, view, file.chunks(start, end))
 
         return SizedBody(size=file.size, etag=file.etag, read=read)
-
-    async def _while_masks_hold(
-        self, caller: Caller, key: CameraKey, view: ViewOptions, chunks: AsyncGenerator[bytes, None]
-    ) -> AsyncGenerator[bytes, None]:
-        """Stop when the masks change: a download may take hours."""
-        async with aclosing(chunks):
-            async for chunk in chunks:
-                await self._cameras.check_view(caller, key, view)
-                yield chunk
 
     @asynccontextmanager
     async def _explain_gaps(
@@ -365,9 +383,13 @@ class FootageOperations:
 
 def file_headers(what: str, from_us: int, zone: tzinfo = UTC) -> dict[str, str]:
     """Headers of an MP4 file with a name such as gate_20261128T220005+0100."""
+    name = _file_name(what, from_us, zone)
+    return {"Content-Disposition": f'inline; filename="{name}"', **_PRIVATE}
+
+
+def _file_name(what: str, from_us: int, zone: tzinfo) -> str:
     began = f"{datetime.fromtimestamp(from_us // 1_000_000, zone):%Y%m%dT%H%M%S%z}"
-    name = f"{what}_{began.replace('+0000', 'Z')}"
-    return {"Content-Disposition": f'inline; filename="{name}.mp4"', **_PRIVATE}
+    return f"{what}_{began.replace('+0000', 'Z')}.mp4"
 
 
 def check_range(from_us: int, to_us: int, longest_us: int) -> None:

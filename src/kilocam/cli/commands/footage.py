@@ -3,12 +3,14 @@
 import contextlib
 import json
 from collections.abc import Iterator
+from functools import partial
 from itertools import chain
 from pathlib import Path
 
 import click
 
 from kilocam.cli.options import config_option, data_option
+from kilocam.cli.progress_line import ProgressLine
 from kilocam.core import (
     CameraKey,
     ConfigError,
@@ -115,8 +117,11 @@ def export(
     spans, gaps = archive.coverage(wanted.key, wanted.from_us, wanted.to_us)
     if not spans:
         raise _nothing(archive, wanted, gaps)
+    with ProgressLine() as progress:
+        report = partial(progress.show_share, output.name, "exporting")
+        result = write_mp4(FootageCache(archive), wanted, output, as_h264=h264, report=report)
     for line in [
-        *_summary(write_mp4(FootageCache(archive), wanted, output, as_h264=h264)),
+        *_summary(result),
         *_missing(wanted, spans, gaps),
         *(
             f"only key frames are kept from {format_time(e.start_us)} to {format_time(e.end_us)}"

@@ -7,6 +7,7 @@ import { formatWhen } from "../format";
 import { LinkToSend } from "../ui/LinkToSend";
 import { CaseOut, ShareLinkOut } from "../operations";
 import { ClipList, Signature } from "./CaseParts";
+import { exportFile } from "./ExportFile";
 import { IconButton } from "../ui/IconButton";
 import { Menu } from "../ui/Menu";
 import { language, t } from "../i18n";
@@ -44,7 +45,7 @@ export function CaseView(given: Given) {
         <IconButton
           icon={FileArchive}
           label={t("Download as ZIP")}
-          href={urlOf("export_case", { id, language })}
+          onClick={() => exportFile(t("Download as ZIP"), "export_case", { id, language })}
         />
         <IconButton icon={NotebookPen} label={t("Add a note")} onClick={addNote} />
         <Menu label={t("More for {0}", name)}>

@@ -14,6 +14,9 @@ import {
 } from "../format";
 import { useCameraName } from "../session";
 import { useLoad } from "../ui/useLoad";
+import { FileProgress, cancelling } from "./ExportFile";
+import { OperationStatus } from "../operations";
+import { runOperation } from "../operations/runOperation";
 import { t } from "../i18n";
 
 type Times = { from: number; to: number };
@@ -30,27 +33,31 @@ export const keepFootage = (wanted: Wanted): void =>
 export function ClipForm({ cameras, from, to, event, onChange, onCancel }: Props) {
   const cases = useLoad(() => api("list_cases", {})).data?.items ?? [];
   const [id, setId] = useState("");
+  const [status, setStatus] = useState<OperationStatus>();
+  const shown = useRef<HTMLParagraphElement>(null);
   const camera = [...useCameraName()(cameras[0]!)].slice(0, 40).join("");
   const name = `${camera}, ${formatDay(from)} ${formatMinute(from)}`;
   const save = async ({ text }: Values) => {
-    const saved = await api("keep_footage", {
+    const given = {
       ...{ id, cameras, event },
       name: id ? "" : text("name").trim() || name,
       note: text("note"),
       masked: !!text("masked"),
       from: iso(fromInput(text("from"), from)),
       to: iso(fromInput(text("to"), to)),
-    });
-    location.hash = `#/saved/${saved.id}`;
+    };
+    const saving = runOperation("keep_footage", given, (_, now) => setStatus(now));
+    const saved = await saving.finally(() => setStatus(undefined));
+    if (shown.current) location.hash = `#/saved/${saved.id}`;
   };
   const cancel = (
-    <button type="button" onClick={onCancel}>
+    <button type="button" onClick={cancelling(status, onCancel)}>
       {t("Cancel")}
     </button>
   );
   return (
     <Form submit={t("Save")} onSubmit={save} beside={cancel}>
-      <p>
+      <p ref={shown}>
         <b>{t("{0} to {1}", formatClock(from), formatClock(to))}</b>{" "}
         <small>{formatDuration(to - from)}</small>
       </p>
@@ -80,6 +87,7 @@ export function ClipForm({ cameras, from, to, event, onChange, onCancel }: Props
         <Field name="note" label={t("Note")} type="lines" />
         <Check name="masked" label={t("Apply masks and blur, as for viewers")} />
       </details>
+      {status && <FileProgress status={status} />}
     </Form>
   );
 }

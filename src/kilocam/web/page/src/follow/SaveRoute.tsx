@@ -1,7 +1,8 @@
 // Saves a route as a case, with a clip for each stop.
 import { Bookmark } from "lucide-preact";
 import { useRef, useState } from "preact/hooks";
-import { api, iso } from "../api";
+import { iso } from "../api";
+import { runOperation } from "../operations/runOperation";
 import { IconButton } from "../ui/IconButton";
 import { Stop, clipSpan } from "./stops";
 import { operates, useCameraName, useShared } from "../session";
@@ -21,7 +22,8 @@ export function SaveRoute({ stops, name }: { stops: Stop[]; name: string }) {
     const [from, to] = clipSpan(stop);
     const note = t("Saved from Follow. Sightings that look alike can show somebody else.");
     const clip = { cameras: [stop.camera], event: stop.id, from: iso(from), to: iso(to) };
-    saved.id = (await api("keep_footage", { ...clip, ...(saved.id ? { id: saved.id } : { name, note }) })).id;
+    const target = saved.id ? { id: saved.id } : { name, note };
+    saved.id = String((await runOperation("keep_footage", { ...clip, ...target })).id);
     saved.stops.add(stop.id);
   };
   const save = async () => {

@@ -1,6 +1,7 @@
 // The camera's name, and what can be done with its footage.
 import * as icons from "lucide-preact";
-import { Camera, clipUrl, snapshotUrl, timelapseUrl } from "../api";
+import { Camera, clipUrl, iso, snapshotUrl } from "../api";
+import { exportFile } from "../evidence/ExportFile";
 import { formatBitrate } from "../format";
 import { t } from "../i18n";
 import { CameraStateLabel, isRecording } from "../live/LiveView";
@@ -14,6 +15,7 @@ import { showKeys } from "./playerKeys";
 import { Player } from "./usePlayer";
 
 const DAY_MS = 86_400_000;
+type ExportName = "get_clip" | "get_timelapse";
 
 export function PlayerHeader({ player, silentSince }: { player: Player; silentSince: number | null }) {
   const { ids, camera, several, clip, video } = player;
@@ -67,8 +69,11 @@ function CameraItems({ player: { id, camera, clip, video, playback } }: { player
   const files = [
     [icons.Image, t("Open this picture"), snapshotUrl(id, isLive ? null : now)],
     [icons.Download, clip ? t("Open the clip as MP4") : t("Open this minute as MP4"), clipUrl(id, from, to)],
-    [icons.FastForward, t("Time-lapse of 24 hours"), timelapseUrl(id, now - DAY_MS, now)],
   ] as const;
+  const exportItem = (icon: icons.LucideIcon, label: string, start: number, end: number, name: ExportName) => {
+    const begin = () => exportFile(label, name, { id, from: iso(start), to: iso(end) });
+    return <IconButton {...{ icon, label }} showLabel onClick={begin} />;
+  };
   return (
     <>
       <IconButton icon={icons.ChartColumn} label={t("Charts")} showLabel href={`#/charts?camera=${id}`} />
@@ -77,6 +82,8 @@ function CameraItems({ player: { id, camera, clip, video, playback } }: { player
           <Icon aria-hidden="true" /> {label}
         </a>
       ))}
+      {clip && exportItem(icons.FileDown, t("Export the clip as MP4"), from, to, "get_clip")}
+      {exportItem(icons.FastForward, t("Time-lapse of 24 hours"), now - DAY_MS, now, "get_timelapse")}
       <IconButton icon={icons.Spline} label={t("Rules")} showLabel onClick={showRules} />
       {camera && isOperator(session) && (
         <IconButton

@@ -1,0 +1,1 @@
+"""Long operations that make files of footage: kept clips and exports."""
