@@ -112,7 +112,7 @@ def _endpoint(operation: _Op, identity: CallerAuthenticator) -> Callable[..., Aw
                 caller = with_key(caller, key, operation.name, taken, file)
             if operation.begin and (operation.call is operation.begin or prefers_async(prefer)):
                 begun = await operation.begin(caller, taken)
-                operation.audit(caller, taken)
+                operation.audit(caller, taken, getattr(begun, "title", ""))
                 return accepted_response(request, begun)
             return await _respond(
                 operation, caller, taken, request, partial(identity.check_session, request)

@@ -83,11 +83,6 @@ class ClipFiles:
                 tenant, _, clip_id = file.stem.partition(".")
                 await self._copies.add(tenant, clip_id, file)
 
-    async def list_ids(self, tenant: str) -> set[str]:
-        """The clips on this machine and in the stores."""
-        files = await asyncio.to_thread(lambda: list(self._folder.glob(f"{tenant}.*.mp4")))
-        return {file.stem.partition(".")[2] for file in files} | await self._copies.list_ids(tenant)
-
     def _create(self, path: Path) -> BinaryIO:
         self._folder.mkdir(mode=0o700, exist_ok=True)
         if self._copies.moves:  # after a crash, no other machine could delete a file with a name
@@ -170,13 +165,12 @@ class ClipFiles:
         for clip_id in clip_ids:
             await self._copies.remove(tenant, clip_id)
 
-    async def remove(self, tenant: str, clip_ids: Iterable[str]) -> None:
-        """Delete those of the files that exist, and the copies that can be reached."""
-        for clip_id in clip_ids:
-            path = self._path(tenant, clip_id)
-            for file in (path.with_suffix(".part"), path):
-                await asyncio.to_thread(file.unlink, missing_ok=True)
-            await self._copies.discard(tenant, clip_id)
+    async def remove(self, tenant: str, clip_id: str) -> bool:
+        """Delete a file and the copies that can be reached; return whether those were all."""
+        path = self._path(tenant, clip_id)
+        for file in (path.with_suffix(".part"), path):
+            await asyncio.to_thread(file.unlink, missing_ok=True)
+        return await self._copies.discard(tenant, clip_id)
 
     def _path(self, tenant: str, clip_id: str) -> Path:
         return self._folder / f"{tenant}.{clip_id}.mp4"

@@ -58,6 +58,7 @@ TABLE = [
     (GATE_OPERATORS, OPERATORS, """get_controls move_camera stop_camera go_home list_presets
         save_preset go_to_preset remove_preset"""),
     (GATE_OPERATORS, None, "list_cases"),
+    (PEOPLE, None, "get_export"),
     (PEOPLE, VIEWERS, """list_incidents count_incidents list_incident_events list_incident_days
         get_review_notes mark_seen get_crop"""),
     (PEOPLE, None, "undo_mark mark_events_seen list_seen_events"),

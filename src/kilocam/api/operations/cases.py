@@ -2,16 +2,11 @@
 
 import asyncio
 import secrets
-import unicodedata
 from collections.abc import Callable
-from contextlib import aclosing
 from dataclasses import replace
 from functools import partial
-from urllib.parse import quote
 
 from kilocam.accounts import UserDirectory, hash_password
-from kilocam.api.byte_ranges import SizedBody
-from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.input_checks import parse_duration_field
 from kilocam.api.link_authors import LinkAuthors
@@ -27,6 +22,14 @@ from kilocam.api.operations.case_schemas import (
     OneShareLink,
     ShareCase,
     case_out,
+)
+from kilocam.api.operations.files.exports import EXPORT, ExportAnswer, ExportOperations
+from kilocam.api.operations.files.keep_footage import KeepOrder, KeepSteps
+from kilocam.api.operations.files.stored_files import (
+    check_case,
+    download_headers,
+    may_open,
+    stored_answer,
 )
 from kilocam.core import format_time, now_us
 from kilocam.core.units import DAY_US, HOUR_US
@@ -47,17 +50,16 @@ from kilocam.fleet import (
     DocumentStore,
     FleetNotFound,
     InvalidField,
-    InvalidFleetRequest,
     Role,
     hash_secret,
-    missing_document,
     random_id,
 )
-from kilocam.playback import Playback
+from kilocam.operations import NewOperation
 
 _MAX_CLIP_US = HOUR_US
 _MAX_LINK_US = 365 * DAY_US
-_MAX_PARTS = 200
+_SITE_WAIT_US = 90_000_000
+"""For a caller that waits for the answer: proxies give up after two minutes."""
 
 
 class CaseOperations:
@@ -69,8 +71,8 @@ class CaseOperations:
         documents: DocumentStore,
         files: ClipFiles,
         exporter: CaseExporter,
-        playback: Playback,
-        cameras: CameraLookup,
+        keeping: KeepSteps,
+        exports: ExportOperations,
         events: EventQueries,
         users: UserDirectory,
         authors: LinkAuthors,
@@ -78,8 +80,8 @@ class CaseOperations:
         self._documents = documents
         self._files = files
         self._exporter = exporter
-        self._playback = playback
-        self._cameras = cameras
+        self._keeping = keeping
+        self._exports = exports
         self._events = events
         self._users = users
         self._authors = authors
@@ -91,6 +93,7 @@ class CaseOperations:
             name="keep_footage", summary="Keep footage in a case, safe from retention.",
             method="POST", path="/v1/cases", needs=Role.OPERATOR, reach=Reach.PERMITTED,
             takes=KeepFootage, gives=CaseOut, call=self.keep, status=201,
+            begin=self._keeping.long.starter(self._prepare_keep),
         ))  # fmt: skip
         add(Operation(
             name="list_cases", summary="List cases with their kept clips, events and notes.",
@@ -121,6 +124,7 @@ class CaseOperations:
             name="export_case", summary="Get a case as a signed ZIP with a report and a verifier.",
             method="GET", path="/v1/cases/{id}/export", needs=Role.OPERATOR, reach=Reach.PERMITTED,
             takes=ExportCase, gives=BinaryAnswer, call=self.export, media_type="application/zip",
+            begin=self._exports.starter("case", ExportCase, self.export, self._prepare_export),
         ))  # fmt: skip
         add(Operation(
             name="share_case", summary="Create a link that shows outsiders the clips of a case.",
@@ -136,41 +140,30 @@ class CaseOperations:
 
     async def keep(self, caller: Caller, given: KeepFootage) -> CaseOut:
         """Copy the footage of all cameras, or of none."""
-        await self._check_request(caller, given)
-        events = await self._case_events(caller, given)
-        notes = [CaseNote(text=given.note, author=_author(caller))] if given.note.strip() else []
-        ids = {camera: random_id() for camera in given.cameras}
-        try:
-            clips = [await self._copy(caller, given, *each) for each in ids.items()]
-        except BaseException:
-            await self._files.remove(caller.tenant, ids.values())
-            raise
+        prepare = partial(self._prepare_keep, site_wait_us=_SITE_WAIT_US)
+        record = await self._keeping.long.run(caller, given, prepare)
+        return await self._out(await self._get(caller, record.result["id"]))
 
-        def extend(case: Case) -> Case:
-            return case.replace(
-                clips=(*case.clips, *clips),
-                events=(*case.events, *events),
-                notes=(*case.notes, *notes),
-            )
-
-        try:
-            if given.id:
-                return await self._out(await self._change(caller, given.id, extend))
-            case = extend(Case(name=given.name, author=_author(caller)))
-            await self._documents.put(caller.tenant, case)
-        except (FleetNotFound, InvalidFleetRequest):  # after other errors the case may be stored
-            await self._files.remove(caller.tenant, ids.values())
-            raise
-        return case_out(case)
-
-    async def _check_request(self, caller: Caller, given: KeepFootage) -> None:
+    async def _prepare_keep(
+        self, caller: Caller, given: KeepFootage, site_wait_us: int = DAY_US
+    ) -> NewOperation:
         for camera in given.cameras:
             caller.for_camera(camera).need(Role.OPERATOR, "keep_footage", reach=Reach.CAMERA)
         _check_times(given.start, given.end)
         if bool(given.id) == bool(given.name):
             raise InvalidField("name", "give either a name for a new case, or an existing case")
-        if given.id:
-            await self._get(caller, given.id)
+        name = given.name or (await self._get(caller, given.id)).name
+        note = CaseNote(text=given.note, author=_author(caller))
+        case = Case(
+            id=given.id or random_id(), name=name, author=_author(caller),
+            events=await self._case_events(caller, given),
+            notes=(note,) if given.note.strip() else (),
+        )  # fmt: skip
+        order = KeepOrder(
+            case=case, is_new=not given.id, start_us=given.start, end_us=min(given.end, now_us()),
+            masked=given.masked, fetch_until_us=now_us() + site_wait_us,
+        )  # fmt: skip
+        return await self._keeping.plan(caller.tenant, [*dict.fromkeys(given.cameras)], order)
 
     async def _case_events(self, caller: Caller, given: KeepFootage) -> tuple[CaseEvent, ...]:
         if given.event is None:
@@ -181,35 +174,12 @@ class CaseOperations:
         title = event_title(event)
         return (CaseEvent(id=event.id, camera=event.camera, title=title, at_us=event.best_us),)
 
-    async def _copy(self, caller: Caller, given: KeepFootage, camera: str, id_: str) -> KeptClip:
-        if given.masked:
-            viewer = replace(caller.principal, role=Role.VIEWER, operated=frozenset())
-            caller = replace(caller, principal=viewer)
-        key, view = await self._cameras.view(caller, camera)
-        details = self._users.cameras(caller.tenant).get(camera)
-        name = (details.name if details else "") or camera
-        end_us = min(given.end, now_us())
-        footage = await self._playback.footage(key, given.start, end_us)
-        if not footage.ranges:
-            raise InvalidField("from", f"{name} has no footage here at this time: choose another")
-        # The stated times must be those of the first and the last picture.
-        start_us, end_us = footage.ranges[0].start_us, footage.ranges[-1].end_us
-        recorded = sum(e.end_us - e.start_us for e in footage.ranges) / max(1, end_us - start_us)
-        stream = await self._playback.clip(key, start_us, end_us, view)
-        async with aclosing(stream.chunks):
-            size, sha256 = await self._files.write(caller.tenant, id_, stream.chunks)
-        return KeptClip(
-            id=id_, camera=camera, camera_name=name, start_us=start_us, end_us=end_us,
-            recorded=round(recorded, 4), masked=bool(view.hidden), size=size, sha256=sha256,
-            left_out="; ".join(stream.left_out),
-        )  # fmt: skip
-
     async def list(self, caller: Caller, _given: Nothing) -> CaseList:
         """The cases that the caller may see."""
         cases = await self._documents.list(caller.tenant, Case)
         cases.sort(key=lambda case: -case.created_us)
         return CaseList(
-            items=[await self._out(e) for e in cases if _may_open(caller, e)],
+            items=[await self._out(e) for e in cases if may_open(caller, e)],
             fingerprints=self._exporter.list_fingerprints(caller.tenant),
         )
 
@@ -219,7 +189,8 @@ class CaseOperations:
         # First, or a store that is away would keep footage that nobody can find and delete.
         await self._files.remove_copies(caller.tenant, [clip.id for clip in case.clips])
         await self._documents.remove(caller.tenant, Case, case.id)
-        await self._files.remove(caller.tenant, [clip.id for clip in case.clips])
+        for clip in case.clips:
+            await self._files.remove(caller.tenant, clip.id)
         return case_out(case)
 
     async def add_note(self, caller: Caller, given: AddNote) -> CaseOut:
@@ -241,10 +212,15 @@ class CaseOperations:
         jpeg = await self._exporter.pictures.take(caller.tenant, case, _find_clip(case, given.clip))
         if jpeg is None:
             raise FleetNotFound(f"clip {given.clip} begins without a picture: play it instead")
-        headers = _headers("inline", f"{given.clip}.jpg")
+        headers = download_headers("inline", f"{given.clip}.jpg")
         return BinaryAnswer(content_type="image/jpeg", body=jpeg, headers=headers, name=case.name)
 
-    async def export(self, caller: Caller, given: ExportCase) -> BinaryAnswer:
+    async def _prepare_export(self, caller: Caller, given: ExportCase) -> NewOperation:
+        case = await self._get(caller, given.id)
+        cameras = sorted({clip.camera for clip in case.clips})
+        return NewOperation(EXPORT, title=case.name, cameras=cameras, role=Role.OPERATOR)
+
+    async def export(self, caller: Caller, given: ExportCase) -> ExportAnswer:
         """All files."""
         case = await self._get(caller, given.id)
         description = case_out(case).model_dump_json(exclude={"links"}, indent=2)
@@ -296,16 +272,11 @@ class CaseOperations:
         return case_out(case, suspended)
 
     async def _get(self, caller: Caller, id_: str) -> Case:
-        return _checked(caller, await self._documents.get(caller.tenant, Case, id_))
+        return check_case(caller, await self._documents.get(caller.tenant, Case, id_))
 
     async def _change(self, caller: Caller, id_: str, edit: Callable[[Case], Case]) -> Case:
         def checked_edit(case: Case) -> Case:
-            case = edit(_checked(caller, case))
-            if max(len(case.clips), len(case.notes), len(case.links)) > _MAX_PARTS:
-                raise InvalidFleetRequest(
-                    f"a case holds {_MAX_PARTS} clips, notes and links each: begin a new one"
-                )
-            return case
+            return edit(check_case(caller, case)).check_size()
 
         return await self._documents.change(caller.tenant, Case, id_, checked_edit)
 
@@ -329,16 +300,6 @@ def _author(caller: Caller) -> str:
     return caller.principal.name or caller.actor
 
 
-def _may_open(caller: Caller, case: Case) -> bool:
-    return all(caller.operates(clip.camera) for clip in case.clips)
-
-
-def _checked(caller: Caller, case: Case) -> Case:
-    if not _may_open(caller, case):
-        raise missing_document(Case, case.id)
-    return case
-
-
 def _find_clip(case: Case, clip_id: str) -> KeptClip:
     clip = next((each for each in case.clips if each.id == clip_id), None)
     if clip is None:
@@ -349,37 +310,16 @@ def _find_clip(case: Case, clip_id: str) -> KeptClip:
 def clip_answer(files: ClipFiles, tenant: str, case: Case, clip_id: str) -> BinaryAnswer:
     """A clip of a case, in which players can seek."""
     clip = _find_clip(case, clip_id)
-    body = SizedBody(
-        size=clip.size, etag=f'"{clip.sha256}"', read=partial(files.read, tenant, clip)
-    )
-
-    async def sized() -> SizedBody:
-        return body
-
-    return BinaryAnswer(
-        content_type="video/mp4",
-        body=body.read(0, clip.size),
-        headers=_headers("inline", clip.file_name),
-        sized=sized,
-        name=case.name,
-    )
+    headers = download_headers("inline", clip.file_name)
+    return replace(stored_answer(clip, partial(files.read, tenant, clip), headers), name=case.name)
 
 
-def zip_answer(exporter: CaseExporter, handover: Handover) -> BinaryAnswer:
+def zip_answer(exporter: CaseExporter, handover: Handover) -> ExportAnswer:
     """The clips of a case with their report."""
-    return BinaryAnswer(
-        content_type="application/zip",
-        body=exporter.write_zip(handover),
-        headers=_headers("attachment", name_zip(handover)),
-        name=handover.case.name,
-    )
-
-
-def _headers(disposition: str, name: str) -> dict[str, str]:
-    """Letters outside ASCII need a second form of the name (RFC 6266, section 4.3)."""
-    plain = quote(unicodedata.normalize("NFD", name).encode("ascii", "ignore"))
-    exact = "" if plain == name else f"; filename*=UTF-8''{quote(name)}"
-    return {
-        "Content-Disposition": f'{disposition}; filename="{plain}"{exact}',
-        "Cache-Control": "private, no-store",
-    }
+    case, name = handover.case, name_zip(handover)
+    size = max(1, sum(clip.size for clip in case.clips))
+    return ExportAnswer(
+        content_type="application/zip", body=exporter.write_zip(handover), name=case.name,
+        headers=download_headers("attachment", name), file_name=name, case=case.id,
+        progress=lambda written: written / size,
+    )  # fmt: skip

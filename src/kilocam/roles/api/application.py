@@ -21,6 +21,8 @@ from kilocam.api.operations.camera_card import CameraCardOperations
 from kilocam.api.operations.camera_controls import CameraControlOperations
 from kilocam.api.operations.camera_device import CameraDeviceOperations
 from kilocam.api.operations.cases import CaseOperations
+from kilocam.api.operations.files.exports import ExportOperations
+from kilocam.api.operations.files.keep_footage import KeepSteps
 from kilocam.api.operations.health.overview import HealthOperations
 from kilocam.api.operations.inbox import InboxOperations
 from kilocam.api.operations.layouts import LayoutOperations
@@ -49,10 +51,11 @@ from kilocam.events import (
 )
 from kilocam.events.alerts.check_queue import CheckQueue
 from kilocam.events.alerts.checker import AlertChecker
-from kilocam.evidence import CaseExporter, ClipFiles
+from kilocam.evidence import CaseExporter, ClipFiles, OperationFiles
 from kilocam.fleet import (
     AddressCipher,
     Principal,
+    SiteCameras,
     load_camera_rules,
 )
 from kilocam.ingest.tenant_networks import TenantNetworks
@@ -126,6 +129,9 @@ async def build_application(
         footage=stores.playback.footage, is_checker=notifications.checks_health,
     )  # fmt: skip
     clips = open_clip_files(installation, stores.database)
+    written, sites = OperationFiles(clips), SiteCameras(stores.database, stores.fleet)
+    keeping = KeepSteps(stores.operations, written, stores.playback, stores.cameras, sites)
+    exports = ExportOperations(stores.operations, written, stores.cameras, documents)
     exporter = CaseExporter(clips, installation.keyring, installation.settings.site.language)
     controls = open_camera_controls(installation, stores, peers, networks, stack)
     has_several = installation.limits.api_processes > 1
@@ -139,8 +145,9 @@ async def build_application(
     if installation.settings.llm.is_local and server.is_first:
         model_manager.require(VISION_MODEL)
     on_events, judge = await event_operations(
-        installation, stores, services, server, stack, notifications=notifications, health=health
-    )
+        installation, stores, services, server, stack, notifications=notifications, health=health,
+        exports=exports,
+    )  # fmt: skip
     alerts = AlertChecker(
         queue=CheckQueue(stores.database), searches=stores.searches, events=stores.events,
         feed=stores.feed, judge=judge, tenants=stores.fleet.tenant_ids, on_alert=notifications.wake,
@@ -171,7 +178,7 @@ async def build_application(
             OutputStatusReader(stores.database, installation.settings.stream), networks,
         ),
         CaseOperations(
-            documents=documents, files=clips, playback=stores.playback, cameras=stores.cameras,
+            documents=documents, files=clips, keeping=keeping, exports=exports,
             events=stores.events, users=stores.users, authors=authors, exporter=exporter,
         ),
         NotificationRuleOperations(

@@ -21,6 +21,7 @@ from kilocam.events import (
     ChangeNotifications,
     warm_up_search,
 )
+from kilocam.evidence import report_stray_clips
 from kilocam.fleet import (
     Fleet,
 )
@@ -111,6 +112,7 @@ async def main(child: RoleProcess) -> None:
         ]
         if is_first:  # it has the machine's vision model
             work.append(application.alerts.run())
+            work.append(report_stray_clips(installation.data.evidence, stores.fleet.documents))
         if shared:
             stack.push_async_callback(shared.leave)
             work += shared.attach(installation, stores, application)

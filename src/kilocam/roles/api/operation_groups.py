@@ -21,6 +21,7 @@ from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.charts.counts import ChartOperations
 from kilocam.api.operations.digest import DigestOperations
 from kilocam.api.operations.events import EventOperations
+from kilocam.api.operations.files.exports import ExportOperations
 from kilocam.api.operations.footage import FootageOperations
 from kilocam.api.operations.long.states import StateOperations
 from kilocam.api.operations.models import ModelOperations
@@ -132,6 +133,7 @@ async def event_operations(
     *,
     notifications: NotificationService,
     health: CameraHealthMonitor,
+    exports: ExportOperations,
 ) -> tuple[Sequence[OperationGroup], EventJudge]:
     """Operations on footage and events in the order for clients, and their picture check."""
     settings, zone = installation.settings, installation.settings.site.zone
@@ -155,7 +157,8 @@ async def event_operations(
     )  # fmt: skip
     return (
         SignInLinkOperations(stores.sessions),
-        FootageOperations(stores.playback, cameras, zone_of),
+        FootageOperations(stores.playback, cameras, zone_of, exports),
+        exports,
         TimelineOperations(EventTimeline(database), cameras),
         StreamOperations(fleet, stores.statuses, stores.streams),
         TokenOperations(fleet, stores.sessions),

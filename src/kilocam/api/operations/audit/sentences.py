@@ -70,6 +70,7 @@ SENTENCES = {
     "remove_case": translatable("{who} deleted the case “{name}”."),
     "get_kept_picture": translatable("{who} saw pictures of saved clips."),
     "get_kept_clip": translatable("{who} opened a clip of the case “{name}”."),
+    "get_export": translatable("{who} downloaded the export “{name}”."),
     "export_case": translatable("{who} downloaded the case “{name}”."),
     "export_shared_case": translatable("{who} downloaded the case “{name}”."),
     "share_case": translatable("{who} shared the case “{subject}” with {name}."),

@@ -133,9 +133,6 @@ export const playlistUrl = (id: string, from: number, to: number): string =>
 export const clipUrl = (id: string, from: number, to: number): string =>
   `/v1/cameras/${id}/clip.mp4?${range(from, to)}`;
 
-export const timelapseUrl = (id: string, from: number, to: number): string =>
-  `/v1/cameras/${id}/timelapse.mp4?${range(from, to)}`;
-
 export const snapshotUrl = (id: string, at: number | null, width?: number): string => {
   const query = [at === null ? "" : `at=${iso(at)}`, width ? `width=${width}` : ""];
   return `/v1/cameras/${id}/snapshot.jpg?${query.filter(Boolean).join("&")}`;
