@@ -14,6 +14,11 @@ secrets:
   keyFile: {name: kilocam, key: keys.json}
   # postgresql://user:password@host/name
   database: {name: kilocam, key: database-url}
+  # The address of each [[database.shard]] of the settings, such as
+  # {east: {name: kilocam, key: east-url}}.
+  shards: {}
+  # Addresses of read replicas in the same form; `home` is that of `database`.
+  readReplicas: {}
   # nats://user:password@host:4222
   queue: {name: kilocam, key: queue-url}
   # Credentials for storage.cold. Without a name, none are passed.

@@ -6,6 +6,10 @@ import pytest
 from bench.harness.helm_chart import CHART, ChartRefused, render, workloads
 from kubernetes_validate import validate
 
+from kilocam.core.data_dir import DataDir
+from kilocam.core.settings import load_settings
+from kilocam.installation.installation import Installation
+
 
 def test_extra_variable_replaces_that_of_the_chart():
     own = {"name": "KILOCAM_STORAGE__MAX_SIZE", "value": "100GB"}
@@ -38,3 +42,15 @@ def test_notes_warn_of_an_output_without_a_pod(settings, enabled, warns):
     values = f"image.repository=kilocam,outputs.enabled={enabled},settings=[site]\n{settings}"
     argv = ["helm", "install", "kilocam", CHART, "--dry-run=client", "--set", values]
     assert ("no pod sends it" in subprocess.check_output(argv, text=True)) == warns
+
+
+def test_shards_and_replicas_get_their_addresses_from_secrets(tmp_path, monkeypatch):
+    a, b, c, d = ({"name": "databases", "key": key} for key in "abcd")
+    secrets = {"database": a, "shards": {"far-1": c}, "readReplicas": {"home": b, "far-1": d}}
+    workload = next(iter(workloads(render({"secrets": secrets})).values()))
+    for each in workload["spec"]["template"]["spec"]["containers"][0]["env"]:
+        if (secret := each.get("valueFrom", {}).get("secretKeyRef")) in (a, b, c, d):
+            monkeypatch.setenv(each["name"], f"postgresql://u:p@host/{secret['key']}")
+    (tmp_path / "k.toml").write_text('[[database.shard]]\nname = "far-1"')
+    shards = Installation(DataDir(tmp_path), load_settings(tmp_path / "k.toml")).shards
+    assert [each.url[-1] + each.read_url[-1] for each in shards] == ["ab", "cd"]

@@ -21,6 +21,14 @@
 - {name: KILOCAM_SECURITY__KEY_FILE, value: /etc/kilocam/keys/keys.json}
 - name: KILOCAM_DATABASE__URL
   valueFrom: {secretKeyRef: {{ toJson $secrets.database }}}
+{{- range $shard, $secret := $secrets.shards }}
+- name: KILOCAM_SHARD_{{ upper $shard | replace "-" "_" }}_URL
+  valueFrom: {secretKeyRef: {{ toJson $secret }}}
+{{- end }}
+{{- range $shard, $secret := $secrets.readReplicas }}
+- name: KILOCAM_{{ if eq $shard "home" }}DATABASE_{{ else }}SHARD_{{ upper $shard | replace "-" "_" }}{{ end }}_READ_URL
+  valueFrom: {secretKeyRef: {{ toJson $secret }}}
+{{- end }}
 - name: KILOCAM_BUS__URL
   valueFrom: {secretKeyRef: {{ toJson $secrets.queue }}}
 {{- if $secrets.store.name }}

@@ -91,6 +91,7 @@ class _PlanCommand(click.Command):
 @_option("--network", quantities.LINK, "10G", "Network link of a machine, at most.")
 @_option("--disk-slots", quantities.SLOTS, "12", "Disks of a machine, at most.")
 @_option("--disk-size", quantities.TERABYTES, "16TB", "Size of one disk.")
+@_option("--database-size", quantities.TERABYTES, "2TB", "Data of one Postgres server, at most.")
 @_option("--disk-price", quantities.PRICE, "20", "Price of one TB of disk.")
 @_option("--store-price", quantities.PRICE, "7", "Price of one TB in an object store, a month.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
@@ -127,6 +128,7 @@ def plan(
         disk_tb=values["disk_size"],
         disk_price_per_tb=values["disk_price"],
         store_price_per_tb_month=values["store_price"],
+        database_tb=values["database_size"],
     )
     made = make_plan(demand, hardware)
     if as_json:

@@ -116,6 +116,11 @@ def _warnings(demand: Demand, plan: Plan) -> list[str]:
         notes.append("One Postgres may not take so many connections: use several installations.")
     elif plan.machines[0].spare:
         notes.append(f"Set `max_connections` of Postgres to {plan.database_connections} or more.")
+    if (shards := plan.storage.database_shards) > 1:
+        notes.append(
+            f"The database needs {shards:,} shards (--database-size): add a Postgres server with "
+            "as many connections for each further one. Each tenant must fit on one shard."
+        )
     for group in plan.machines:
         where = f" on the {group.task} machines" if len(plan.machines) > 1 else ""
         notes += [f"Set `{name} = {value}`{where}." for name, value in group.settings.items()]

@@ -34,6 +34,7 @@ class Hardware:
     disk_tb: float
     disk_price_per_tb: float
     store_price_per_tb_month: float
+    database_tb: float = 2
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -73,6 +74,7 @@ class StoragePlan:
     windows_gb: float
     database_gb: float
     """Events and windows together."""
+    database_shards: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -152,6 +154,7 @@ def _storage(
         events_gb=events_gb,
         windows_gb=windows_gb,
         database_gb=events_gb + windows_gb,
+        database_shards=enough(events_gb + windows_gb, 1000 * hardware.database_tb),
     )
 
 

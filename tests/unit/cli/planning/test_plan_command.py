@@ -204,3 +204,12 @@ def test_wrong_value_names_the_option(wrong):
     done = CliRunner().invoke(plan, f"--cameras 4 {wrong}")
     assert done.exit_code == 2
     assert wrong.split()[0] in done.output
+
+
+def test_large_database_needs_shards():
+    line = "--cameras 8000 --days 30"
+    storage = planned(f"{line} --database-size 500GB")["storage"]
+    shards = storage["database_shards"]
+    assert 500 <= (shards - 1) * 500 < storage["database_gb"] <= shards * 500
+    assert f"{shards} shards" in CliRunner().invoke(plan, f"{line} --database-size 500GB").output
+    assert "shard" not in CliRunner().invoke(plan, "--cameras 100").output
