@@ -1,6 +1,7 @@
 """The `kilocam` command: runs the subcommand, and prints errors as one line."""
 
 import importlib
+import logging
 import sys
 from itertools import pairwise
 
@@ -98,7 +99,10 @@ def main() -> None:
     except KilocamError as error:
         if "--debug" in sys.argv:
             raise
-        click.echo(f"kilocam: {error}", err=True)
+        from kilocam.supervisor.logging_setup import output_line
+
+        text = f"kilocam: {error}"
+        click.echo(output_line(text, logging.ERROR) if sys.argv[1:2] == ["up"] else text, err=True)
         sys.exit(2 if isinstance(error, ConfigError) else 1)
     except KeyboardInterrupt:
         sys.exit(130)

@@ -31,7 +31,7 @@ from kilocam.installation.machine_identity import log_names, prepare_to_join
 from kilocam.installation.onvif_demand import OnvifDemand
 from kilocam.record import DiskIdentities, prepare_paths
 from kilocam.supervisor.child_spec import ChildScaling, ChildSpec, ChildTimeouts, RoleChild
-from kilocam.supervisor.logging_setup import set_up_logging
+from kilocam.supervisor.logging_setup import output_line, set_up_logging
 from kilocam.supervisor.open_file_limit import raise_file_limit
 from kilocam.supervisor.status import DataLock
 from kilocam.supervisor.supervisor import Supervisor
@@ -111,7 +111,7 @@ class Startup:
         self._installation = installation
         self._address = address
         self._roles = roles
-        self._say = say
+        self._say: Callable[[str], None] = lambda text: say(output_line(text))
         self._extra_children = list(extra_children)
 
     def run(self) -> None:

@@ -26,11 +26,11 @@ from kilocam.supervisor.child_spec import (
     RoleChild,
 )
 from kilocam.supervisor.heartbeat import HeartbeatReader, Liveness, probe_forever
+from kilocam.supervisor.logging_setup import FORMAT_VARIABLE, child_output
 from kilocam.supervisor.process_group import ProcessGroup, explain_status
 from kilocam.supervisor.standby import StandbyProcess
 
 _TICK_S = 0.5
-_STDERR = 2
 _KILL_S = 5.0
 _OUTPUT_LIMIT = 4 << 20
 _PASSED_ON = ("PATH", "LANG", "LC_ALL", "TZ")
@@ -186,15 +186,17 @@ class SupervisedChild:
         }
         # Children get their settings in `config`; `KILOCAM_...` variables may contain secrets.
         env = {k: v for k, v in os.environ.items() if not k.startswith("KILOCAM_")}
+        env[FORMAT_VARIABLE] = os.environ.get(FORMAT_VARIABLE, "text")
         stdin = _memory_file(json.dumps(envelope).encode())
         try:
-            return ProcessGroup.start(
-                (sys.executable, "-P", "-m", "kilocam.supervisor.role_process", spec.name),
-                env=env | dict(spec.env),
-                stdin=stdin,
-                output=_STDERR,
-                pass_fds=[fd for fd in (beats.child_end, go_fd) if fd >= 0],
-            )
+            with child_output(spec.name) as output:
+                return ProcessGroup.start(
+                    (sys.executable, "-P", "-m", "kilocam.supervisor.role_process", spec.name),
+                    env=env | dict(spec.env),
+                    stdin=stdin,
+                    output=output,
+                    pass_fds=[fd for fd in (beats.child_end, go_fd) if fd >= 0],
+                )
         except BaseException:
             beats.close()
             raise

@@ -4,6 +4,7 @@ import asyncio
 import os
 import subprocess
 import sys
+import warnings
 from pathlib import Path
 
 from kilocam.core import ConfigError, KilocamError
@@ -93,3 +94,11 @@ async def loaded(child: RoleProcess) -> None:
         child.beat()
         await asyncio.sleep(0.05)
     _note(child, "stop")
+
+
+async def writes_plain_text(child: RoleProcess) -> None:
+    """Writes past the log, as libraries and workers do, and then fails."""
+    os.write(2, b'libav: rtsp://admin:hunter2@cam/ \xff\n{"time": "cut off\n')
+    subprocess.run([sys.executable, "-c", "raise MemoryError"], check=False)
+    warnings.warn("old call", stacklevel=1)
+    raise ValueError("password=hunter2hunter2")

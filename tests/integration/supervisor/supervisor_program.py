@@ -2,16 +2,20 @@
 
 import asyncio
 import logging
+import os
 import sys
 from pathlib import Path
 
 from kilocam.supervisor.child_spec import ChildTimeouts, Command, EngineChild, RoleChild
+from kilocam.supervisor.logging_setup import FORMAT_VARIABLE, set_up_logging
 from kilocam.supervisor.supervisor import Supervisor
 
 
 def main() -> None:
     run_dir, journal, *roles = sys.argv[1:]
     logging.basicConfig(level=logging.INFO)
+    if FORMAT_VARIABLE in os.environ:
+        set_up_logging("up")
     here = str(Path(__file__).parent)
     children = [
         RoleChild(
@@ -19,7 +23,7 @@ def main() -> None:
             role=role,
             entry=f"supervised_roles:{role}",
             config={"journal": journal},
-            env={"PYTHONPATH": here},
+            env={"PYTHONPATH": os.pathsep.join([here, *sys.path])},
             limits=ChildTimeouts(stop_s=60.0),
         )
         for number, role in enumerate(roles)

@@ -12,6 +12,7 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings, load_settings
 from kilocam.installation.installation import Installation
 from kilocam.installation.local_machine import is_machine_name
+from kilocam.supervisor.logging_setup import use_json_log
 
 
 def parse_roles(text: str, *, is_site: bool = False) -> tuple[str, ...]:
@@ -58,6 +59,8 @@ def up(*, config: Path | None, data: Path, http: str | None, roles: str, name: s
     It prints `ready http://HOST:PORT` when the web UI can be opened.
     """
     settings = _with_name(load_settings(config), name)
+    if settings.log.format == "json":
+        use_json_log()
     chosen = parse_roles(roles, is_site=bool(settings.edge.centre))
     check_settings(settings)
     address = listen_address(http or settings.http.listen)

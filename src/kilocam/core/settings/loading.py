@@ -20,7 +20,7 @@ from kilocam.core.settings.file import SettingsFile
 from kilocam.core.settings.http import HttpSettings
 from kilocam.core.settings.llm import LlmSettings
 from kilocam.core.settings.machine import BusSettings, DatabaseSettings, MachineSettings
-from kilocam.core.settings.monitoring import MetricsSettings, TracingSettings
+from kilocam.core.settings.monitoring import LogSettings, MetricsSettings, TracingSettings
 from kilocam.core.settings.notifications import MailSettings, PushSettings
 from kilocam.core.settings.outputs import StreamSettings
 from kilocam.core.settings.security import OidcSettings, SecuritySettings
@@ -37,6 +37,7 @@ class Settings(BaseSettings):
 
     site: SiteSettings = SiteSettings()
     http: HttpSettings = HttpSettings()
+    log: LogSettings = LogSettings()
     metrics: MetricsSettings = MetricsSettings()
     tracing: TracingSettings = TracingSettings()
     storage: StorageSettings = StorageSettings()

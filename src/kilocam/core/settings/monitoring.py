@@ -1,7 +1,7 @@
-"""The sections `metrics` and `tracing`."""
+"""The sections `log`, `metrics` and `tracing`."""
 
 import re
-from typing import Annotated
+from typing import Annotated, Literal
 
 from pydantic import (
     AfterValidator,
@@ -19,6 +19,13 @@ def _host_and_port(text: str) -> str:
     if text and not (found and 0 < int(found[2]) < 65536):
         raise ValueError(f"{text[:80]!r} is no address: write it as 0.0.0.0:9464")
     return text
+
+
+class LogSettings(Section):
+    """The log of all processes, on standard error."""
+
+    format: Literal["text", "json"] = "text"
+    """`json` writes one object in each line, with the ids of its trace, for a log collector."""
 
 
 class MetricsSettings(Section):
