@@ -1,29 +1,42 @@
 """Erases a tenant: its keys and cameras at once, its other rows a little later.
 
-Other processes remember the place of a tenant for 10 s and may write rows until then.
+Other processes remember the place of a tenant for 10 s and may write rows and clips until then.
 """
 
-from collections.abc import Mapping, Sequence
+import asyncio
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 
 from kilocam.core import check_id
-from kilocam.database import (
-    BATCH_BLOBS,
-    BATCH_ROWS,
-    SYSTEM,
-    ControlDatabase,
-    Row,
-    SchemaLocation,
-    Transaction,
+from kilocam.database import HOME, SYSTEM, ControlDatabase, DatabaseError, SchemaLocation
+from kilocam.database.moves.tenant_rows import (
+    CountRows,
+    delete_rows,
+    estimate_sizes,
+    list_tables,
+    row_session,
 )
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, map_fleet_errors
+from kilocam.fleet.tenant_moves import lock_moves, moving_conflict, report_rows
 from kilocam.fleet.types import DEFAULT_TENANT
+from kilocam.operations import (
+    Finished,
+    NewOperation,
+    NextStep,
+    OperationKind,
+    OperationRecord,
+    OperationRun,
+    insert_operation,
+)
 
 _SQL = load_queries("kilocam.fleet", "erasure.sql")
 _FLEET_SQL = load_queries("kilocam.fleet")
 _SETTLE_S = 20.0
-_SEARCH_S = 3600.0
 _REWRITE_S = 5.0
+_KIND = "erase_tenant"
+_log = logging.getLogger(__name__)
 
 
 class TenantErasure:
@@ -32,12 +45,12 @@ class TenantErasure:
     def __init__(self, control: ControlDatabase) -> None:
         self._control = control
 
-    async def erase(self, tenant: str) -> None:
-        """Destroy the keys of a tenant, stop its cameras and lock it out.
+    async def erase(self, tenant: str, settle_s: float = _SETTLE_S) -> OperationRecord:
+        """Destroy the keys of a tenant, stop its cameras, lock it out, and order the rest.
 
         Raises:
             FleetNotFound: there is no such tenant.
-            FleetConflict: it is the default tenant, or the settings file declares cameras for it.
+            FleetConflict: it is the default tenant, is moving, or has cameras in the settings.
             FleetUnavailable: the database does not answer.
         """
         with map_fleet_errors():
@@ -46,15 +59,17 @@ class TenantErasure:
                     f"tenant {tenant!r} cannot be erased: remove its cameras, or the whole "
                     "installation with its key file"
                 )
-            locations = await self._control.schema_locations()
-            cameras = [each for at in locations for each in await self._cameras(tenant, at)]
-            async with self._control.all_tenants() as transaction:
-                if not await transaction.fetchval(_SQL["is_known"], tenant):
+            async with self._control.all_tenants() as home:
+                if move := (await lock_moves(home)).get(tenant):
+                    raise moving_conflict(move)
+                if not (shard := await home.fetchval(_SQL["shard_of"], tenant, HOME)):
                     raise FleetNotFound(f"tenant {tenant!r} does not exist: check the name")
-                await transaction.execute(_SQL["mark_erased"], tenant, cameras, SYSTEM)
-            for location in locations:
-                async with self._control.all_tenants(location) as transaction:
-                    await transaction.execute(_SQL["stop_cameras"], tenant)
+                cameras = await self._cameras(tenant, SchemaLocation(shard=shard))
+                await home.execute(_SQL["mark_erased"], tenant, cameras, SYSTEM)
+                record = await insert_operation(home, SYSTEM, _order(tenant, settle_s))
+            async with self._control.all_tenants(SchemaLocation(shard=shard)) as transaction:
+                await transaction.execute(_SQL["stop_cameras"], tenant)
+        return record
 
     async def _cameras(self, tenant: str, location: SchemaLocation) -> list[str]:
         async with self._control.all_tenants(location) as transaction:
@@ -72,47 +87,52 @@ class TenantErasure:
                 rows = await transaction.fetch(_SQL["erased_tenants"])
         return {row["tenant"]: row["cameras"] for row in rows}
 
-    async def undeleted_tenants(self, settle_s: float = _SETTLE_S) -> list[str]:
-        """Tenants for `delete_rows`, which were erased at least `settle_s` ago."""
-        async with self._control.all_tenants() as transaction:
-            rows = await transaction.fetch(_SQL["undeleted_tenants"], settle_s)
-        return [row["tenant"] for row in rows]
+    async def order_unfinished(self, settle_s: float = _SETTLE_S) -> None:
+        """Order the operations of erasures that an earlier release began."""
+        async with self._control.all_tenants() as home:
+            rows = await home.fetch(_SQL["undeleted_tenants"])
+        for row in rows:
+            async with self._control.all_tenants() as home:
+                await insert_operation(home, SYSTEM, _order(row["tenant"], settle_s))
 
-    async def delete_rows(self, tenant: str) -> None:
-        """Delete the rows of an erased tenant from every table; raises `DatabaseError`."""
-        for shard in {location.shard for location in await self._control.schema_locations()}:
-            await self._delete_in(SchemaLocation(shard=shard), tenant)
+    def kind(self, delete_files: Callable[[str], None]) -> OperationKind:
+        """The operation; `delete_files` gets the tenant, and runs in a thread."""
+        return OperationKind(_KIND, partial(self._step, delete_files))
 
-    async def finish(self, tenant: str) -> None:
-        """Note that all data of an erased tenant is deleted; raises `DatabaseError`."""
+    async def delete_rows(
+        self, tenant: str, shard: str = HOME, count: CountRows = lambda _: None
+    ) -> None:
+        """Delete the rows of an erased tenant in one shard; raises `DatabaseError`."""
+        async with row_session(self._control, shard) as session:
+            await session.execute(_SQL["close_fence"], tenant)
+            await session.execute(_SQL["wait_for_writers"], tenant)
+            tables = await list_tables(session, but=["erased_tenant"])
+            await delete_rows(session, tables, tenant, count)
+
+    async def _step(self, delete_files: Callable[[str], None], run: OperationRun) -> Finished:
+        tenant, shards = run.input["tenant"], self._control.shard_names
+        done, failure = list(run.checkpoint.get("shards", ())), None
+        await run.save(NextStep({"shards": done}, is_final=True))
+        for shard in [name for name in shards if name not in done]:
+            first, last = len(done) / len(shards), (len(done) + 1) / len(shards)
+            try:
+                rows, _ = await estimate_sizes(self._control, shard)
+                await self.delete_rows(tenant, shard, report_rows(run, rows[tenant], first, last))
+            except DatabaseError as error:
+                failure = error  # the other shards and the files do not wait for this one
+            else:
+                done.append(shard)
+                await run.save(NextStep({"shards": done}, last))
+        await asyncio.to_thread(delete_files, tenant)
         async with self._control.session(SchemaLocation(), statement_s=_REWRITE_S) as session:
             await session.execute(_SQL["wait_briefly"])
             await session.execute(_SQL["rewrite_keys"])
+            if failure is not None:
+                raise failure
             await session.execute(_SQL["mark_deleted"], tenant)
-
-    async def _delete_in(self, shard: SchemaLocation, tenant: str) -> None:
-        async with self._control.session(shard, statement_s=_SEARCH_S) as session:
-            for table in await session.fetch(_SQL["tenant_tables"]):
-                while await _delete_found_rows(session, table, tenant):
-                    pass  # a row that was changed meanwhile has another address
+        _log.warning("tenant %s is erased: its events, users and clips are deleted", tenant)
+        return Finished()
 
 
-async def _delete_found_rows(session: Transaction, table: Row, tenant: str) -> int:
-    """Find the rows once, and delete them in short transactions; returns their number.
-
-    A long transaction would hold up the live events of all tenants. A new search for each batch
-    would read the deleted rows again.
-    """
-    name, count = table["name"], 0
-    fetch = f"fetch {BATCH_BLOBS if table['has_blobs'] else BATCH_ROWS} from erased"
-    await session.execute(_SQL["find_rows"].format(table=name), tenant)
-    while addresses := [row["address"] for row in await session.fetch(fetch)]:
-        await session.execute("begin")
-        if table["is_audit_log"]:  # its trigger spares recent entries
-            await session.execute(f"alter table {name} disable trigger only_old")
-        count += await session.execute(_SQL["delete_rows"].format(table=name), tenant, addresses)
-        if table["is_audit_log"]:
-            await session.execute(f"alter table {name} enable trigger only_old")
-        await session.execute("commit")
-    await session.execute("close erased")
-    return count
+def _order(tenant: str, settle_s: float) -> NewOperation:
+    return NewOperation(_KIND, {"tenant": tenant}, tenant, delay_s=settle_s, key=f"erase/{tenant}")

@@ -13,10 +13,10 @@ on conflict do nothing;
 -- Erased tenants, and the cameras that they ever had.
 select tenant, cameras from kilocam.erased_tenant order by tenant;
 
--- name: is_known
--- Whether a tenant exists, or was erased.
-select exists (select from kilocam.directory where tenant = $1)
-  or exists (select from kilocam.erased_tenant where tenant = $1);
+-- name: shard_of
+-- The shard of a tenant; $2 if it was erased, and no row if it never existed.
+select shard from kilocam.directory where tenant = $1
+union all select $2 from kilocam.erased_tenant where tenant = $1;
 
 -- name: camera_ids
 -- All cameras that a tenant ever had; removed ones may still have footage.
@@ -37,29 +37,17 @@ with history as (delete from fleet_event where tenant = $1)
 delete from camera where tenant = $1;
 
 -- name: undeleted_tenants
--- Tenants that were erased some seconds ago and still have rows.
-select tenant from kilocam.erased_tenant
-where not deleted and erased <= now() - make_interval(secs => $1) order by erased;
+-- Erased tenants that still have rows.
+select tenant from kilocam.erased_tenant where not deleted order by erased;
 
--- name: tenant_tables
--- All tables and partitions with rows of tenants, also those of later releases and of own schemas.
-select format('%I.%I', n.nspname, c.relname) as name, c.relname = 'audit_log' as is_audit_log,
-  exists (select from pg_attribute where attrelid = c.oid and attstorage = 'e'
-            and atttypid = 'bytea'::regtype) as has_blobs
-from pg_class c join pg_namespace n on n.oid = c.relnamespace
-  join pg_policy p on p.polrelid = c.oid and p.polname = 'tenant_only'
-where n.nspname ~ '^kilocam(_|$)' and c.relkind = 'r' and c.relname <> 'erased_tenant'
-order by 1;
+-- name: close_fence
+-- Locks out processes that still remember the tenant's shard.
+insert into kilocam.fence (tenant, is_open) values ($1, false)
+on conflict (tenant) do update set is_open = false;
 
--- name: find_rows
--- The addresses of a tenant's rows in one table. The server keeps them beyond the transaction.
-declare erased no scroll cursor with hold for
-select ctid::text as address from {table} where tenant = $1;
-
--- name: delete_rows
--- Another tenant's row may have taken an address. `is true` keeps the planner from using the index
--- of tenants, with which each batch would read all rows of the tenant.
-delete from {table} where ctid = any($2::text[]::tid[]) and (tenant = $1) is true;
+-- name: wait_for_writers
+-- Waits for the transactions that passed the fence before.
+select pg_advisory_xact_lock(kilocam.fence_lock($1));
 
 -- name: wait_briefly
 -- While the rewrite waits for a lock, such as that of a backup, live events and keys wait too.

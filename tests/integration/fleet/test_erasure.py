@@ -20,6 +20,7 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.keys.key_exchange import KeyExchange
+from kilocam.operations import OperationStore, OperationWorker
 from kilocam.retention.rule_store import RetentionRuleReader, StorageDefaults
 
 pytestmark = pytest.mark.asyncio
@@ -100,17 +101,19 @@ async def test_only_the_name_and_camera_ids_stay_of_a_tenant(env: FleetFixture) 
     await env.fleet.remove_camera("other", "old", actor="test")
     before, erasure = await tables_with(env, "acme"), TenantErasure(env.control_database)
     for _ in range(2):
-        await erasure.erase("other")
+        order = await erasure.erase("other", settle_s=0)
     await env.control.rebuild()
     assert [camera.tenant for camera in (await env.control.assignments()).cameras] == ["acme"]
     assert await erasure.erased_tenants() == {"other": ["door", "old"]}
-    assert await erasure.undeleted_tenants(3600) == []
-    assert await erasure.undeleted_tenants(0) == ["other"]
     async with env.control_database.all_tenants() as transaction:  # as the control role does
         await transaction.execute("delete from outbox where tenant = '_system'")
-    await erasure.delete_rows("other")
-    await erasure.finish("other")
-    assert await erasure.undeleted_tenants(0) == []
+    worker, deleted_files = OperationWorker(OperationStore(env.database)), []
+    worker.add(erasure.kind(deleted_files.append))
+    assert (await worker.finish(order.tenant, order.id)).state == "succeeded"
+    assert deleted_files == ["other"]
+    async with env.control_database.all_tenants() as transaction:
+        assert await transaction.fetchval("select deleted from erased_tenant")
+        assert await transaction.execute("delete from operation where tenant = '_system'") == 1
     assert await tables_with(env, "other") == {"erased_tenant"}
     assert await tables_with(env, "acme") == before
     async with env.database.for_tenant("acme") as transaction:

@@ -1,30 +1,31 @@
-"""Deletes the kept clips and the rows of erased tenants; the control role runs it."""
+"""Runs the operations that move and erase tenants."""
 
 import asyncio
 import logging
+from functools import partial
 
 from kilocam.core import RetryDelay
-from kilocam.database import ControlDatabase
+from kilocam.database import ControlDatabase, TenantDatabase
 from kilocam.fleet.erasure import TenantErasure
+from kilocam.fleet.tenant_moves import TenantMoves
 from kilocam.installation.installation import Installation
+from kilocam.operations import OperationStore, OperationWorker
 
-_EVERY_S = 10.0
 _log = logging.getLogger(__name__)
 
 
 async def complete_erasures(control: ControlDatabase, installation: Installation) -> None:
     """Run until cancelled."""
     erasure = TenantErasure(control)
-
-    async def run_once() -> None:
-        for tenant in await erasure.undeleted_tenants():
-            await erasure.delete_rows(tenant)
-            await asyncio.to_thread(delete_kept_clips, installation, tenant)
-            await erasure.finish(tenant)
-            _log.warning("tenant %s is erased: its events, users and clips are deleted", tenant)
-
-    retry = RetryDelay(_log, "deleting data of erased tenants", first_s=_EVERY_S, longest_s=60)
-    await retry.repeat(run_once, every_s=_EVERY_S)
+    async with TenantDatabase(installation.shards, installation.database_secrets) as database:
+        name = f"{installation.machine_name}/control"
+        worker = OperationWorker(OperationStore(database), name)
+        worker.add(TenantMoves(control).kind)
+        worker.add(erasure.kind(partial(delete_kept_clips, installation)))
+        retry = RetryDelay(_log, "finding erasures of an earlier release", first_s=10, longest_s=60)
+        async with asyncio.TaskGroup() as group:
+            group.create_task(retry.repeat(erasure.order_unfinished, every_s=600))
+            await worker.run()
 
 
 def delete_kept_clips(installation: Installation, tenant: str) -> None:

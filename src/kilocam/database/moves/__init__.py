@@ -1,0 +1,1 @@
+"""All rows of one tenant: measures them, moves them to another shard, deletes them."""
