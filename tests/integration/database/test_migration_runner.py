@@ -74,12 +74,14 @@ async def test_concurrent_control_processes_migrate_once(postgres: PostgresServe
         "database/0004_migration_state.sql",
         "database/0005_operations.sql",
         "database/0006_shards.sql",
+        "database/0007_row_log.sql",
         "fleet/0001_fleet.sql",
         "fleet/0002_rules.sql",
         "fleet/0003_weight.sql",
         "fleet/0004_sites.sql",
         "fleet/0005_documents.sql",
         "fleet/0006_camera_options.sql",
+        "fleet/0007_audit_log_moves.sql",
     ]
 
 
