@@ -55,6 +55,7 @@ class OutputStatus:
     delivered_us: int | None = None
     last_error: str = ""
     failed_us: int | None = None
+    stored_letters: int = 0
 
 
 def cursor_name(stream: StreamSettings) -> str:
@@ -157,10 +158,8 @@ class OutputStatusReader:
         stored = await DocumentStore(self._database).list(tenant, StoredOutput)
         return {each.status_name: each for each in stored if each.id not in in_file}
 
-    async def dead_letters(
-        self, tenant: str, stream: str, limit: int = 100
-    ) -> tuple[OutputDeadLetter, ...]:
-        """The newest dead letters of an output.
+    async def find_cursor(self, tenant: str, stream: str) -> str:
+        """The name under which an output stores its cursor and its dead letters.
 
         Raises:
             OutputNotFound: the output has not begun.
@@ -170,11 +169,20 @@ class OutputStatusReader:
         with map_database_errors(OutputNotFound, OutputNotFound, OutputStatusUnavailable):
             async with self._database.for_tenant(tenant) as transaction:
                 known = await transaction.fetchrow(_SQL["place"], tenant, cursor)
-                rows = await transaction.fetch(_SQL["letters"], tenant, cursor, limit)
         if known is None:
             raise OutputNotFound(
                 f"stream {stream!r} has not begun: GET /v1/streams shows its state"
             )
+        return cursor
+
+    async def dead_letters(
+        self, tenant: str, stream: str, limit: int = 100
+    ) -> tuple[OutputDeadLetter, ...]:
+        """The newest dead letters of an output; raises like `find_cursor`."""
+        cursor = await self.find_cursor(tenant, stream)
+        with map_database_errors(OutputNotFound, OutputNotFound, OutputStatusUnavailable):
+            async with self._database.for_tenant(tenant) as transaction:
+                rows = await transaction.fetch(_SQL["letters"], tenant, cursor, limit)
         return tuple(OutputDeadLetter(**row) for row in rows)
 
     async def drop_dead_letters(self, tenant: str, output: StoredOutput) -> None:

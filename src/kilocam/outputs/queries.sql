@@ -37,6 +37,8 @@ delete from stream_letter where tenant = $1 and stream = $2 and place = any(arra
 -- Status of all outputs of a tenant that have begun.
 -- Rows from before the column `acknowledged` have only `updated`.
 select stream as name, delivered, letters, updated as updated_us, last_error, failed as failed_us,
+  (select count(*) from stream_letter l where l.tenant = $1 and l.stream = stream_place.stream)
+    as stored_letters,
   case when delivered > 0 then coalesce(acknowledged, updated) end as delivered_us,
   case when reported is null or reported < now() - make_interval(secs => $2) then 'stopped'
        when is_failing then 'failing' when delivered = 0 then 'idle' else 'ok' end as state
@@ -46,6 +48,18 @@ from stream_place where tenant = $1 order by stream;
 -- The newest dead letters of an output.
 select place, event, camera, why, body, at as at_us from stream_letter
 where tenant = $1 and stream = $2 order by at desc, place desc limit $3;
+
+-- name: letters_after
+-- The oldest dead letters after one, up to a time, and the number of all those.
+select tenant, place, event, camera, body, at, count(*) over () as remaining from stream_letter
+where tenant = $1 and stream = $2 and (at, place) > ($3, $4) and at <= $5
+order by at, place limit $6;
+
+-- name: letter_delivered
+-- Deletes a dead letter that the receiver has now acknowledged, and counts it.
+with gone as (delete from stream_letter where tenant = $1 and stream = $2 and place = $3)
+update stream_place set delivered = delivered + 1, acknowledged = now()
+where tenant = $1 and stream = $2;
 
 -- name: drop_letters
 -- Deletes a part of the dead letters of a removed output; $2 is the end of its cursors' names.

@@ -24,9 +24,11 @@ from kilocam.fleet import AddressCipher, Fleet
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
+from kilocam.operations import OperationFailed, OperationKind, OperationStore, OperationWorker
 from kilocam.outputs import (
     ChangeSource,
     Delivery,
+    Output,
     OutputCursorStore,
     OutputStateWriter,
     OutputUnavailable,
@@ -34,6 +36,7 @@ from kilocam.outputs import (
     create_output,
     cursor_name,
 )
+from kilocam.outputs.resend import REFUSING_KINDS, RESEND_KIND, resend_dead_letters
 from kilocam.outputs.sources import AlertSource, EventChangeSource
 from kilocam.outputs.stored_outputs import StoredOutput, load_stored_outputs
 from kilocam.supervisor.role_process import RoleProcess
@@ -71,10 +74,16 @@ class OutputRunner:
         allowed = installation.settings.security.tenant_networks
         self._networks = TenantNetworks(allowed, self._fleet.camera_hosts)
         self._tasks: dict[tuple[str, StoredOutput], asyncio.Task[None]] = {}
+        self._plates = PlateDirectory(self._fleet.documents).load
+        store = OperationStore(database)
+        self._worker = OperationWorker(store, f"{installation.machine_name}/streams")
+        resend = partial(resend_dead_letters, store, self._second_output, self._plates)
+        self._worker.add(OperationKind(RESEND_KIND, resend))
 
     async def run(self, control: ControlDatabase, follow_s: float = _FOLLOW_S) -> None:
         """Send until cancelled."""
         async with asyncio.TaskGroup() as group:
+            group.create_task(self._worker.run())
             for stream in self._installation.settings.stream:
                 group.create_task(self._send(stream))
             retry = RetryDelay(_log, "reading the outputs", first_s=1, longest_s=15)
@@ -95,21 +104,40 @@ class OutputRunner:
             self._tasks[tenant, output] = group.create_task(sending)
 
     async def _send_stored(self, tenant: str, output: StoredOutput) -> None:
+        await self._send(self._settings(tenant, output), output)
+
+    def _settings(self, tenant: str, output: StoredOutput) -> StreamSettings:
         cipher = AddressCipher(self._installation.keyring)
         stream = output.settings(tenant, cipher, self._installation.data)
         check_outputs([stream])
-        await self._send(stream, output)
+        return stream
+
+    def _output(self, stream: StreamSettings, stored: StoredOutput | None) -> Output:
+        tenant = stream.tenant
+        guard = partial(self._open_address, tenant) if stored and stored.restricted else None
+        return create_output(stream, self._clock, partial(_cameras, self._fleet, tenant), guard)
+
+    async def _second_output(self, tenant: str, cursor: str) -> Output:
+        """A further connection to the receiver of an output, with its present settings."""
+        outputs = await self._fleet.documents.list(tenant, StoredOutput)
+        stored = next((each for each in outputs if each.cursor_name == cursor), None)
+        in_file = {(e.tenant, cursor_name(e)): e for e in self._installation.settings.stream}
+        stream = self._settings(tenant, stored) if stored else in_file.get((tenant, cursor))
+        if stream is None:  # the next attempt may run on a machine that has it
+            raise OutputUnavailable("the output is not in the settings: add its [[stream]] again")
+        if stream.kind not in REFUSING_KINDS:
+            raise OperationFailed(f"output {stream.name!r} has another kind now: change it back")
+        return self._output(stream, stored)
 
     async def _send(self, stream: StreamSettings, stored: StoredOutput | None = None) -> None:
         tenant, clock = stream.tenant, self._clock
         cursor = stored.cursor_name if stored else cursor_name(stream)
         cursors = OutputCursorStore(self._database, tenant, cursor)
-        guard = partial(self._open_address, tenant) if stored and stored.restricted else None
         output = Delivery(
             f"{tenant}/{stream.name}" if stored else stream.name,  # two tenants may choose one name
             self._source(stream),
             cursors,
-            create_output(stream, clock, partial(_cameras, self._fleet, tenant), guard),
+            self._output(stream, stored),
             begins=stream.begins,
             clock=clock,
             rng=random.Random(),  # noqa: S311 - jitter for retries
@@ -122,11 +150,10 @@ class OutputRunner:
             self.outputs.remove(output)
 
     def _source(self, stream: StreamSettings) -> ChangeSource:
-        plates = PlateDirectory(self._fleet.documents).load
         if stream.alerts:
             searches = SavedSearchStore(self._database, self._events)
-            return AlertSource(searches, stream.tenant, stream.classes, plates=plates)
-        return EventChangeSource(self._events, stream.tenant, stream.classes, plates=plates)
+            return AlertSource(searches, stream.tenant, stream.classes, plates=self._plates)
+        return EventChangeSource(self._events, stream.tenant, stream.classes, plates=self._plates)
 
     async def _open_address(self, tenant: str, host: str) -> str:
         try:
