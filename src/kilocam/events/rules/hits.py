@@ -147,12 +147,12 @@ class RuleHitStore:
         return found
 
     async def evaluate(
-        self, tenant: str, camera: str, rule: str, *, from_us: int, to_us: int
+        self, tenant: str, camera: str, rule: str, *, from_us: int, to_us: int, since_us: int = 0
     ) -> EvaluationResult:
         """Apply the current version of a rule to events in [from, to), without decoding footage.
 
         Events are evaluated as a whole, including their time outside the range. It runs in batches
-        and can be repeated.
+        and can be repeated. Events that began before `since_us` are left out.
 
         Raises:
             EventsNotFound: the camera has no such rule.
@@ -163,10 +163,10 @@ class RuleHitStore:
                 "a rule can be evaluated over 24 hours at most: send one request for each day"
             )
         async with self._evaluating:
-            return await self._evaluate(CameraKey(tenant, camera), rule, from_us, to_us)
+            return await self._evaluate(CameraKey(tenant, camera), rule, from_us, to_us, since_us)
 
     async def _evaluate(
-        self, key: CameraKey, rule: str, from_us: int, to_us: int
+        self, key: CameraKey, rule: str, from_us: int, to_us: int, since_us: int
     ) -> EvaluationResult:
         tenant, camera = key.tenant, key.camera
         async with self._locked_transaction(key) as transaction:
@@ -178,18 +178,20 @@ class RuleHitStore:
             events = 0
             await self._minutes(key, rule, from_us, to_us)
         else:
-            events = await self._events(key, rule, from_us, to_us)
+            events = await self._events(key, rule, from_us, to_us, since_us)
         counts = await self.counts(tenant, camera, rule=rule, from_us=from_us, to_us=to_us)
         return EvaluationResult(events=events, hits=sum(each.hits for each in counts))
 
-    async def _events(self, key: CameraKey, name: str, from_us: int, to_us: int) -> int:
+    async def _events(
+        self, key: CameraKey, name: str, from_us: int, to_us: int, since_us: int
+    ) -> int:
         last, count = _NO_EVENT, 0
         while True:
             async with self._locked_transaction(key) as transaction:
                 rule, rules = await self._rule(transaction, key, name)
                 rows = await transaction.fetch(
                     _SQL["events_between"], key.tenant, key.camera, from_us, to_us, last,
-                    BATCH_EVENTS,
+                    BATCH_EVENTS, since_us,
                 )  # fmt: skip
                 batch = [row["id"] for row in rows]
                 if batch:

@@ -49,9 +49,10 @@ where event.tenant = $1 and event.id = found.id and event.zones <> found.zones
   and event.start >= coalesce($3, '-infinity'::timestamptz);
 
 -- name: events_between
--- Events of a camera that overlap a time range, in order of id after a given one.
+-- Events of a camera that overlap a time range, in order of id after a given one, that began since $7.
 select id::text as id from event
 where tenant = $1 and camera = $2 and start < $4 and ends >= $3 and id > $5::text::uuid
+  and start >= $7
 order by id limit $6;
 
 -- name: hits
