@@ -1,13 +1,14 @@
 """Adds and removes models of the catalogue for the API, on every machine that uses models.
 
 Among several machines, each API server and each analyst has a manager. Their heartbeats say which
-models their machine has. An order reaches the managers that run at that moment; a machine that
-comes later is listed without the model.
+models their machine has. An order reaches the managers that run at that moment. The operation
+`add_model` repeats it after a restart.
 """
 
 import asyncio
 import logging
 import sys
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -62,8 +63,9 @@ class ModelManager:
 
     async def __aenter__(self) -> Self:
         if (group := self._group) is not None:
-            group.handle("add", partial(self._receive, is_added=True))
-            group.handle("remove", partial(self._receive, is_added=False))
+            group.handle("add", partial(_receive, self._add_here))
+            group.handle("remove", partial(_receive, self._remove_here))
+            group.handle("stop", partial(_receive, self._stop_here))
             self._background = [
                 asyncio.create_task(each) for each in (group.run(), self._share(group))
             ]
@@ -114,10 +116,17 @@ class ModelManager:
             await self._group.ask("remove", name.encode())
         await self._remove_here(name)
 
-    async def _receive(self, body: bytes, *, is_added: bool) -> None:
-        name = body.decode(errors="replace")
-        if name in CATALOGUE:  # a later release has more models
-            await (self._add_here if is_added else self._remove_here)(name)
+    async def stop(self, name: str) -> None:
+        """Stop an installation and delete its downloads; machines that have the model keep it."""
+        if self._group is not None:
+            await self._group.ask("stop", name.encode())
+        await self._stop_here(name)
+
+    async def _stop_here(self, name: str) -> None:
+        if name in self._installs:
+            await _stop([self._installs.pop(name)])
+        if not is_installed(name, self._directory):
+            await self._remove_here(name)
 
     async def _add_here(self, name: str) -> None:
         if await asyncio.to_thread(is_writable, self._directory) and not self._is_installing(name):
@@ -173,6 +182,11 @@ class ModelManager:
         while True:
             group.state = self._json.dump_json(await self._own_models())
             await asyncio.sleep(_EVERY_S)
+
+
+async def _receive(follow: Callable[[str], Awaitable[None]], body: bytes) -> None:
+    if (name := body.decode(errors="replace")) in CATALOGUE:  # a later release has more models
+        await follow(name)
 
 
 async def _stop(tasks: list[asyncio.Task[None]]) -> None:

@@ -26,6 +26,7 @@ from kilocam.analysis.models.manifest import ModelManifest, is_installed, load_m
 from kilocam.analysis.models.setup.http_download import PATIENCE_S
 from kilocam.analysis.models.setup.progress import SetupProgress, ShowProgress
 from kilocam.core.files import sync_directory, write_atomic
+from kilocam.core.types.model_states import INTERRUPTED
 
 MAX_PREPARATION_S = 3600.0
 """For a conversion or a trial. They take seconds, but get only the CPU time that others leave."""
@@ -128,7 +129,7 @@ class ModelInstaller:
 
     def _install_and_record(self, source: Path | None, patience_s: float, lock: int) -> None:
         # Written first, because a process that is killed writes nothing.
-        resume = f"it was interrupted; run kilocam models add {self._name} to continue"
+        resume = f"{INTERRUPTED}; run kilocam models add {self._name} to continue"
         self._write("problem", str(self._failure(resume)))
         try:
             self._install(source, patience_s, lock)
