@@ -35,7 +35,14 @@ def run_operation(
     """
     headers = {"Prefer": "respond-async", "Idempotency-Key": str(uuid.uuid4())}
     status = client.call(method, path, query=query, body=body, headers=headers)
-    place, tenant = f"/v1/operations/{status['id']}", {"tenant": (query or {}).get("tenant")}
+    return wait_for_operation(client, subject, status, (query or {}).get("tenant"))
+
+
+def wait_for_operation(
+    client: ApiClient, subject: str, status: _Json, in_tenant: str | None
+) -> _Json:
+    """The same for an operation that has begun."""
+    place, tenant = f"/v1/operations/{status['id']}", {"tenant": in_tenant}
     try:
         with ProgressLine() as line:
             while status["state"] in ("queued", "running"):

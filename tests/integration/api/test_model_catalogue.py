@@ -3,6 +3,8 @@
 import asyncio
 from collections.abc import Iterator
 from contextlib import AsyncExitStack
+from dataclasses import replace
+from unittest.mock import AsyncMock
 
 import psutil
 import pytest
@@ -10,11 +12,13 @@ from bench.harness.large_models import link_model
 from bench.harness.nats import Server
 from tests.fakes.file_server import FileServer
 from tests.fakes.whole_api import ok
+from tests.fakes.worker_restart import ASYNC, wait_for_end
 from tests.integration.api.test_several_servers import until
 
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
-from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed
+from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed, models_directory
 from kilocam.bus import Bus
+from kilocam.core.background import in_background
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.installation.model_manager import ModelManager, model_group
 
@@ -28,6 +32,8 @@ def mirror(tmp_path, monkeypatch) -> Iterator[FileServer]:
         server.endless_bytes = CATALOGUE[STRONG_MODEL].download_bytes
         monkeypatch.setenv("HF_ENDPOINT", f"{server.url}/")
         monkeypatch.setenv("KILOCAM_CACHE", str(tmp_path / "cache"))
+        for wait in ("_POLL_S", "_ORDER_S"):
+            monkeypatch.setattr(f"kilocam.api.operations.model_catalogue.{wait}", 0.1)
         yield server
 
 
@@ -53,18 +59,57 @@ async def test_download_runs_in_the_background_until_it_is_removed(api, mirror):
     assert mirror.requests[0].path.startswith("/facebook/detr-resnet-50/resolve/1d5f47bd")
     ok(await api.owner().delete(DETR))
     assert ((await detr(api))["state"], installers()) == ("available", [])
+    listed = ok(await api.owner().get("/v1/operations?kind=add_model"))["items"]
+    assert [each["state"] for each in listed] == ["cancelled"] * 2
     entries = {(each["action"], each["detail"]) for each in await api.audit("_model")}
     assert entries == {(each, f'name="{STRONG_MODEL}"') for each in ("add_model", "remove_model")}
 
 
+async def test_operation_continues_after_a_restart_until_it_is_cancelled(api, mirror, tmp_path):
+    owner, worker = api.owner(), api.stores.operations.worker
+    begun = ok(await owner.put(DETR, headers=ASYNC))
+
+    async def is_downloading() -> bool:
+        record = await api.stores.operations.store.get("_system", begun["id"])
+        return bool(mirror.requests) and record.progress > 0
+
+    async with in_background(worker.run()):
+        await until(is_downloading)
+    installers()[0].kill()
+    mirror.requests.clear()
+    async with in_background(worker.run()):
+        await until(is_downloading)
+        assert (await api.admin().delete(f"/v1/operations/{begun['id']}")).status_code == 404
+        ok(await owner.delete(f"/v1/operations/{begun['id']}"))
+        assert (await wait_for_end(owner, begun))["state"] == "cancelled"
+    assert ((await detr(api))["state"], installers()) == ("available", [])
+    assert not any(each.stat().st_size for each in tmp_path.glob("cache/**/*") if each.is_file())
+
+
+async def test_operation_waits_for_a_machine_that_restarts(api, monkeypatch):
+    link_model(STRONG_MODEL, models_directory())
+    [here] = await ModelManager("a").machines()
+    running, orders = [here, replace(here, machine="b")], AsyncMock()
+    monkeypatch.setattr(ModelManager, "machines", AsyncMock(return_value=running))
+    monkeypatch.setattr(ModelManager, "add", orders)
+    begun = ok(await api.owner().put(DETR, headers=ASYNC))
+    away = running.pop()
+
+    async def was_repeated() -> bool:
+        return orders.await_count > 1
+
+    async with in_background(api.stores.operations.worker.run()):
+        await until(was_repeated)
+        running.append(away)
+        assert (await wait_for_end(api.owner(), begun))["result"]["machines"] == ["a", "b"]
+
+
 async def test_failure_is_listed_with_its_cause(api, mirror):
     mirror.status = 403
-    ok(await api.owner().put(DETR))
-
-    async def has_failed() -> bool:
-        return (await detr(api))["state"] == "failed"
-
-    await until(has_failed)
+    begun = ok(await api.owner().put(DETR, headers=ASYNC))
+    async with in_background(api.stores.operations.worker.run()):
+        assert "403" in (await wait_for_end(api.owner(), begun))["problem"]["detail"]
+    assert (await detr(api))["state"] == "failed"
     assert "403" in (await detr(api))["machines"][0]["problem"]
 
 
@@ -100,6 +145,10 @@ async def test_orders_reach_other_machines_and_each_reports_its_own_state(tmp_pa
             await until(is_so)
 
         a, _ = await start("a"), await start("b")
+        await wait_for_states(a="installed", b="available")
+        await a.add(STRONG_MODEL)
+        await wait_for_states(a="installed", b="installing")
+        await a.stop(STRONG_MODEL)
         await wait_for_states(a="installed", b="available")
         await a.add(STRONG_MODEL)
         await wait_for_states(a="installed", b="installing")

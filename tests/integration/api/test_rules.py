@@ -11,6 +11,7 @@ import pytest_asyncio
 from bench.harness.postgres import Installation, PostgresServer
 from bench.harness.sample_windows import T0, VERSION, S, make_result
 from fastapi import FastAPI
+from tests.fakes.long_calls import long_calls
 from tests.integration.events.rules.test_hits import HALL, LINE, at, walk
 
 from kilocam.accounts.sessions import SessionManager
@@ -18,6 +19,7 @@ from kilocam.api import CameraLookup, Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.operations.events import EventOperations
+from kilocam.api.operations.long.apply_rule import RuleEvaluation
 from kilocam.api.operations.rules import RuleOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
@@ -39,7 +41,7 @@ class GatewayFixture:
     windows: WindowWriter
 
     def client(self, role: Role = Role.OPERATOR, tenant: str = "default") -> httpx.AsyncClient:
-        who = Principal(tenant=tenant, role=role, subject="user/test")
+        who = Principal(tenant=tenant, role=role, subject="link/test")
         return httpx.AsyncClient(
             transport=httpx.ASGITransport(self.app, raise_app_exceptions=False),
             base_url="http://kilocam.test",
@@ -70,9 +72,9 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
             app, catalogue = FastAPI(), Catalogue()
             install_error_handlers(app, ProblemTranslator(PROBLEMS))
             EventOperations(insight, feed, cameras).register(catalogue)
-            RuleOperations(fleet, RuleHitStore(database, load_camera_rules), cameras).register(
-                catalogue
-            )
+            hits = RuleHitStore(database, load_camera_rules)
+            RuleOperations(fleet, hits, cameras).register(catalogue)
+            RuleEvaluation(fleet, hits, long_calls(database, fleet, tmp_path)).register(catalogue)
             mount_operations(
                 app, catalogue, CallerAuthenticator(fleet.tokens, sessions, RateLimit())
             )

@@ -13,6 +13,7 @@ from tests.integration.api.test_events import served
 
 from kilocam.cli.main import cli
 from kilocam.client import ApiError, AsyncClient
+from kilocam.core.background import in_background
 from kilocam.fleet import SYSTEM, Role
 
 pytestmark = pytest.mark.asyncio
@@ -40,7 +41,7 @@ async def test_examples_run(server, capsys):
     assert zipfile.is_zipfile("visitor.zip")
 
 
-async def test_command_calls_operations_with_typed_fields(server):
+async def test_command_calls_operations_with_typed_fields(server, api):
     async def run(*words, given=None):
         return await asyncio.to_thread(CliRunner().invoke, cli, ["api", *words], given)
 
@@ -52,6 +53,10 @@ async def test_command_calls_operations_with_typed_fields(server):
     assert json.loads(listed.output)["items"][0]["groups"] == ["A"]
     imported = await run("import_cameras", "body=@-", "dry_run=true", given="id,keep\ngate,3")
     assert json.loads(imported.output)["rows"][0]["result"] == "changed"
+    async with in_background(api.stores.operations.worker.run()):
+        imported = await run("import_cameras", "body=@-", "--progress", given="id,keep\ngate,3")
+    assert json.loads(imported.stdout)["rows"][0]["result"] == "changed"
+    assert (await run("list_cameras", "--progress")).exit_code == 2
     assert "invite_user" in (await run()).output
     for wrong in (["nothing"], ["get_camera"], ["list_cameras", "limit=many"]):
         assert (await run(*wrong)).exit_code == 2

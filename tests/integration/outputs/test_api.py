@@ -7,6 +7,7 @@ import httpx
 import pytest
 import pytest_asyncio
 from fastapi import FastAPI
+from tests.fakes.long_calls import long_calls
 from tests.fakes.memory_output import outgoing
 from tests.integration.outputs.conftest import OutputsFixture
 
@@ -43,7 +44,8 @@ async def gateway(env: OutputsFixture, tmp_path: Path) -> AsyncIterator[GatewayF
     sessions, catalogue, app = SessionManager(keyring), Catalogue(), FastAPI()
     identity = CallerAuthenticator(Fleet(env.database, keyring).tokens, sessions, RateLimit())
     install_error_handlers(app, ProblemTranslator(PROBLEMS))
-    OutputOperations(OutputStatusReader(env.database)).register(catalogue)
+    long = long_calls(env.database, Fleet(env.database, keyring), tmp_path)
+    OutputOperations(OutputStatusReader(env.database), long).register(catalogue)
     mount_operations(app, catalogue, identity)
     yield GatewayFixture(app, sessions)
 

@@ -7,10 +7,11 @@ from dataclasses import replace
 import pytest
 import pytest_asyncio
 from bench.harness.postgres import Installation as Database
-from tests.fakes.llm_server import answers, model_server
+from tests.fakes.llm_server import answers, keeps_silent, model_server
 from tests.fakes.memory_output import outgoing
 from tests.fakes.smtp_server import make_tls_contexts
 from tests.fakes.whole_api import GATE, VAULT, ok, open_api, refused_field
+from tests.fakes.worker_restart import ASYNC, wait_for_end
 from tests.integration.outputs.conftest import until
 
 from kilocam.core import SystemClock
@@ -18,7 +19,8 @@ from kilocam.core.background import in_background
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings, StreamSettings
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
-from kilocam.outputs import OutputUnavailable, create_output
+from kilocam.outputs import OutputCursorStore, OutputUnavailable, create_output
+from kilocam.outputs.cursors import make_dead_letter
 from kilocam.outputs.stored_outputs import load_stored_outputs
 from kilocam.roles.outputs import OutputRunner
 
@@ -101,6 +103,41 @@ async def test_running_process_follows_changes_and_no_secret_comes_back(parts, c
         assert refused_field(await admin.delete(f"{PATH}/lake")) == "name"
         ok(await admin.post(PATH, json=files))
         await until(lambda: any(api.installation.data.root.glob("outputs/files/*/*/*.parquet")))
+
+
+async def test_dead_letters_go_only_when_delivered_also_across_a_restart(parts, monkeypatch):
+    monkeypatch.setattr("kilocam.operations.run._FIRST_RETRY_S", 0.01)
+    monkeypatch.setattr("kilocam.outputs.resend._TURN_S", 0.1)
+    monkeypatch.setattr("kilocam.outputs.resend._STEP_LETTERS", 2)
+    api, control, server, hook = parts
+    admin, resend = api.admin(), "/v1/streams/hook/letters/resend"
+    ok(await admin.post(PATH, json=hook))
+    [(tenant, stored)] = await load_stored_outputs(control)
+    cursors = OutputCursorStore(api.stores.database, tenant, stored.cursor_name)
+    events = [replace(outgoing(n), body={"id": n, "plate": "AB123"}) for n in range(4)]
+    await cursors.begin("")
+    await cursors.move("", "", refused=[make_dead_letter(each, "no", 0) for each in events])
+    assert (await api.admin(VAULT.tenant).post(resend)).status_code == 404
+
+    async def letters() -> list[int]:
+        return [e["body"]["id"] for e in ok(await admin.get("/v1/streams/hook/letters"))["items"]]
+
+    ok(await admin.put("/v1/privacy", json={"plates": False}))
+    first = ok(await admin.post(resend, headers=ASYNC))
+    accepts, refuses = answers(b"", 200), answers(b"", 422)
+    server.will(accepts, refuses, keeps_silent, answers(b"", 503), accepts, accepts, refuses)
+    async with in_background(runner_of(api).run(control)):
+        await until(lambda: len(server.asked) == 3)
+    assert await letters() == [3, 2, 1]
+    second = ok(await admin.post(resend))
+    async with in_background(runner_of(api).run(control)):
+        assert (await wait_for_end(admin, first))["result"] == {"delivered": 3, "refused": 1}
+        assert (await wait_for_end(admin, second))["result"] == {"delivered": 0, "refused": 1}
+    assert [each.body["items"][0]["id"] for each in server.asked] == [0, 1, 2, 2, 2, 3, 1]
+    assert "AB123" not in repr(server.asked)
+    assert await letters() == [1]
+    status = ok(await admin.get(PATH))["items"][0]["status"]
+    assert (status["delivered"], status["dead_letters"], status["stored_dead_letters"]) == (3, 4, 1)
 
 
 async def test_further_tenant_stays_within_its_networks(parts):

@@ -1,14 +1,20 @@
-"""Import and export of many cameras as CSV."""
+"""Import and export of many cameras as CSV.
 
+An import is an operation. Its first step checks all rows, and the others apply them. So a step
+that is repeated does not report its own cameras as unchanged.
+"""
+
+import json
 from collections import defaultdict
 from collections.abc import Container, Mapping, Sequence
 from typing import Annotated, Literal, get_origin
 
-from pydantic import Field
+from pydantic import BaseModel, Field
 
 from kilocam.accounts import UserDirectory
 from kilocam.api.catalogue import BinaryAnswer, Body, Caller, Catalogue, Nothing, Operation
 from kilocam.api.input_checks import parse_input
+from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.cameras import AddCamera, CameraOperations, ChangeCamera
 from kilocam.api.operations.retention_preview import (
     FootageLossOut,
@@ -21,10 +27,12 @@ from kilocam.core import ConfigError, check_id, format_duration, redact_camera_u
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.fleet import (
+    AddressCipher,
     Camera,
     CameraDetails,
     Fleet,
     FleetConflict,
+    FleetNotFound,
     InvalidFleetRequest,
     Role,
     check_camera_url,
@@ -32,12 +40,16 @@ from kilocam.fleet import (
     read_camera_csv,
     write_camera_csv,
 )
-from kilocam.fleet.camera_csv import COLUMNS, NAME_COLUMNS
+from kilocam.fleet.camera_csv import COLUMNS, NAME_COLUMNS, CsvCameras
 from kilocam.fleet.csv_values import is_placeholder, read_keep, read_number, read_switch
+from kilocam.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 
 _Result = Literal["added", "changed", "unchanged", "refused"]
 _Cells = Mapping[str, str]
-_ROW_ERRORS = ConfigError, FleetConflict, InvalidFleetRequest, Problem
+_ROW_ERRORS = ConfigError, FleetConflict, FleetNotFound, InvalidFleetRequest, Problem
+_KIND = "import_cameras"
+_STEP_ROWS = 100
+_WITH_SECRETS = frozenset({"url", "detect_url", "onvif_url", "user", "password"})
 _TEXTS = frozenset({"id", "name", "url", "user", "password", "groups", "labels"})
 
 
@@ -69,6 +81,31 @@ class ImportOut(ApiModel):
     notes: list[str]
 
 
+class _ImportPlan(BaseModel):
+    """The report so far, and the requests that are still to be applied, by line."""
+
+    rows: dict[int, ImportedRow]
+    pending: dict[int, str]
+    losses: dict[str, FootageLossOut]
+
+    def next_requests(self) -> dict[int, AddCamera | ChangeCamera]:
+        return {
+            line: AddCamera.model_validate_json(text)
+            if self.rows[line].result == "added"
+            else ChangeCamera.model_validate_json(text)
+            for line, text in list(self.pending.items())[:_STEP_ROWS]
+        }
+
+    def report(self, file: CsvCameras) -> ImportOut:
+        rows, is_unicode = file
+        return ImportOut(
+            rows=list(self.rows.values()),
+            ignored_columns=sorted({name for each in rows.values() for name in each} - {*COLUMNS}),
+            loss=sum_losses(self.losses.values()),
+            notes=[] if is_unicode else _code_page_notes(rows),
+        )
+
+
 class CameraCsvOperations:
     """The operations; a row has the same checks as a request to `cameras`."""
 
@@ -78,7 +115,12 @@ class CameraCsvOperations:
         cameras: CameraOperations,
         users: UserDirectory,
         preview: RetentionPreview,
+        *,
+        long: LongCalls,
+        cipher: AddressCipher,
     ) -> None:
+        self._long, self._cipher = long, cipher
+        long.add(OperationKind(_KIND, self._step, self._stop))
         self._preview = preview
         self._fleet = fleet
         self._cameras = cameras
@@ -95,6 +137,7 @@ class CameraCsvOperations:
             name="import_cameras", summary="Add and change cameras from a CSV file.",
             method="POST", path="/v1/cameras.csv", needs=Role.OPERATOR, accepts=("text/csv",),
             takes=ImportCameras, gives=ImportOut, call=self.import_file,
+            begin=self._long.starter(self._prepare),
         ))  # fmt: skip
 
     async def export(self, caller: Caller, _given: Nothing) -> BinaryAnswer:
@@ -107,29 +150,80 @@ class CameraCsvOperations:
 
     async def import_file(self, caller: Caller, given: ImportCameras) -> ImportOut:
         """Check all rows, measure the footage that they delete, and apply them."""
-        rows, is_unicode = read_camera_csv(await given.body())
-        results, requests = await self._check_rows(caller.tenant, rows)
+        if not given.dry_run or caller.key:
+            return ImportOut(**(await self._long.run(caller, given, self._prepare)).result)
+        file = _read_file(await given.body())
+        plan = await self._plan(caller.tenant, file.rows)
+        while plan.pending:
+            await self._apply(caller, plan, dry_run=True)
+        return plan.report(file)
+
+    async def _prepare(self, caller: Caller, given: ImportCameras) -> NewOperation:
+        text = json.dumps(_read_file(await given.body()))
+        sealed = self._cipher.seal(text, f"import {caller.tenant}")
+        return NewOperation(_KIND, {"file": sealed, "dry_run": given.dry_run}, role=Role.OPERATOR)
+
+    async def _step(self, run: OperationRun) -> NextStep | Finished:
+        caller, context = await self._long.caller(run), f"import {run.tenant}"
+        rows, is_unicode = json.loads(self._cipher.unseal(run.input["file"], context))
+        file = CsvCameras({int(line): cells for line, cells in rows.items()}, is_unicode)
+        if run.checkpoint:
+            plan, added = await self._resume(run)
+            await self._apply(caller, plan, added, dry_run=run.input["dry_run"])
+        else:
+            plan = await self._plan(run.tenant, file.rows)
+        if plan.pending:
+            sealed = self._cipher.seal(plan.model_dump_json(), context)
+            checkpoint = {"plan": sealed, "attempt": run.attempt}
+            return NextStep(checkpoint, 1 - len(plan.pending) / len(plan.rows))
+        await self._users.refresh(run.tenant)
+        return Finished(plan.report(file).model_dump(mode="json"))
+
+    async def _stop(self, run: OperationRun) -> None:
+        """The rows that were applied stay."""
+        if run.checkpoint:
+            await self._resume(run)
+            await self._users.refresh(run.tenant)
+
+    async def _resume(self, run: OperationRun) -> tuple[_ImportPlan, set[str]]:
+        """The plan, and the cameras that an interrupted step added; it may owe them their names."""
+        text = self._cipher.unseal(run.checkpoint["plan"], f"import {run.tenant}")
+        plan, added = _ImportPlan.model_validate_json(text), set[str]()
+        if run.checkpoint["attempt"] == run.attempt or run.input["dry_run"]:
+            return plan, added
+        urls = {each.id: each.url for each in await self._fleet.all_cameras(run.tenant)}
+        for new in plan.next_requests().values():
+            if isinstance(new, AddCamera) and urls.get(new.id) == redact_camera_url(new.full_url()):
+                details = new.model_dump(include=set(CameraDetails.model_fields))
+                await self._fleet.documents.put(run.tenant, CameraDetails(**details))
+                added.add(new.id)
+        return plan, added
+
+    async def _plan(self, tenant: str, rows: Mapping[int, _Cells]) -> _ImportPlan:
+        await self._users.refresh(tenant)  # a process that has just started lacks the names
+        results, requests = await self._check_rows(tenant, rows)
         changes = [_planned(each) for each in requests.values() if isinstance(each, ChangeCamera)]
-        losses = await self._preview.losses(caller.tenant, changes)
-        for line, request in requests.items():
+        pending = {line: e.model_dump_json(exclude_unset=True) for line, e in requests.items()}
+        losses = await self._preview.losses(tenant, changes)
+        return _ImportPlan(rows=results, pending=pending, losses=losses)
+
+    async def _apply(
+        self, caller: Caller, plan: _ImportPlan, added: Container[str] = (), *, dry_run: bool
+    ) -> None:
+        """Apply the next requests, and note their results in the plan."""
+        for line, request in plan.next_requests().items():
             try:
-                if given.dry_run:
+                if dry_run:
                     await self._cameras.check_reach(caller, request)
-                else:
+                elif request.id not in added:
                     await self._store(caller, request)
-                loss = losses[request.id].text if request.id in losses else ""
+                loss = plan.losses[request.id].text if request.id in plan.losses else ""
                 update = {"keep": request.keep or "", "loss": loss}
             except _ROW_ERRORS as error:
-                losses.pop(request.id, None)
+                plan.losses.pop(request.id, None)
                 update = {"result": "refused", "problem": str(error)}
-            results[line] = results[line].model_copy(update=update)
-        await self._users.refresh(caller.tenant)
-        return ImportOut(
-            rows=list(results.values()),
-            ignored_columns=sorted({name for each in rows.values() for name in each} - {*COLUMNS}),
-            loss=sum_losses(losses.values()),
-            notes=[] if is_unicode else _code_page_notes(rows),
-        )
+            plan.rows[line] = plan.rows[line].model_copy(update=update)
+            del plan.pending[line]
 
     async def _check_rows(
         self, tenant: str, rows: Mapping[int, _Cells]
@@ -192,6 +286,16 @@ class CameraCsvOperations:
             each.id: _cells(each, details.get(each.id) or CameraDetails())
             for each in await self._fleet.all_cameras(tenant)
         }
+
+
+def _read_file(data: bytes) -> CsvCameras:
+    """The report quotes cells, so an address in the wrong column loses its password."""
+    file = read_camera_csv(data)
+    for cells in file.rows.values():
+        for name in cells.keys() - _WITH_SECRETS:
+            if "://" in cells[name]:
+                cells[name] = redact_camera_url(cells[name])
+    return file
 
 
 def _code_page_notes(rows: Mapping[int, _Cells]) -> list[str]:

@@ -4,17 +4,37 @@ A caller names a model of the catalogue, never a file or an address.
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Annotated, Protocol
 
 from pydantic import Field
 
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.long_calls import LongCalls, OperationStatus
 from kilocam.api.problems import Problem
 from kilocam.core import KilocamError
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.model_states import CatalogueStatus, InstallState, MachineModels
+from kilocam.core.types.model_states import (
+    INTERRUPTED,
+    CatalogueStatus,
+    InstallState,
+    MachineModels,
+)
 from kilocam.fleet import SYSTEM, Role
+from kilocam.operations import (
+    Finished,
+    NewOperation,
+    NextStep,
+    OperationFailed,
+    OperationKind,
+    OperationRun,
+)
 
+_KIND = "add_model"
+_POLL_S = 1.0
+_ORDER_S = 3.0
+"""Until the heartbeats of all machines show the effect of an order."""
+_MAX_ORDERS = 100
 _STATE_ORDER: tuple[InstallState, ...] = ("installing", "failed", "available", "installed")
 """The first of these that any machine has is the state of the installation."""
 
@@ -28,6 +48,10 @@ class ModelSource(Protocol):
 
     async def add(self, name: str) -> None:
         """Begin the installation, and return."""
+        ...
+
+    async def stop(self, name: str) -> None:
+        """Stop the installation; an installed model stays."""
         ...
 
     async def remove(self, name: str) -> None:
@@ -83,8 +107,9 @@ class CatalogueModelName(ApiModel):
 class ModelCatalogueOperations:
     """The operations on the catalogue of models."""
 
-    def __init__(self, source: ModelSource) -> None:
-        self._source = source
+    def __init__(self, source: ModelSource, long: LongCalls) -> None:
+        self._source, self._long = source, long
+        long.add(OperationKind(_KIND, self._step, self._undo))
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -97,6 +122,7 @@ class ModelCatalogueOperations:
             name="add_model", summary="Begin to download and install a model on all machines.",
             method="PUT", path="/v1/model-catalogue/{name}", needs=Role.ADMIN, in_system=True,
             takes=CatalogueModelName, gives=CatalogueModelOut, call=self.add, status=202,
+            begin=self._begin,
         ))  # fmt: skip
         catalogue.add(Operation(
             name="remove_model", summary="Remove a model from all machines, or stop adding it.",
@@ -119,17 +145,67 @@ class ModelCatalogueOperations:
     async def add(self, caller: Caller, given: CatalogueModelName) -> CatalogueModelOut:
         """Begin an installation; the list shows its progress."""
         model = await self._changeable(caller, given.name)
-        await self._source.add(given.name)
+        if (await self._begin(caller, given)).cancellable:
+            await self._source.add(given.name)  # so that the answer already shows it
         return _model(model, await self._source.machines())
 
     async def remove(self, caller: Caller, given: CatalogueModelName) -> Nothing:
         """Remove a model."""
         await self._changeable(caller, given.name)
+        for id_ in await self._open_operations(given.name):
+            await self._long.store.cancel(SYSTEM, id_)
         try:
             await self._source.remove(given.name)
         except KilocamError as error:
             raise Problem(409, "conflict", str(error)) from None
         return Nothing()
+
+    async def _begin(self, caller: Caller, given: CatalogueModelName) -> OperationStatus:
+        """The operation belongs to no tenant, whose administrators could otherwise cancel it."""
+        return await self._long.starter(self._prepare)(replace(caller, tenant=SYSTEM), given)
+
+    async def _prepare(self, caller: Caller, given: CatalogueModelName) -> NewOperation:
+        await self._changeable(caller, given.name)
+        return NewOperation(_KIND, {"machines": [*await self._states(given.name)]}, given.name)
+
+    async def _step(self, run: OperationRun) -> NextStep | Finished:
+        """Watch the machines, and repeat the order for those that missed it or were restarted."""
+        await self._long.caller(run)
+        name = run.record.title
+        orders, begun = run.checkpoint.get("orders", 0), run.checkpoint.get("begun", [])
+        states = await self._states(name)
+        if orders and (busy := {m: e for m, e in states.items() if e.state == "installing"}):
+            begun = [*{*begun, *(m for m, e in busy.items() if e.step != "checking")}]
+            progress = min(map(_progress, busy.values()))
+            return NextStep({"orders": orders, "begun": begun}, progress, _POLL_S)
+        done = {machine for machine, each in states.items() if each.state == "installed"}
+        missing = sorted({*states, *run.input["machines"]} - done)
+        if orders and not missing:
+            return Finished({"machines": sorted(done), "link": "#/settings/models"})
+        for machine in missing if orders else ():
+            here = states.get(machine)
+            if here and here.problem and INTERRUPTED not in here.problem:
+                raise OperationFailed(f"machine {machine}: {here.problem}")
+            if here and here.state == "available" and machine in begun:
+                raise OperationFailed(f"machine {machine}: {name} was removed; add it again")
+            if orders >= _MAX_ORDERS:
+                raise OperationFailed(f"machine {machine} does not add {name}: check that it runs")
+        await self._source.add(name)
+        return NextStep({"orders": orders + 1, "begun": begun}, delay_s=_ORDER_S)
+
+    async def _undo(self, run: OperationRun) -> None:
+        """A failure keeps its reason and its downloads, for the next try."""
+        if run.record.ending == "cancelled" and not await self._open_operations(run.record.title):
+            await self._source.stop(run.record.title)
+
+    async def _open_operations(self, name: str) -> Sequence[str]:
+        found = await self._long.store.newest(SYSTEM, kind=_KIND)
+        return [e.id for e in found if e.title == name and e.is_open and not e.ending]
+
+    async def _states(self, name: str) -> dict[str, CatalogueStatus]:
+        """The model on each running machine that can add it."""
+        machines = [each for each in await self._source.machines() if each.is_writable]
+        return {m.machine: each for m in machines for each in m.models if each.name == name}
 
     async def _changeable(self, caller: Caller, name: str) -> CatalogueStatus:
         if caller.principal.tenant != SYSTEM:
@@ -148,6 +224,11 @@ class ModelCatalogueOperations:
                 "the container's image with the models that you want",
             )
         return known[name]
+
+
+def _progress(status: CatalogueStatus) -> float:
+    downloaded = 0.9 * status.done_bytes / status.download_bytes
+    return {"converting": 0.9, "trying": 0.95}.get(status.step, downloaded)
 
 
 def _forbidden() -> Problem:

@@ -5,9 +5,11 @@ from typing import Annotated, Any
 from pydantic import Field
 
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
+from kilocam.api.long_calls import LongCalls, OperationStatus
 from kilocam.core import KilocamError, format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
+from kilocam.operations import NewOperation
 from kilocam.outputs import (
     OutputDeadLetter,
     OutputNotFound,
@@ -16,6 +18,7 @@ from kilocam.outputs import (
     OutputStatusReader,
     OutputStatusUnavailable,
 )
+from kilocam.outputs.resend import RESEND_KIND
 
 OUTPUT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     OutputNotFound: (404, "not-found"),
@@ -34,6 +37,7 @@ class StreamOut(ApiModel):
     dead_letters: Annotated[
         int, Field(description="Messages that the receiver refused, since the output exists.")
     ]
+    stored_dead_letters: Annotated[int, Field(description="Those that can be sent again.")]
     updated: Annotated[
         str, Field(description="Time of its last progress; before that, since when it is known.")
     ]
@@ -75,17 +79,23 @@ class LetterList(ApiModel):
     next_cursor: None = None
 
 
-class ListLetters(ApiModel):
+class OneStream(ApiModel):
     """An output."""
 
     name: Annotated[str, Field(max_length=80)]
+
+
+class ListLetters(OneStream):
+    """An output."""
+
     limit: Annotated[int, Field(ge=1, le=500)] = 100
 
 
 class OutputOperations:
     """The operations on outputs."""
 
-    def __init__(self, statuses: OutputStatusReader) -> None:
+    def __init__(self, statuses: OutputStatusReader, long: LongCalls) -> None:
+        self._resend = long.starter(self._prepare_resend)
         self._statuses = statuses
 
     def register(self, catalogue: Catalogue) -> None:
@@ -101,6 +111,15 @@ class OutputOperations:
             method="GET", path="/v1/streams/{name}/letters", needs=Role.ADMIN,
             takes=ListLetters, gives=LetterList, call=self.letters,
         ))  # fmt: skip
+        catalogue.add(Operation(
+            name="resend_dead_letters", summary="Send the refused events of an output again.",
+            method="POST", path="/v1/streams/{name}/letters/resend", needs=Role.ADMIN, status=202,
+            takes=OneStream, gives=OperationStatus, call=self._resend, begin=self._resend,
+        ))  # fmt: skip
+
+    async def _prepare_resend(self, caller: Caller, given: OneStream) -> NewOperation:
+        cursor = await self._statuses.find_cursor(caller.tenant, given.name)
+        return NewOperation(RESEND_KIND, {"cursor": cursor}, given.name, max_failures=20)
 
     async def list(self, caller: Caller, given: Nothing) -> StreamList:
         """The outputs of the tenant."""
@@ -120,6 +139,7 @@ def stream_out(status: OutputStatus) -> StreamOut:
         name=status.name,
         delivered=status.delivered,
         dead_letters=status.letters,
+        stored_dead_letters=status.stored_letters,
         updated=format_time(status.updated_us),
         state=status.state,
         last_delivered=None if status.delivered_us is None else format_time(status.delivered_us),

@@ -150,25 +150,6 @@ class OneRule(ApiModel):
     name: Name
 
 
-class EvaluateRule(ApiModel):
-    """A rule and a range of up to 24 hours."""
-
-    id: CameraId
-    name: Name
-    start: Annotated[Moment, Field(alias="from", description="First moment (RFC 3339).")]
-    end: Annotated[Moment, Field(alias="to", description="Last moment (RFC 3339).")]
-
-
-class EvaluatedOut(ApiModel):
-    """Results of a rule for earlier events."""
-
-    rule: str
-    start: Annotated[str, Field(alias="from")]
-    end: Annotated[str, Field(alias="to")]
-    events: Annotated[int, Field(description="Number of evaluated events.")]
-    hits: Annotated[int, Field(description="Number of results in this range.")]
-
-
 class ListHits(ApiModel):
     """Filters for results, and a page."""
 
@@ -271,11 +252,6 @@ class RuleOperations:
             subject=lambda rule: rule.title,
         ))  # fmt: skip
         add(Operation(
-            name="evaluate_rule", summary="Apply a rule to earlier events.",
-            method="POST", path="/v1/cameras/{id}/rules/{name}/evaluate", needs=Role.OPERATOR,
-            takes=EvaluateRule, gives=EvaluatedOut, call=self.evaluate, reach=Reach.CAMERA,
-        ))  # fmt: skip
-        add(Operation(
             name="list_hits", summary="List the results of a camera's rules, newest first.",
             method="GET", path="/v1/cameras/{id}/hits", needs=Role.VIEWER, tool=True,
             takes=ListHits, gives=HitList, call=self.hits, reach=Reach.CAMERA,
@@ -321,21 +297,6 @@ class RuleOperations:
         await self._rules.remove(caller.tenant, given.id, given.name, actor=caller.actor)
         await self._cameras.refresh_masks(caller.tenant, given.id)
         return title
-
-    async def evaluate(self, caller: Caller, given: EvaluateRule) -> EvaluatedOut:
-        """Apply a rule to earlier events."""
-        check_time_order(given.start, given.end)
-        await self._rules.rule(caller.tenant, given.id, given.name)
-        result = await self._hits.evaluate(
-            caller.tenant, given.id, given.name, from_us=given.start, to_us=given.end
-        )
-        return EvaluatedOut(
-            rule=given.name,
-            start=format_time(given.start),
-            end=format_time(given.end),
-            events=result.events,
-            hits=result.hits,
-        )
 
     async def hits(self, caller: Caller, given: ListHits) -> HitList:
         """A page of results."""

@@ -10,24 +10,34 @@ from typing import Any, Literal, get_args, get_origin
 import click
 
 from kilocam.cli.api_client import ApiClient
+from kilocam.cli.operation_progress import wait_for_operation
 from kilocam.cli.options import client_options
 from kilocam.client import Client
 from kilocam.client.operations import ClientOperations
+from kilocam.client.schemas import OperationStatus
 from kilocam.core.settings.file import decode_text
 
 _EXAMPLES = """\b
 Examples:
   kilocam api invite_user name=Anna role=operator
   kilocam api change_camera id=gate 'groups=["Harbour"]'
-  kilocam api import_cameras body=@cameras.csv"""
+  kilocam api import_cameras body=@cameras.csv --progress"""
 
 
 @click.command(epilog=_EXAMPLES)
 @click.argument("operation", required=False)
 @click.argument("fields", nargs=-1)
 @click.option("--tenant", default="", help="Tenant, for tokens that are valid for all tenants.")
+@click.option("--progress", is_flag=True, help="Wait for a long operation with a progress bar.")
 @client_options
-def api(operation: str | None, fields: tuple[str, ...], *, tenant: str, client: ApiClient) -> None:
+def api(
+    operation: str | None,
+    fields: tuple[str, ...],
+    *,
+    tenant: str,
+    progress: bool,
+    client: ApiClient,
+) -> None:
     """Call OPERATION with FIELDS such as name=Anna, and print the answer. Alone: list operations.
 
     Values other than texts are JSON. @FILE takes a value from a file, and @- from standard input,
@@ -41,7 +51,13 @@ def api(operation: str | None, fields: tuple[str, ...], *, tenant: str, client: 
         raise click.UsageError(f"there is no operation {operation!r}: `kilocam api` lists them")
     with Client(client.address(""), client.token, tenant=tenant) as server:
         method = getattr(server, operation)
+        if progress:
+            method = getattr(server, f"start_{operation}", method)
+            if inspect.signature(method).return_annotation is not OperationStatus:
+                raise click.UsageError(f"{operation} has no progress: leave out --progress")
         answer = method(**_arguments(method, fields))
+    if progress:
+        answer = wait_for_operation(client, operation, answer, tenant or None)
     if isinstance(answer, bytes):
         click.echo(answer, nl=False)
     elif answer is not None:

@@ -172,7 +172,7 @@ async def build_application(
         CameraDeviceOperations(stores.fleet, server.devices),
         CameraCardOperations(stores.fleet, server.devices),
         MachineOperations(MachineAdmin(installation, documents)),
-        ModelCatalogueOperations(model_manager),
+        ModelCatalogueOperations(model_manager, stores.operations),
         OutputSettingOperations(
             stores.fleet, installation.keyring, installation.data,
             OutputStatusReader(stores.database, installation.settings.stream), networks,

@@ -23,6 +23,7 @@ from kilocam.api.operations.digest import DigestOperations
 from kilocam.api.operations.events import EventOperations
 from kilocam.api.operations.files.exports import ExportOperations
 from kilocam.api.operations.footage import FootageOperations
+from kilocam.api.operations.long.apply_rule import RuleEvaluation
 from kilocam.api.operations.long.states import StateOperations
 from kilocam.api.operations.models import ModelOperations
 from kilocam.api.operations.outputs import OutputOperations
@@ -56,6 +57,7 @@ from kilocam.events.charts.service import ChartService
 from kilocam.events.review.service import ReviewService
 from kilocam.events.timeline.event_timeline import EventTimeline
 from kilocam.fleet import (
+    AddressCipher,
     SiteCameras,
     load_camera_rules,
 )
@@ -102,12 +104,15 @@ def camera_operations(
         fleet, storage, report_reader(StorageReport, installation, stores), copies
     )
     preview = RetentionPreview(fleet, retention, stores.playback, health)
+    cipher = AddressCipher(installation.keyring)
     prober = PlayingProber(installation.data.certificate_pins)
     return (
         cameras,
         CameraSetupOperations(fleet, prober, storage, installation.footage, networks),
         CameraDiscoveryOperations(fleet, discover_cameras, own_networks),
-        CameraCsvOperations(fleet, cameras, stores.users, preview),
+        CameraCsvOperations(
+            fleet, cameras, stores.users, preview, long=stores.operations, cipher=cipher
+        ),
         retention,
         preview,
         DefaultRetentionOperations(
@@ -182,9 +187,10 @@ async def event_operations(
         CropOperations(stores.playback, cameras),
         SeenEventOperations(ReviewService(database), stores.users),
         RuleOperations(fleet, hits, cameras),
+        RuleEvaluation(fleet, hits, stores.operations),
         TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
         PrivacyOperations(fleet),
-        OutputOperations(OutputStatusReader(database, settings.stream)),
+        OutputOperations(OutputStatusReader(database, settings.stream), stores.operations),
         SiteOperations(
             SiteCameras(database, fleet),
             SiteEventStore(database, load_camera_rules),

@@ -102,6 +102,7 @@ SENTENCES = {
     ),
     "add_output": translatable("{who} added the output “{name}”."),
     "change_output": translatable("{who} changed the output “{name}”."),
+    "resend_dead_letters": translatable("{who} sent the refused messages of “{name}” again."),
     "remove_output": translatable("{who} removed the output “{name}”."),
     "set_https": translatable("{who} changed the access by HTTPS."),
     "get_certificate": translatable("{who} downloaded the certificate."),
