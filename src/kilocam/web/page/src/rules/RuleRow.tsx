@@ -1,6 +1,7 @@
 // One rule of a camera, with what it counted today.
-import { BellPlus, ChartColumn, Pencil, Trash2 } from "lucide-preact";
+import { BellPlus, ChartColumn, History, Pencil, Trash2 } from "lucide-preact";
 import { api } from "../api";
+import { ApplyToPast } from "./ApplyToPast";
 import { BLURRED, KINDS, pointsOf } from "./kinds";
 import { CountOut, RuleOut } from "../operations";
 import { IconButton } from "../ui/IconButton";
@@ -18,6 +19,7 @@ export function RuleRow({ camera, rule, rules, counts, draw, reload }: Rules & {
   const { icon: Icon, name: kindName } = KINDS[kind];
   const classes = rule.classes?.length ? rule.classes : undefined;
   const alert = { name: title, cameras: [camera], zones: [name], classes };
+  const applyToPast = () => openDialog(title, <ApplyToPast {...{ camera, name, reload }} />);
   const remove = async () => {
     const users = rules.filter(({ zone }) => zone === name).map((each) => each.title);
     if (users.length) return announce(t("First remove the rules that use this zone: {0}.", users.join(", ")));
@@ -55,6 +57,9 @@ export function RuleRow({ camera, rule, rules, counts, draw, reload }: Rules & {
             onClick={() => draw({ kind, rule, points: pointsOf(rule), corner: 0 })}
             showLabel
           />
+          {kind !== "mask" && kind !== "blur" && (
+            <IconButton icon={History} label={t("Apply to the past")} onClick={applyToPast} showLabel />
+          )}
           <IconButton icon={Trash2} label={t("Remove")} onClick={attempt(remove)} showLabel />
         </Menu>
       )}

@@ -4,6 +4,7 @@ import { announce, attempt } from "../ui/Dialog";
 import { Trouble } from "../ui/Form";
 import { formatBytes } from "../format";
 import { CatalogueModelList, CatalogueModelOut, MachineModelOut } from "../operations";
+import { runOperation } from "../operations/runOperation";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 import "./models.css";
@@ -112,7 +113,8 @@ export function MachineState({ model, here, said }: { model: CatalogueModelOut; 
 
 function Actions({ model, reload }: { model: CatalogueModelOut; reload: () => void }) {
   const { name, state } = model;
-  const add = () => api("add_model", { name }).then(reload);
+  // Once it has begun, the row shows the progress and the failure of each machine.
+  const add = () => new Promise((begun, refused) => runOperation("add_model", { name }, begun).catch(refused)).then(reload);
   const stop = () => api("remove_model", { name }).then(reload);
   const remove = async () => {
     if (!confirm(t("Remove {0}? To get it back, Kilocam downloads {1}.", name, formatBytes(model.download_bytes)))) return;

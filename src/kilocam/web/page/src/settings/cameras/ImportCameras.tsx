@@ -5,21 +5,23 @@ import { announce } from "../../ui/Dialog";
 import { Field, Form, Trouble, Values } from "../../ui/Form";
 import { ImportOut } from "../../operations";
 import { describeLoss } from "../footageLoss";
+import { useOperation } from "../../operations/useOperation";
 import { useShared } from "../../session";
 import { t } from "../../i18n";
 
 export function ImportCameras() {
   const { reloadCameras } = useShared();
+  const { run, bar } = useOperation(t("Import"));
   const [checked, setChecked] = useState<ImportOut>();
   const { rows, ignored_columns: ignored = [], notes = [] } = checked ?? {};
   const loss = checked?.loss ? describeLoss(checked.loss) : "";
   const count = (result: string) => rows?.filter((row) => row.result === result).length;
   const send = async (values: Values) => {
     if (loss && !confirm(`${loss}\n\n${t("Delete this footage?")}`)) return;
-    const answer = await api("import_cameras", { body: values.get("file") as File, dry_run: !rows });
+    const body = values.get("file") as File;
+    if (!rows) return setChecked(await api("import_cameras", { body, dry_run: true }));
+    const answer = (await run("import_cameras", { body }).finally(reloadCameras)) as ImportOut;
     setChecked(answer);
-    if (!rows) return;
-    reloadCameras();
     const refused = answer.rows.filter((row) => row.problem).length;
     if (refused <= count("refused")!) announce(t("The list was imported"));
   };
@@ -57,6 +59,7 @@ export function ImportCameras() {
             {t("Line {0}: {1}", line, problem || `${name}: ${loss}`)}
           </p>
         ))}
+      {bar}
     </Form>
   );
 }

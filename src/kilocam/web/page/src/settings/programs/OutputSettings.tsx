@@ -1,5 +1,6 @@
 // The outputs that send events to other programs, with their state.
 import { Pencil, Plus, Webhook } from "lucide-preact";
+import { useState } from "preact/hooks";
 import { api } from "../../api";
 import { EmptyState } from "../../ui/EmptyState";
 import { FromFile } from "../FromFile";
@@ -9,8 +10,9 @@ import { OutputOut, StreamOut } from "../../operations";
 import { Trouble } from "../../ui/Form";
 import { className } from "../../ui/classes";
 import { formatWhen } from "../../format";
-import { openDialog } from "../../ui/Dialog";
+import { attempt, openDialog } from "../../ui/Dialog";
 import { useLoad } from "../../ui/useLoad";
+import { useOperation } from "../../operations/useOperation";
 import { t } from "../../i18n";
 
 const RENEW_MS = 3000;
@@ -48,7 +50,7 @@ export function OutputSettings() {
             <div class="row-text">
               <b>{output.name}</b>
               <small>{factsOf(output)}</small>
-              {output.status && <OutputState status={output.status} />}
+              {output.status && <OutputState status={output.status} reload={reload} />}
             </div>
             {output.in_settings ? (
               <FromFile />
@@ -67,9 +69,15 @@ const factsOf = ({ kind, target, alerts, classes = [] }: OutputOut): string =>
     .filter(Boolean)
     .join(" · ");
 
-function OutputState({ status }: { status: StreamOut }) {
-  const { state, delivered, last_delivered, dead_letters, last_error } = status;
+function OutputState({ status, reload }: { status: StreamOut; reload: () => void }) {
+  const { name, state, delivered, last_delivered, stored_dead_letters: letters, last_error } = status;
   const [text, mood] = STATES[state];
+  const { run, bar } = useOperation(t("Send again"));
+  const [outcome, setOutcome] = useState("");
+  const resend = attempt(async () => {
+    const result = await run("resend_dead_letters", { name }).finally(reload);
+    setOutcome(t("Delivered: {0}. Refused again: {1}.", Number(result.delivered), Number(result.refused)));
+  });
   return (
     <div class="bar">
       <span class={`state ${mood}`}>
@@ -77,7 +85,9 @@ function OutputState({ status }: { status: StreamOut }) {
         {text}
       </span>
       {last_delivered && <small>{t("Sent: {0}. Last: {1}.", delivered, formatWhen(Date.parse(last_delivered)))}</small>}
-      {!!dead_letters && <small>{t("Refused by the receiver: {0}.", dead_letters)}</small>}
+      {!!letters && <small>{t("Refused by the receiver: {0}.", letters)}</small>}
+      {bar ?? (!!letters && <button onClick={resend}>{t("Send again")}</button>)}
+      {!bar && outcome && <small role="status">{outcome}</small>}
       {state === "failing" && <small>{last_error}</small>}
     </div>
   );
