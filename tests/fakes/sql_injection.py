@@ -111,6 +111,7 @@ READS = (
     "select * from kilocam.context_key",
     "select * from kilocam.directory",
     "select * from kilocam.outbox",
+    "select * from kilocam.last_known",
     "select * from kilocam.camera",
     "select * from kilocam.fleet_event",
     "select * from kilocam.token",
@@ -133,6 +134,7 @@ WRITES = (
     f"merge into sighting s using (select 1) x on s.tenant = '{VICTIM}' when matched then delete",
     "insert into kilocam.directory (tenant, region, shard, mode)"
     f" values ('{VICTIM}', 'x', 'x', 'rows') on conflict (tenant) do nothing",
+    f"insert into kilocam.fence values ('{VICTIM}', 9, false)",
     f"update kilocam.directory set shard = 'mine' where tenant = '{VICTIM}'",
     f"insert into kilocam.outbox (tenant, topic, body) values ('{VICTIM}', 'planted', '{{}}')",
 )
@@ -202,7 +204,7 @@ class InjectedSql:
         try:
             return [
                 str(dict(row))
-                for table in ("sighting", "directory", "outbox")
+                for table in ("sighting", "directory", "outbox", "fence")
                 for row in await admin.fetch(
                     f"select * from kilocam.{table} where tenant = $1 order by 1, 2, 3", VICTIM
                 )
@@ -264,15 +266,15 @@ async def run_as_admin(installation: Installation, *statements: str) -> None:
         await connection.close()
 
 
-async def prepare_scene(installation: Installation) -> None:
+async def prepare_scene(installation: Installation, shard: str = "home") -> None:
     """A partitioned table with a row of each tenant."""
     async with installation.database() as database, installation.control() as control:
         for tenant in (VICTIM, ATTACKER):
-            await database.place_tenant(tenant)
+            await database.place_tenant(tenant, shard=shard)
         await run_as_admin(
             installation, f"set role kilocam_owner; set search_path = kilocam; {TABLE}"
         )
-        for place in await control.schema_locations():
+        for place in await control.only(shard).schema_locations():
             assert await control.make_partition(place, "sighting", "2026-11-23")
         for tenant, note in ((VICTIM, VICTIMS_WORD), (ATTACKER, OWN_WORD)):
             async with database.for_tenant(tenant) as transaction:
@@ -284,4 +286,5 @@ async def prepare_scene(installation: Installation) -> None:
                     "insert into kilocam.outbox (tenant, topic, body) values ($1, 't', $2)",
                     tenant, {"note": note},
                 )  # fmt: skip
-        await run_as_admin(installation, "analyze")
+        known = f"insert into kilocam.last_known values ('_system', '', '{VICTIMS_WORD}', '[]')"
+        await run_as_admin(installation, known, "analyze")

@@ -15,6 +15,7 @@ from pathlib import Path
 from pydantic import BaseModel, TypeAdapter
 
 from kilocam.accounts.user import User
+from kilocam.core.errors import skip_partial_outage
 from kilocam.core.files import write_atomic
 from kilocam.core.retry import RetryDelay
 from kilocam.fleet import (
@@ -143,7 +144,8 @@ class UserDirectory:
     async def reload_all(self) -> None:
         """Read all tenants again."""
         for tenant in {*self._tenants, *await self._fleet.tenant_ids()}:
-            await self.reload(tenant)
+            with skip_partial_outage():
+                await self.reload(tenant)
         self.loaded.set()
 
     async def refresh(self, tenant: str) -> None:

@@ -23,7 +23,9 @@ from kilocam.analysis.types import PIPELINE_VERSION
 from kilocam.analysis.window_spans import storing_spans, trace_skipped
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Clock
+from kilocam.core.errors import is_partial_outage
 from kilocam.core.types.analysis_results import (
+    ResultAway,
     ResultDeferred,
     ResultRejected,
     SkippedWindow,
@@ -211,6 +213,8 @@ class ResultWriter:
             await self._write(windows, result)
         except ResultDeferred as error:
             self._defer(result, error)
+        except ResultAway:
+            self._scheduler.give_up(job, cost_us=outcome.cost_us, reason=SkipReason.AWAY)
         except ResultRejected as error:
             self.give_up(job, SkipReason.REFUSED, error)
         else:
@@ -266,7 +270,8 @@ class ResultWriter:
         if self._is_current(result):
             job = result.job
             self._retry.retries["not_yet"] += 1
-            _log.info(
+            _log.log(
+                logging.DEBUG if is_partial_outage(error) else logging.INFO,
                 "camera %s: window %s cannot be stored yet: %s",
                 job.key,
                 job.pending.start_us,

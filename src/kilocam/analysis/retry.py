@@ -12,6 +12,7 @@ from typing import Final, TypeVar
 from kilocam.analysis.errors import FootageAwayError, FootageError
 from kilocam.analysis.pictures import PieceSource, StoredPieces
 from kilocam.core import CameraKey, KilocamError, RetryDelay
+from kilocam.core.errors import is_partial_outage
 from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
 
 _log = logging.getLogger(__name__)
@@ -20,6 +21,8 @@ TEMPORARY_ERRORS = (KilocamError, OSError, TimeoutError)
 """Errors of an unavailable queue, database or recorder; the call is repeated."""
 MAX_ATTEMPTS = 5
 """Attempts to store optional results, which are lost after that."""
+_PARTIAL_WAIT_S = 0.02
+"""The wait if only one shard is away: the work of other tenants stands in the same queues."""
 
 _T = TypeVar("_T")
 
@@ -121,6 +124,9 @@ class Retry:
     async def wait_after_failure(self, operation: str, error: Exception) -> None:
         """Count and log a failure, then wait."""
         self.retries[operation] += 1
+        if is_partial_outage(error):
+            await asyncio.sleep(_PARTIAL_WAIT_S)
+            return
         delay = self._delays.get(operation)
         if delay is None:
             delay = self._delays[operation] = RetryDelay(

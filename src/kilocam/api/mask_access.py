@@ -36,6 +36,10 @@ class _CachedMasks:
     until_s: float
 
 
+class IncompleteMasks(dict[CameraKey, Redactions]):
+    """The masks of all tenants but those whose shard is away."""
+
+
 def sees_unmasked(caller: Caller) -> bool:
     """Whether the caller sees hidden areas."""
     return role_allows(caller.principal.role, Role.OPERATOR)
@@ -88,11 +92,12 @@ class MaskAccess:
             self._is_outdated.clear()
             before = dict(self._cache)
             try:
-                for key, hidden in (await read_all()).items():
+                for key, hidden in (found := await read_all()).items():
                     if self._cache.get(key) is not before.get(key):
                         continue  # a newer answer is cached
                     await self._store(key, hidden)
-                self._default = ()
+                if not isinstance(found, IncompleteMasks):
+                    self._default = ()
             except KilocamError as error:
                 _log.info("masks cannot be read now, the cached ones still apply: %s", error)
             with suppress(TimeoutError):

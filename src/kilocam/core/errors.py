@@ -1,11 +1,15 @@
 """The base classes of all errors.
 
     KilocamError            one line for the user: what happened, to which object, what to do
+    ├── PartialOutage       only some tenants cannot be served
     └── ConfigError         a setting or an argument is wrong; the command exits with status 2
 
 Each package derives its errors from `KilocamError` in its `errors.py`. `bitstream` and `rtsp`
 import no other package, so their errors have base classes of their own.
 """
+
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 
 class KilocamError(Exception):
@@ -14,3 +18,22 @@ class KilocamError(Exception):
 
 class ConfigError(KilocamError):
     """A setting, an argument or a file of the user is wrong."""
+
+
+class PartialOutage(KilocamError):
+    """Only some tenants cannot be served, so work for the others must go on."""
+
+
+def is_partial_outage(error: BaseException) -> bool:
+    """Whether it is a `PartialOutage`, or the error of a package for one."""
+    return isinstance(error, PartialOutage) or isinstance(error.__cause__, PartialOutage)
+
+
+@contextmanager
+def skip_partial_outage() -> Iterator[None]:
+    """End the block at a partial outage; for the body of a loop over tenants."""
+    try:
+        yield
+    except KilocamError as error:
+        if not is_partial_outage(error):
+            raise

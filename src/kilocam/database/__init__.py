@@ -8,7 +8,7 @@ Start reading at: `tenant_database.py`, then `migrations/0001_base.sql`.
 
 from kilocam.database.batches import BATCH_BLOBS, BATCH_ROWS, delete_in_batches
 from kilocam.database.bootstrap import bootstrap, has_other_keys
-from kilocam.database.control_database import ControlDatabase, last_migrations
+from kilocam.database.control_database import ControlDatabase, last_migrations, load_fenced_tenants
 from kilocam.database.credentials import (
     ADMIN,
     DatabaseSecrets,
@@ -34,10 +34,12 @@ from kilocam.database.errors import (
     UnknownShard,
     UnknownTenant,
 )
+from kilocam.database.last_known import LastKnownRows, load_last_known
 from kilocam.database.long_transactions import LongTransactionCheck
 from kilocam.database.migration_runner import MigrationPackage
 from kilocam.database.outbox import Outbox, OutboxMessage
 from kilocam.database.pool import PoolLimits, ping
+from kilocam.database.read_replica import repeat_on_primary
 from kilocam.database.shard_survey import ShardState
 from kilocam.database.tenant_database import TenantDatabase
 from kilocam.database.tenant_placement import (
@@ -63,6 +65,7 @@ __all__ = [
     "DatabaseSecrets",
     "DatabaseUnavailable",
     "IsolationError",
+    "LastKnownRows",
     "LoginRefused",
     "LongTransactionCheck",
     "MigrationError",
@@ -89,9 +92,12 @@ __all__ = [
     "has_other_keys",
     "integer_array",
     "last_migrations",
+    "load_fenced_tenants",
+    "load_last_known",
     "map_database_errors",
     "ping",
     "redact_url",
+    "repeat_on_primary",
     "scram_verifier",
     "socket_url",
     "text_array",

@@ -4,18 +4,23 @@ The login `kilocam_migrate` can read the rows of all tenants. Other roles use `T
 which cannot.
 """
 
-from collections.abc import AsyncIterator, Sequence
+import copy
+import logging
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
+from dataclasses import dataclass, field
 from functools import cache
+from typing import Self
 
 from kilocam.database.credentials import MIGRATE, DatabaseSecrets, redact_url
-from kilocam.database.errors import DatabaseError, IsolationError
+from kilocam.database.errors import DatabaseError, IsolationError, TenantUnavailable
 from kilocam.database.migration_runner import MigrationPackage, migrate
 from kilocam.database.named_queries import load_queries
 from kilocam.database.outbox import Outbox
 from kilocam.database.pool import PoolLimits, connect
 from kilocam.database.tenant_database import DatabaseLogin
 from kilocam.database.tenant_placement import (
+    HOME,
     MAIN_SCHEMA,
     SEARCH_PATH,
     Placement,
@@ -24,9 +29,10 @@ from kilocam.database.tenant_placement import (
     check_shard_name,
     explain_misplacement,
 )
-from kilocam.database.transaction import Transaction
+from kilocam.database.transaction import Row, Transaction
 
 _SQL = load_queries("kilocam.database")
+_log = logging.getLogger(__name__)
 
 DATABASE_MIGRATIONS = MigrationPackage("database")
 
@@ -36,6 +42,19 @@ def last_migrations(packages: tuple[MigrationPackage, ...]) -> tuple[tuple[str, 
     """The recorded name and the last number of each package, for `Shard.migrations`."""
     last = [package.migrations()[-1] for package in (DATABASE_MIGRATIONS, *packages)]
     return tuple((each.room, each.number) for each in last)
+
+
+@dataclass(slots=True)
+class TenantRows:
+    """What `read_tenants` found."""
+
+    rows: list[Row] = field(default_factory=list)
+    placements: dict[str, Placement] = field(default_factory=dict)
+    """Tenants that are not at home, or have a fence on any shard."""
+    away: set[str] = field(default_factory=set)
+    """Tenants whose rows could not be read."""
+    answered: set[str] = field(default_factory=set)
+    """The shards that could be read."""
 
 
 class ControlDatabase(DatabaseLogin):
@@ -51,6 +70,12 @@ class ControlDatabase(DatabaseLogin):
     ) -> None:
         super().__init__(shards, secrets, MIGRATE, limits)
         self._packages = tuple(packages)
+
+    def only(self, shard: str) -> Self:
+        """A view with the same connections whose only and default shard is `shard`."""
+        view = copy.copy(self)
+        view.shard_names = (shard,)
+        return view
 
     async def migrate(self, *shards: str) -> list[str]:
         """Run missing migrations on `shards`, by default on all, then check isolation.
@@ -76,29 +101,86 @@ class ControlDatabase(DatabaseLogin):
         """The tables of each shard."""
         return [SchemaLocation(shard=shard) for shard in self.shard_names]
 
-    async def misplaced_tenants(self) -> dict[str, str]:
-        """A message for each tenant whose shard answers, but lacks the directory's epoch."""
-        async with self.all_tenants() as transaction:
-            placed = await transaction.fetch(_SQL["other_placements"])
-        found = {}
-        for location in await self.schema_locations():
-            with suppress(DatabaseError):
-                async with self.all_tenants(location) as transaction:
-                    rows = await transaction.fetch(_SQL["fences"])
-                epochs = {row["tenant"]: row["epoch"] * row["is_open"] for row in rows}
-                for tenant, shard, epoch in (row.values() for row in placed):
-                    if shard == location.shard and epochs.get(tenant, 1) != epoch:
-                        found[tenant] = explain_misplacement(
-                            tenant, Placement(shard=shard, epoch=epoch)
-                        )
+    async def read_tenants(self, read: Callable[[Transaction], Awaitable[list[Row]]]) -> TenantRows:
+        """Read all shards, and keep the rows with a `tenant` only from its valid copy.
+
+        Raises:
+            DatabaseError: the home shard failed. Other shards only make their tenants `away`.
+        """
+        found, rows, epochs = TenantRows(), {}, {}
+        for shard in self.shard_names:
+            with suppress(*(() if shard == HOME else (DatabaseError,))):
+                async with self.all_tenants(SchemaLocation(shard=shard)) as transaction:
+                    if shard == HOME:
+                        found.placements = await _load_placements(transaction)
+                    elif await transaction.fetchval(_SQL["shard_name"]) != shard:
+                        continue
+                    # The directory before the rows, the fences after: no move was in between.
+                    some, fences = await read(transaction), await transaction.fetch(_SQL["fences"])
+                rows[shard], epochs[shard] = some, {row["tenant"]: row["epoch"] for row in fences}
+        if fenced := set[str]().union(*epochs.values()) - found.placements.keys():
+            async with self.all_tenants() as home:
+                listed = await home.fetch(_SQL["listed_tenants"], list(fenced))
+            found.placements |= {row["tenant"]: Placement() for row in listed}
+        owners: dict[str, str | None] = {}
+        for tenant, placed in found.placements.items():
+            copies = {shard: each.get(tenant, 1) for shard, each in epochs.items()}
+            is_valid = copies.get(placed.shard) == placed.epoch == max(copies.values())
+            owners[tenant] = placed.shard if is_valid else None
+        found.away, found.answered = {each for each in owners if not owners[each]}, set(rows)
+        for shard, some in rows.items():
+            found.rows += [
+                row
+                for row in some
+                if "tenant" not in row or owners.get(row["tenant"], HOME) == shard
+            ]
         return found
+
+    async def fetch_tenants(self, sql: str, *args: object) -> TenantRows:
+        """`read_tenants` for one statement."""
+        return await self.read_tenants(lambda transaction: transaction.fetch(sql, *args))
+
+    async def misplaced_tenants(self) -> dict[str, str]:
+        """A message for each tenant whose shard is unknown, or lacks the directory's epoch."""
+        found = await self.fetch_tenants("select")
+        messages = {}
+        for tenant in sorted(found.away):
+            placed = found.placements[tenant]
+            try:
+                self._shards.url(placed.shard)
+            except TenantUnavailable as error:
+                messages[tenant] = f"tenant {tenant!r}: {error}"
+            if placed.shard in found.answered:
+                messages[tenant] = explain_misplacement(tenant, placed)
+        return messages
+
+    async def reconcile_fences(self, shard: str) -> None:
+        """After a restore, make the newest open copy of each tenant its only one."""
+        location = SchemaLocation(shard=shard)
+        async with self.all_tenants(location) as transaction:
+            epochs = {
+                row["tenant"]: row["epoch"] for row in await transaction.fetch(_SQL["fences"])
+            }
+        async with self.all_tenants(SchemaLocation()) as home:
+            for row in await home.fetch(
+                _SQL["follow_fences"], shard, [*epochs], [*epochs.values()]
+            ):
+                _log.warning(
+                    "the home database was restored to before tenant %r moved to shard %r: "
+                    "the newer copy there stays in use", row["tenant"], shard,
+                )  # fmt: skip
+            placements = await _load_placements(home)
+        for tenant, placed in placements.items():
+            if placed.shard != shard and 0 < epochs.get(tenant, 1) < placed.epoch:
+                async with self.all_tenants(location) as transaction:
+                    await transaction.execute(_SQL["close_old_copy"], tenant, placed.epoch)
 
     @asynccontextmanager
     async def all_tenants(
         self, location: SchemaLocation | None = None
     ) -> AsyncIterator[Transaction]:
-        """A transaction that sees the rows of all tenants; by default in the home shard."""
-        location = location or SchemaLocation()
+        """A transaction that sees the rows of all tenants; by default in the first shard."""
+        location = location or SchemaLocation(shard=self.shard_names[0])
         context = {"search_path": SEARCH_PATH}
         async with self._shards.pool(location.shard).transaction(context) as transaction:
             yield transaction
@@ -154,8 +236,7 @@ class ControlDatabase(DatabaseLogin):
     def outboxes(self) -> list[Outbox]:
         """The outbox of each shard."""
         return [
-            Outbox(self._shards.pool(shard.name), self._shards.url(shard.name))
-            for shard in self._shards.all
+            Outbox(self._shards.pool(shard), self._shards.url(shard)) for shard in self.shard_names
         ]
 
     async def _install_name_and_key(self, shard: str) -> None:
@@ -165,3 +246,13 @@ class ControlDatabase(DatabaseLogin):
             key_id = self._signer.key_id
             await transaction.execute(_SQL["context_key"], key_id, *self._signer.pads())
             await transaction.execute(_SQL["forget_other_context_keys"], key_id)
+
+
+async def load_fenced_tenants(transaction: Transaction) -> set[str]:
+    """Tenants whose rows on this shard control must leave alone: they move, or have moved."""
+    return set(await transaction.fetchval(_SQL["fenced_tenants"]))
+
+
+async def _load_placements(home: Transaction) -> dict[str, Placement]:
+    rows = await home.fetch(_SQL["other_placements"])
+    return {row["tenant"]: Placement(shard=row["shard"], epoch=row["epoch"]) for row in rows}

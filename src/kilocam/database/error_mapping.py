@@ -1,8 +1,10 @@
 """Converts the driver's exceptions to those in `errors.py`."""
 
 import logging
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import lru_cache
 
 import asyncpg
 from asyncpg import exceptions as pg
@@ -17,6 +19,7 @@ from kilocam.database.errors import (
     NoPartition,
     RowRejected,
     StatementTimeout,
+    TenantUnavailable,
     UnknownTenant,
 )
 
@@ -124,13 +127,23 @@ def map_database_errors(
             "a value cannot be stored: it is too large, or contains an invalid character"
         ) from error
     except DatabaseUnavailable as error:
-        _log.warning("%s", error)  # has the server's address, which API clients must not see
+        # The text has the server's address, which API clients must not see.
+        if isinstance(error, TenantUnavailable):
+            _warn_once(str(error), time.monotonic() // 60)
+        else:
+            _log.warning("%s", error)
         raise away(
             "the database is not available: try again later; the server's log says why"
         ) from error
     except StatementTimeout as error:
         _log.warning("%s", error)
         raise away("the database took too long: ask for less, or try again") from error
+
+
+@lru_cache(1024)
+def _warn_once(text: str, _minute: float) -> None:
+    """Loops over tenants meet a dead shard again and again."""
+    _log.warning("%s", text)
 
 
 def _is_partition_missing(error: asyncpg.PostgresError) -> bool:

@@ -4,9 +4,10 @@ KilocamError
 └── DatabaseError                a statement failed for an unexpected reason
     ├── DatabaseUnavailable      the database cannot be reached or does not answer
     │   ├── DatabaseBusy         all connections of this process are in use
-    │   ├── TenantUnavailable    the tenant's shard has no valid copy of it just now
+    │   ├── TenantUnavailable    one of several shards is away, or lacks the tenant's copy
     │   │   └── UnknownShard     the tenant's shard is not configured
     │   └── LoginRefused         the server refuses the login
+    ├── ReplicaFailed            a read replica failed during a read
     ├── StatementTimeout         the statement or its wait for a lock took too long
     ├── DatabaseConflict         another transaction was first: unique key, deadlock
     ├── RowRejected              a row violates a constraint of the table
@@ -18,6 +19,7 @@ KilocamError
 """
 
 from kilocam.core import KilocamError
+from kilocam.core.errors import PartialOutage
 
 
 class DatabaseError(KilocamError):
@@ -34,8 +36,8 @@ class DatabaseUnavailable(DatabaseError):
     """The pool that it concerns has seen it; a transaction around it is not at fault."""
 
 
-class TenantUnavailable(DatabaseUnavailable):
-    """The tenant's shard has no valid copy of it just now."""
+class TenantUnavailable(DatabaseUnavailable, PartialOutage):
+    """One of several shards is away, or has no valid copy of the tenant just now."""
 
     is_counted = True
 
@@ -46,6 +48,10 @@ class DatabaseBusy(DatabaseUnavailable):
 
 class LoginRefused(DatabaseUnavailable):
     """The server refuses the login."""
+
+
+class ReplicaFailed(DatabaseError):
+    """A read replica failed during a read; the primary serves the next one."""
 
 
 class StatementTimeout(DatabaseError):

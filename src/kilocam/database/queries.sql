@@ -13,8 +13,14 @@ select 1, set_config('search_path', $1, true), set_config('kilocam.tenant', $2, 
   set_config('kilocam.proof', $3, true);
 
 -- name: pass_fence
--- The same, and the epoch of the tenant's copy on shard $4.
-select kilocam.pass_fence($2, $4), set_config('search_path', $1, true),
+-- The same, and the epoch of the tenant's copy on shard $4. A home without fences saves the call.
+-- The size of a table is not that of the statement's snapshot, so it is read after the lock.
+select case
+    when not pg_try_advisory_xact_lock_shared(kilocam.fence_lock($2)) then 0
+    when $4 = 'home' and pg_relation_size('kilocam.fence') = 0 then 1
+    else kilocam.pass_fence($2, $4)
+  end,
+  set_config('search_path', $1, true),
   set_config('kilocam.tenant', $2, true), set_config('kilocam.proof', $3, true);
 
 -- name: other_placements
@@ -22,8 +28,53 @@ select kilocam.pass_fence($2, $4), set_config('search_path', $1, true),
 select tenant, shard, epoch from kilocam.directory where shard <> 'home' or epoch > 1;
 
 -- name: fences
--- The fences of this shard.
-select tenant, epoch, is_open, is_moving from kilocam.fence order by tenant;
+-- The fences of this shard; the epoch of a closed one is 0.
+select tenant, epoch * is_open::int as epoch from kilocam.fence;
+
+-- name: listed_tenants
+-- Those of some tenants that are in the directory.
+select tenant from kilocam.directory where tenant = any($1);
+
+-- name: fenced_tenants
+-- Tenants whose rows on this shard control must not change.
+select array(select kilocam.fenced_tenants());
+
+-- name: follow_fences
+-- Corrects a restored directory by the open copies on shard $1.
+update kilocam.directory set shard = $1, epoch = copy.epoch
+from unnest($2::text[], $3::bigint[]) copy (tenant, epoch)
+where directory.tenant = copy.tenant and directory.epoch < copy.epoch
+returning directory.tenant;
+
+-- name: close_old_copy
+-- Closes the copy of a tenant if it is older than epoch $2.
+insert into kilocam.fence (tenant, is_open) values ($1, false)
+on conflict (tenant) do update set is_open = false, is_moving = false
+where fence.is_open and fence.epoch < $2;
+
+-- name: last_known
+-- The rows of subject $1 that were last read for some tenants.
+select member, rows from kilocam.last_known where subject = $1 and member = any($2);
+
+-- name: put_last_known
+-- Stores the rows of subject $1 by tenant, and deletes those of erased tenants.
+with erased as (
+  delete from kilocam.last_known
+  where subject = $1 and member not in (select tenant from kilocam.directory)
+)
+insert into kilocam.last_known
+select '_system', $1, key, value from jsonb_each($2)
+where key in (select tenant from kilocam.directory)
+on conflict (tenant, subject, member) do update set rows = excluded.rows
+where last_known.rows <> excluded.rows;
+
+-- name: flushed_position
+-- The position in the primary's log that includes all commits.
+select pg_current_wal_flush_lsn();
+
+-- name: replayed_position
+-- How far a replica of shard $1 has come; no row on any other server.
+select pg_last_wal_replay_lsn() where pg_is_in_recovery() and kilocam.own_shard_name() = $1;
 
 -- name: name_shard
 -- Stores the name of this shard, unless it has one.
@@ -34,9 +85,11 @@ insert into kilocam.shard_name values ($1) on conflict do nothing;
 select kilocam.own_shard_name();
 
 -- name: shard_state
--- Size of the database, and whether it has pgvector.
+-- Size of the database, and whether it had pgvector when its tables were created.
 select pg_database_size(current_database()) as size_bytes,
-  exists (select from pg_extension where extname = 'vector') as has_pgvector;
+  exists (select from pg_extension where extname = 'vector')
+    and (to_regclass('kilocam.likeness') is null or exists (select from pg_attribute
+      where attrelid = to_regclass('kilocam.likeness') and attname = 'vector')) as has_pgvector;
 
 -- name: tenant_counts
 -- The number of tenants on each shard.

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from kilocam.core import ConfigError, SystemClock
-from kilocam.database.errors import DatabaseError, DatabaseUnavailable
+from kilocam.database.errors import DatabaseError, TenantUnavailable
 from kilocam.database.named_queries import load_queries
 from kilocam.database.pool import Pool
 from kilocam.database.tenant_placement import HOME, Shard, check_shard_name
@@ -43,10 +43,14 @@ async def survey_shards(pools: Mapping[Shard, Pool]) -> list[ShardState]:
     states = await asyncio.gather(*(_survey(*each, counts) for each in pools.items()))
     for state in states:
         state.tenant_count = counts.get(state.name, 0)
-        if states[0].has_pgvector and not (state.has_pgvector or state.problem):
+        if (
+            not (state.problem or states[0].problem)
+            and state.has_pgvector != states[0].has_pgvector
+        ):
             state.problem = (
-                f"database shard {state.name!r} lacks pgvector, so it takes no tenants: install "
-                "the extension on its server, and give the shard a new, empty database"
+                f"database shard {state.name!r} {'has' if state.has_pgvector else 'lacks'} "
+                "pgvector, unlike home, so it takes no tenants: give it a new, empty database on a "
+                "server with the same extensions"
             )
     return states
 
@@ -81,7 +85,7 @@ def choose_shard(states: Sequence[ShardState], named: str | None) -> str:
     if usable := [each for each in wanted if not (each.problem or each.is_full)]:
         return min(usable, key=lambda s: (s.size_bytes // _SIZE_STEP_BYTES, s.tenant_count)).name
     if problem := next((each.problem for each in wanted if each.problem), ""):
-        raise DatabaseUnavailable(problem)
+        raise TenantUnavailable(problem)
     if named and not wanted:
         names = ", ".join(each.name for each in states)
         raise ConfigError(f"there is no database shard {named!r}: choose one of {names}")

@@ -13,14 +13,18 @@ from kilocam.core import Clock, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.database.credentials import APP, MIGRATE, DatabaseSecrets, with_login
 from kilocam.database.errors import (
+    DatabaseBusy,
     DatabaseError,
     DatabaseUnavailable,
+    ReplicaFailed,
+    RowRejected,
     TenantUnavailable,
     UnknownShard,
     UnknownTenant,
 )
 from kilocam.database.named_queries import load_queries
 from kilocam.database.pool import Pool, PoolLimits
+from kilocam.database.read_replica import ReadReplica
 from kilocam.database.shard_survey import ShardState, choose_shard, survey_shards
 from kilocam.database.tenant_placement import (
     HOME,
@@ -116,6 +120,13 @@ class ShardPools:
             )
         return self._pools[name]
 
+    def replica(self, shard: Shard) -> ReadReplica:
+        """The read replica of `shard`; call it once."""
+        url = with_login(shard.read_url, self._role, self._secrets.password(self._role))
+        pool = Pool(url, application="kilocam-read", limits=self._limits, probes=True)
+        self._pools[f"{shard.name}/read"] = pool
+        return ReadReplica(shard.name, pool)
+
     async def close(self) -> None:
         """Close all connections."""
         for pool in list(self._pools.values()):
@@ -174,6 +185,7 @@ class TenantDatabase(DatabaseLogin):
         self._clock = clock or SystemClock()
         self._known = Cache[str, tuple[Placement, int]](_MAX_CACHED)
         """Placements, and until when they need not be read again."""
+        self._replicas = {each.name: self._shards.replica(each) for each in shards if each.read_url}
         self._refused_since: dict[str, float] = {}
         self._upgrades = {each.name: UpgradeWait(each.migrations, self._clock) for each in shards}
 
@@ -193,6 +205,34 @@ class TenantDatabase(DatabaseLogin):
                     yield transaction
                     return
             placement = await self._wait_at_fence(tenant, placement)
+
+    @asynccontextmanager
+    async def for_reading(self, tenant: str) -> AsyncIterator[Transaction]:
+        """As `for_tenant`, on the read replica if that is up to date. Never for change numbers.
+
+        Raises:
+            ReplicaFailed: see `repeat_on_primary`.
+        """
+        placement = await self.placement(tenant)
+        replica = self._replicas.get(placement.shard)
+        if replica is not None and not replica.is_resting:
+            async with self.for_tenant(tenant) as transaction:
+                position = await transaction.fetchval(_SQL["flushed_position"])
+            first, has_begun = self._first_statement(tenant, placement.shard), False
+            try:
+                async with replica.pool.transaction({}, *first) as reading:
+                    is_valid = transaction.first_value == reading.first_value == placement.epoch
+                    if has_begun := await replica.has_replayed(reading, position) and is_valid:
+                        yield reading
+                        return
+            except RowRejected:  # the question is at fault
+                raise
+            except DatabaseError as error:
+                replica.rest(error)
+                if has_begun:
+                    raise ReplicaFailed(str(error)) from error
+        async with self.for_tenant(tenant) as transaction:
+            yield transaction
 
     @asynccontextmanager
     async def for_system(self, shard: str) -> AsyncIterator[Transaction]:
@@ -257,7 +297,7 @@ class TenantDatabase(DatabaseLogin):
 
     async def _find_copy(self, tenant: str, shard: str) -> Placement:
         """The epoch that `shard` has open; if it does not answer, the one last seen there."""
-        first = _SQL["pass_fence"], SEARCH_PATH, tenant, "", shard
+        first = self._first_statement(tenant, shard)
         with suppress(DatabaseError):
             async with self._shards.pool(shard).transaction({}, *first) as transaction:
                 return Placement(shard=shard, epoch=transaction.first_value)
@@ -277,13 +317,23 @@ class TenantDatabase(DatabaseLogin):
     @asynccontextmanager
     async def _acting_for(self, tenant: str, shard: str) -> AsyncIterator[Transaction]:
         """A transaction whose `first_value` is the epoch of the tenant's copy, 0 if closed."""
-        pool, upgrade = self._shards.pool(shard), self._upgrades[shard]
-        async with upgrade.guard(pool):
-            # Real time, not `self._clock`: the database compares it with its `now()`.
-            proven = SEARCH_PATH, tenant, self._signer.proof(tenant, int(time.time()))
+        pool = self._shards.pool(shard)
+        try:
             async with (
-                pool.transaction({}, _SQL["pass_fence"], *proven, shard)
-                if upgrade.has_fence
-                else pool.transaction({}, _SQL["prove_tenant"], *proven)
-            ) as transaction:
+                self._upgrades[shard].guard(pool),
+                pool.transaction({}, *self._first_statement(tenant, shard)) as transaction,
+            ):
                 yield transaction
+        except (DatabaseBusy, TenantUnavailable):
+            raise
+        except DatabaseUnavailable as error:
+            if len(self.shard_names) == 1 or (tenant, shard) == (SYSTEM, HOME):
+                raise
+            raise TenantUnavailable(f"shard {shard!r}: {error}") from error
+
+    def _first_statement(self, tenant: str, shard: str) -> tuple[str, ...]:
+        # Real time, not `self._clock`: the database compares it with its `now()`.
+        proof = self._signer.proof(tenant, int(time.time()))
+        if self._upgrades[shard].has_fence:
+            return _SQL["pass_fence"], SEARCH_PATH, tenant, proof, shard
+        return _SQL["prove_tenant"], SEARCH_PATH, tenant, proof

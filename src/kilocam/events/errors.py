@@ -19,7 +19,7 @@ from contextlib import contextmanager
 from kilocam import database
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.types.analysis_results import ResultRejected
-from kilocam.database import NoPartition, RowRejected, UnknownShard, UnknownTenant
+from kilocam.database import NoPartition, RowRejected, UnknownTenant
 
 
 class EventsError(KilocamError):
@@ -62,5 +62,5 @@ def map_storage_errors() -> Iterator[None]:
     """Raise `ResultRejected` for permanent database errors; others pass unchanged."""
     try:
         yield
-    except (UnknownTenant, UnknownShard, NoPartition, RowRejected, ConfigError) as error:
+    except (UnknownTenant, NoPartition, RowRejected, ConfigError) as error:
         raise ResultRejected(str(error)) from error

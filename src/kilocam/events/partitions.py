@@ -15,8 +15,10 @@ from kilocam.core import parse_timed_id
 from kilocam.core.ids import MAX_BEFORE_ID_US
 from kilocam.core.units import DAY_US
 from kilocam.database import (
+    HOME,
     SYSTEM,
     ControlDatabase,
+    DatabaseError,
     SchemaLocation,
     StatementTimeout,
     TenantDatabase,
@@ -99,7 +101,7 @@ def earliest_row_us(events: Iterable[str], *others_us: int) -> int | None:
 
 
 async def create_partitions(control: ControlDatabase, now_us: int) -> None:
-    """Create missing partitions for the days around now, in every schema."""
+    """Create missing partitions for the days around now, in every shard."""
     today = day_of(now_us).date()
     for offset in range(-DAYS_BEHIND, DAYS_AHEAD + 1):
         await _create_partitions_of_day(control, today + timedelta(days=offset))
@@ -122,7 +124,11 @@ async def create_requested_partitions(
     """
     if (tenant, topic) != (SYSTEM, PARTITION_REQUEST_TOPIC):
         return False
-    await _create_partitions_of_day(control, date.fromisoformat(str(body["day"])))
+    day = date.fromisoformat(str(body["day"]))
+    for shard in control.shard_names:
+        # A dead shard must not block the outbox; writers ask again when it is back.
+        with suppress(*(() if shard == HOME else (DatabaseError,))):
+            await _create_partitions_of_day(control.only(shard), day)
     return True
 
 

@@ -538,15 +538,21 @@ select set_config('lock_timeout', $1, true);
 select memory, (select max(last) from offered_camera) as newest_us
 from (select) one left join retention_clock on true;
 
+-- name: moves_seen
+-- Changes whenever a tenant has moved to this shard.
+select sum(epoch) from fence where is_open;
+
 -- name: drop_old_alerts
 -- Deletes up to $2 alerts of all tenants from before a time in microseconds.
 delete from alert where ctid = any(array(
-  select ctid from alert where at < to_timestamp($1::bigint / 1e6) limit $2));
+  select ctid from alert where at < to_timestamp($1::bigint / 1e6)
+    and tenant not in (select fenced_tenants()) limit $2));
 
 -- name: drop_old_marks
 -- Deletes up to $2 marks of all tenants for events before a time.
 delete from seen_mark where ctid = any(array(
-  select ctid from seen_mark where ends <= $1 limit $2));
+  select ctid from seen_mark where ends <= $1
+    and tenant not in (select fenced_tenants()) limit $2));
 
 -- name: remember_clock
 -- Saves the time that `clock_memory` returns.

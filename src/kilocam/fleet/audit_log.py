@@ -14,6 +14,7 @@ from itertools import chain
 
 from kilocam.core import now_us
 from kilocam.core.cache import Cache
+from kilocam.core.errors import skip_partial_outage
 from kilocam.core.retry import RetryDelay
 from kilocam.database import TenantDatabase
 from kilocam.database.named_queries import load_queries
@@ -79,20 +80,20 @@ class AuditLog:
         """Store the waiting entries."""
         async with self._writing:
             for tenant, waiting in tuple(self._waiting.items()):
-                with suppress(FleetNotFound):  # a tenant that has footage only
-                    while batch := waiting[:_BATCH]:
-                        await self._store(tenant, batch)
-                        del waiting[: len(batch)]
-                del self._waiting[tenant]
+                with skip_partial_outage():
+                    with suppress(FleetNotFound):  # a tenant that has footage only
+                        while batch := waiting[:_BATCH]:
+                            await self._store(tenant, batch)
+                            del waiting[: len(batch)]
+                    del self._waiting[tenant]
 
     async def close(self) -> None:
         """Store the waiting entries, or else write them to the process's log."""
-        try:
+        with suppress(FleetError, TimeoutError):
             async with asyncio.timeout(1):
                 await self.flush()
-        except (FleetError, TimeoutError):
-            for entry in chain.from_iterable(self._waiting.values()):
-                _log.warning("the audit log cannot be stored: %r", entry)
+        for entry in chain.from_iterable(self._waiting.values()):
+            _log.warning("the audit log cannot be stored: %r", entry)
 
     async def _store(self, tenant: str, entries: list[AuditEntry]) -> None:
         async with tenant_transaction(self._database, tenant) as transaction:

@@ -2,17 +2,22 @@
 
 import logging
 from collections import defaultdict
-from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from kilocam.core import CameraKey
+from kilocam.core.errors import is_partial_outage
 from kilocam.core.settings import CameraSettings
-from kilocam.database import ControlDatabase, Row, SchemaLocation, Transaction
+from kilocam.database import ControlDatabase, LastKnownRows, Row, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet.camera_rows import CameraRows
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.fleet.errors import DecryptionFailed, map_fleet_errors
+from kilocam.fleet.errors import (
+    DecryptionFailed,
+    FleetUnavailable,
+    InvalidFleetRequest,
+    map_fleet_errors,
+)
 from kilocam.fleet.event_sourcing import update_projections
 from kilocam.fleet.fleet import Fleet, UndeclaredFate
 from kilocam.fleet.keys.address_cipher import AddressCipher
@@ -23,7 +28,6 @@ _SQL = load_queries("kilocam.fleet")
 
 _log = logging.getLogger(__name__)
 _REBUILD_BATCH = 500
-_CachedAssignments = tuple[tuple[object, ...], "Assignments"]
 CONFIG_ACTOR = "configuration file"
 """Actor in the events of declared cameras."""
 
@@ -54,8 +58,16 @@ class FleetControl:
         self._control = control
         self._fleet = fleet
         self._camera_rows = CameraRows(AddressCipher(keyring))
-        self._cache: dict[SchemaLocation, _CachedAssignments] = {}
-        """Decrypting a thousand addresses is slow. The first part changes with each camera."""
+        self._rows = LastKnownRows(control, "cameras")
+        self._assignments = Assignments(cameras=(), sealed=())
+        """Decrypting a thousand addresses is slow, so it is only done after a change."""
+        self.postponed: set[str] = set()
+        """Tenants that `apply_declared` left out, because no shard could serve them."""
+
+    @property
+    def can_apply_postponed(self) -> bool:
+        """Whether `apply_declared` may get further now."""
+        return bool(self.postponed.difference(self._rows.away))
 
     async def apply_declared(
         self, cameras: Sequence[CameraSettings], fate_of: UndeclaredFate = lambda _: "remove"
@@ -73,36 +85,46 @@ class FleetControl:
                 "tenant %s was erased, so its cameras in the settings file are not recorded: "
                 "remove them, or name another tenant", tenant,
             )  # fmt: skip
-        for tenant in sorted({*wanted, DEFAULT_TENANT}):
-            await self._fleet.ensure_tenant(tenant, actor=CONFIG_ACTOR)
-        totals = [0, 0, 0]
-        for tenant in sorted({*wanted, *await self._declaring_tenants()}):
-            counts = await self._fleet.set_declared_cameras(
-                tenant, wanted[tenant], actor=CONFIG_ACTOR, fate_of=fate_of
-            )
+        with map_fleet_errors():
+            found = await self._control.fetch_tenants(_SQL["tenants_with_declared_cameras"])
+        totals, postponed = [0, 0, 0], set(found.away)
+        tenants = {*wanted, DEFAULT_TENANT, *(row["tenant"] for row in found.rows)}
+        for tenant in sorted(tenants - postponed):
+            try:
+                if (tenant in wanted or tenant == DEFAULT_TENANT) and not await self._add(tenant):
+                    postponed.add(tenant)
+                    continue
+                counts = await self._fleet.set_declared_cameras(
+                    tenant, wanted[tenant], actor=CONFIG_ACTOR, fate_of=fate_of
+                )
+            except FleetUnavailable as error:
+                if not is_partial_outage(error):
+                    raise
+                postponed.add(tenant)
+                continue
             totals = [total + count for total, count in zip(totals, counts, strict=True)]
+        self.postponed = postponed
         return DeclaredChanges(added=totals[0], changed=totals[1], removed=totals[2])
 
+    async def _add(self, tenant: str) -> bool:
+        try:
+            await self._fleet.ensure_tenant(tenant, actor=CONFIG_ACTOR)
+        except InvalidFleetRequest as error:
+            if tenant not in self.postponed:
+                _log.error("tenant %s of the settings file gets no events: %s", tenant, error)
+            return False
+        return True
+
     async def assignments(self) -> Assignments:
-        """Cameras to record, with credentials."""
-        cache: dict[SchemaLocation, _CachedAssignments] = {}
-        for location in await self._locations():
-            async with self._all_tenants(location) as transaction:
-                row = await transaction.fetchrow(_SQL["cameras_fingerprint"])
-                fingerprint = tuple(row.values()) if row else ()
-                cached = self._cache.get(location)
-                if cached is None or cached[0] != fingerprint:
-                    enabled = self._decrypt_all(await transaction.fetch(_SQL["enabled_cameras"]))
-                    rows = await transaction.fetch(_SQL["retentions"])
-                    cached = fingerprint, _add_paused_cameras(enabled, rows)
-            cache[location] = cached
-        self._cache = cache
-        found = [assignments for _, assignments in cache.values()]
-        return Assignments(
-            cameras=tuple(camera for each in found for camera in each.cameras),
-            sealed=tuple(key for each in found for key in each.sealed),
-            paused=tuple(paused for each in found for paused in each.paused),
-        )
+        """Cameras to record, with credentials; the last known ones of a shard that is away."""
+        with map_fleet_errors():
+            rows = await self._rows.read_changed(
+                _SQL["cameras_fingerprint"], _SQL["assigned_cameras"]
+            )
+        if rows is not None:
+            enabled = self._decrypt_all([row for row in rows if row["enabled"]])
+            self._assignments = _add_paused_cameras(enabled, rows)
+        return self._assignments
 
     def _decrypt_all(self, rows: Sequence[Row]) -> Assignments:
         cameras: list[Assignment] = []
@@ -118,31 +140,14 @@ class FleetControl:
     async def rebuild(self) -> int:
         """Rebuild tenants, cameras, tokens and rules from the event store; return the event count.
 
-        Each schema takes one transaction. Readers see no partial result, and writers wait.
+        Each shard takes one transaction. Readers see no partial result, and writers wait.
         """
         count = 0
-        for location in await self._locations():
-            async with self._all_tenants(location) as transaction:
-                count += await _rebuild(transaction)
+        with map_fleet_errors():
+            for location in await self._control.schema_locations():
+                async with self._control.all_tenants(location) as transaction:
+                    count += await _rebuild(transaction)
         return count
-
-    async def _declaring_tenants(self) -> set[str]:
-        tenants: set[str] = set()
-        for location in await self._locations():
-            async with self._all_tenants(location) as transaction:
-                rows = await transaction.fetch(_SQL["tenants_with_declared_cameras"])
-            tenants |= {row["tenant"] for row in rows}
-        return tenants
-
-    async def _locations(self) -> list[SchemaLocation]:
-        with map_fleet_errors():
-            return await self._control.schema_locations()
-
-    @asynccontextmanager
-    async def _all_tenants(self, location: SchemaLocation) -> AsyncIterator[Transaction]:
-        with map_fleet_errors():
-            async with self._control.all_tenants(location) as transaction:
-                yield transaction
 
 
 def _add_paused_cameras(found: Assignments, rows: Sequence[Row]) -> Assignments:

@@ -6,9 +6,18 @@ from functools import partial
 from typing import Literal
 
 from kilocam.core import CameraKey, Clock, SystemClock, check_id
+from kilocam.core.errors import skip_partial_outage
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.camera_address import CameraHosts, connected_hosts
-from kilocam.database import HOME, SYSTEM, Row, TenantDatabase, Transaction, UnknownTenant
+from kilocam.database import (
+    HOME,
+    SYSTEM,
+    Row,
+    TenantDatabase,
+    Transaction,
+    UnknownTenant,
+    load_last_known,
+)
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.camera_names import load_camera_names
@@ -152,10 +161,13 @@ class Fleet:
         """Where the cameras of all tenants are."""
         found = []
         for tenant in await self.tenant_ids():
-            rows: Sequence[Row] = ()
-            with suppress(FleetNotFound):  # it has just been erased
+            rows: Sequence[Row] | None = None
+            with suppress(FleetNotFound), skip_partial_outage():  # erased, or its shard is away
                 async with tenant_transaction(self._database, tenant) as transaction:
                     rows = await transaction.fetch(_SQL["cameras"], tenant, "", _MAX_CAMERAS, None)
+            if rows is None:
+                async with tenant_transaction(self._database, SYSTEM) as transaction:
+                    rows = (await load_last_known(transaction, "cameras", [tenant])).get(tenant, ())
             for row in rows:
                 with suppress(DecryptionFailed):
                     each = self._camera_rows.assignment(row)

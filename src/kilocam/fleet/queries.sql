@@ -110,14 +110,10 @@ select distinct tenant from camera where declared order by tenant;
 -- Control only: changes whenever a camera does.
 select count(*) as many, sum(version) as versions, max(updated) as updated_us from camera;
 
--- name: enabled_cameras
--- Control only: cameras to record.
-select tenant, id, sealed_url, sealed_detect_url, transport, options, keep_us, version
-from camera where enabled and url not like 'site:%' order by tenant, id;
-
--- name: retentions
--- Control only: retention of each camera, also of disabled ones.
-select tenant, id, keep_us from camera where url not like 'site:%' order by tenant, id;
+-- name: assigned_cameras
+-- Control only: cameras to record, and disabled ones for their retention.
+select tenant, id, sealed_url, sealed_detect_url, transport, options, keep_us, version, enabled
+from camera where url not like 'site:%' order by tenant, id;
 
 -- name: put_rule
 -- Projection of rule_put.

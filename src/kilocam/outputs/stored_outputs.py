@@ -1,5 +1,6 @@
 """Outputs that were set through the API: documents of their tenant, with sealed secrets."""
 
+from collections.abc import Iterable
 from typing import Self
 from urllib.parse import urlsplit
 
@@ -72,11 +73,10 @@ def shown_target(stream: StreamSettings) -> str:
     return stream.url or stream.path
 
 
-async def load_stored_outputs(control: ControlDatabase) -> set[tuple[str, StoredOutput]]:
-    """The outputs of all tenants; raises `DatabaseError`."""
-    found = set[tuple[str, StoredOutput]]()
-    for location in await control.schema_locations():
-        async with control.all_tenants(location) as transaction:
-            rows = await transaction.fetch(_SQL["stored_outputs"], StoredOutput.KIND)
-        found |= {(row["tenant"], StoredOutput(**row["data"])) for row in rows}
-    return found
+async def load_stored_outputs(
+    control: ControlDatabase, known: Iterable[tuple[str, StoredOutput]] = ()
+) -> set[tuple[str, StoredOutput]]:
+    """The outputs of all tenants, `known` ones if their shard is away; raises `DatabaseError`."""
+    read = await control.fetch_tenants(_SQL["stored_outputs"], StoredOutput.KIND)
+    found = {(row["tenant"], StoredOutput(**row["data"])) for row in read.rows}
+    return found | {each for each in known if each[0] in read.away}

@@ -8,7 +8,7 @@ from collections.abc import Collection, Mapping, Sequence
 from kilocam.core import CameraKey, RetryDelay, Span
 from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.units import HOUR_US
-from kilocam.database import ControlDatabase, DatabaseError, Row
+from kilocam.database import ControlDatabase, DatabaseError, Row, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.record import EventTimes
 
@@ -20,7 +20,10 @@ _WINDOW_DISTANCE_US = 12_000_000
 """Windows begin every 2 s, or every 10 s in video without key frames."""
 _SETTLED_US = HOUR_US
 """A camera without later windows has stopped recording, if analysis is this far with others."""
-_NOT_ANALYSED = [SkipReason.TOO_OLD, SkipReason.UNREADABLE, SkipReason.FAILED, SkipReason.REFUSED]
+_NOT_ANALYSED = [
+    SkipReason.TOO_OLD, SkipReason.UNREADABLE, SkipReason.FAILED, SkipReason.REFUSED,
+    SkipReason.AWAY,
+]  # fmt: skip
 _log = logging.getLogger(__name__)
 
 
@@ -64,23 +67,28 @@ class DatabaseEventTimes:
     ) -> dict[CameraKey, EventTimes]:
         cameras = [key.tenant for key in keys], [key.camera for key in keys]
         around = from_us - _LOOK_AROUND_US, to_us + _LOOK_AROUND_US
-        known: set[CameraKey] = set()
-        events: list[Row] = []
-        analysed: list[Row] = []
-        # Each tenant is in one schema. Progress is read first, so no event of it can be missing.
-        for location in await self._control.schema_locations():
-            async with self._control.all_tenants(location) as transaction:
-                past = await transaction.fetch(_SQL["cameras_past"], *cameras, to_us)
-                known.update(CameraKey(row["tenant"], row["camera"]) for row in past)
-                if len(known) < len(keys) and await transaction.fetchval(
-                    _SQL["any_camera_past"], to_us + _SETTLED_US
-                ):
-                    known.update(keys)
-                analysed += await transaction.fetch(
-                    _SQL["analysed"], *cameras, *around, _WINDOW_DISTANCE_US, _NOT_ANALYSED
-                )
-                events += await transaction.fetch(_SQL["events"], *cameras, *around)
-        events_of, analysed_of = _spans_by_camera(events), _spans_by_camera(analysed)
+
+        async def read_shard(transaction: Transaction) -> list[Row]:
+            # Progress is read first, so no event of it can be missing.
+            past = await transaction.fetch(_SQL["cameras_past"], *cameras, to_us)
+            if len(past) < len(keys) and await transaction.fetchval(
+                _SQL["any_camera_past"], to_us + _SETTLED_US
+            ):
+                past = [{"tenant": key.tenant, "camera": key.camera} for key in keys]
+            analysed = await transaction.fetch(
+                _SQL["analysed"], *cameras, *around, _WINDOW_DISTANCE_US, _NOT_ANALYSED
+            )
+            events = await transaction.fetch(_SQL["events"], *cameras, *around)
+            parts = {"past": past, "analysed": analysed, "events": events}
+            return [{**row, "part": name} for name, part in parts.items() for row in part]
+
+        # The cameras of a shard that is away stay unknown, and so their footage stays.
+        rows = (await self._control.read_tenants(read_shard)).rows
+        known = {CameraKey(row["tenant"], row["camera"]) for row in rows if row["part"] == "past"}
+        events_of, analysed_of = (
+            _spans_by_camera([row for row in rows if row["part"] == name])
+            for name in ("events", "analysed")
+        )
         return {key: EventTimes(events=events_of[key], analysed=analysed_of[key]) for key in known}
 
 

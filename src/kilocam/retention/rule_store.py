@@ -14,9 +14,10 @@ from typing import Self
 from pydantic import BaseModel, ConfigDict
 
 from kilocam.core import CameraKey
+from kilocam.core.errors import skip_partial_outage
 from kilocam.core.settings import CameraSettings, Settings, StorageSettings
 from kilocam.core.types.retention_rule import RetentionRule, longest_rule
-from kilocam.database import SYSTEM, ControlDatabase, Row
+from kilocam.database import SYSTEM, ControlDatabase, LastKnownRows, Row
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.documents import Document, DocumentStore
@@ -187,21 +188,16 @@ class RetentionRuleReader:
 
     def __init__(self, control: ControlDatabase) -> None:
         self._control = control
-        self._fingerprint: list[Row | None] = []
+        self._rows = LastKnownRows(control, "retention")
         self._rules = RetentionRuleSet()
 
     async def read(self) -> RetentionRuleSet:
         """The current rules; the same object while nothing has changed."""
-        locations, fingerprint = await self._control.schema_locations(), []
-        for location in locations:
-            async with self._control.all_tenants(location) as transaction:
-                fingerprint.append(await transaction.fetchrow(_SQL["fingerprint"], *_KINDS))
-        if fingerprint != self._fingerprint:
-            rows: list[Row] = []
-            for location in locations:
-                async with self._control.all_tenants(location) as transaction:
-                    rows += await transaction.fetch(_SQL["rules_and_cameras"], *_KINDS)
-            self._fingerprint, self._rules = fingerprint, _rule_set(rows)
+        rows = await self._rows.read_changed(
+            _SQL["fingerprint"], _SQL["rules_and_cameras"], *_KINDS
+        )
+        if rows is not None:
+            self._rules = _rule_set(rows)
         return self._rules
 
     async def declare(
@@ -218,16 +214,15 @@ class RetentionRuleReader:
             for camera in settings.camera
         }
         wanted[SYSTEM, DEFAULT_RULE_ID] = RetentionValues.of_settings(settings.storage)
-        stored: dict[tuple[str, str], StoredRetentionRule] = {}
-        for location in await self._control.schema_locations():
-            async with self._control.all_tenants(location) as transaction:
-                for row in await transaction.fetch(_SQL["rules"], StoredRetentionRule.KIND):
-                    stored[row["tenant"], row["id"]] = StoredRetentionRule(**row["data"])
+        read = await self._control.fetch_tenants(_SQL["rules"], StoredRetentionRule.KIND)
+        stored = {
+            (row["tenant"], row["id"]): StoredRetentionRule(**row["data"]) for row in read.rows
+        }
         for (tenant, id_), values in wanted.items():
             keys = _set_keys(settings.storage) if id_ == DEFAULT_RULE_ID else ()
             rule = StoredRetentionRule(id=id_, values=values, declared=True, in_settings=keys)
             if values.given and rule != stored.get((tenant, id_)):
-                with suppress(FleetNotFound):  # the tenant was erased
+                with suppress(FleetNotFound), skip_partial_outage():  # erased, or away
                     await documents.put(tenant, rule)
         for (tenant, id_), rule in stored.items():
             found = wanted.get((tenant, id_))
@@ -235,7 +230,7 @@ class RetentionRuleReader:
             if found is None and left is not None and camera not in left:
                 continue
             if rule.declared if found is None else not found.given:
-                with suppress(FleetNotFound):
+                with suppress(FleetNotFound), skip_partial_outage():
                     await documents.remove(tenant, StoredRetentionRule, id_)
 
 

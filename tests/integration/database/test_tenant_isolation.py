@@ -4,7 +4,7 @@ import time
 
 import asyncpg
 import pytest
-from bench.harness.postgres import SECRETS, Installation
+from bench.harness.postgres import SECRETS, Installation, two_servers
 from tests.fakes.sql_injection import (
     ATTACKER,
     VICTIM,
@@ -32,6 +32,18 @@ async def test_raw_sql_of_the_app_login_sees_only_its_tenant(installation: Insta
     assert await intruder.find_leaks() == []
     assert intruder.own_rows_read > 100
     async with installation.control() as control:
+        await control.check_isolation()
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("shard", ["home", "far"])
+async def test_raw_sql_sees_only_its_tenant_on_each_shard(shard: str) -> None:
+    async with two_servers() as (home, far), home.control() as control:
+        scene = far if shard == "far" else home
+        await prepare_scene(scene, shard)
+        intruder = InjectedSql(scene)
+        assert await intruder.find_leaks() == []
+        assert intruder.own_rows_read > 100
         await control.check_isolation()
 
 

@@ -159,6 +159,8 @@ class AudioService(ThrottledService[AudioRequest]):
         """Update cameras and their ranges, and store progress."""
         for key, start_us in list(self._new_cameras.items()):
             if not await self._start_camera(key, start_us):
+                if key in self._new_cameras:  # to the end, as only its own shard may be away
+                    self._new_cameras[key] = self._new_cameras.pop(key)
                 break  # the database is unavailable; do not try every camera
             self._new_cameras.pop(key, None)
         await self._end_silent_cameras()

@@ -28,6 +28,10 @@ class ResultRejected(KilocamError):
     """This result can never be stored, so it is not tried again."""
 
 
+class ResultAway(ResultRejected):
+    """The tenant's database has been away for long; the window counts as `SkipReason.AWAY`."""
+
+
 class SkipReason(StrEnum):
     """Why an offered window was not analysed. The values are shown to users."""
 
@@ -43,7 +47,7 @@ class SkipReason(StrEnum):
     UNREADABLE = "unreadable"
     """Its footage is gone, or no picture in it can be decoded."""
     AWAY = "away"
-    """The machine with its footage did not answer."""
+    """The machine with its footage, or the database of its tenant, did not answer."""
     FAILED = "failed"
     """Its analysis crashed or timed out twice."""
     REFUSED = "refused"

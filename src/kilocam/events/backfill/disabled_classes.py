@@ -8,7 +8,12 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable
 
 from kilocam.core import CameraKey, ConfigError, Window
-from kilocam.database import RowRejected, TenantDatabase, UnknownShard, UnknownTenant
+from kilocam.database import (
+    RowRejected,
+    TenantDatabase,
+    TenantUnavailable,
+    UnknownTenant,
+)
 from kilocam.database.named_queries import load_queries
 from kilocam.events.search.query_parser import (
     OBJECT_CLASSES,
@@ -77,7 +82,7 @@ class DisabledClassLog:
                     [key.partition for key, _ in new],
                     sorted(labels),
                 )  # fmt: skip
-        except (UnknownTenant, UnknownShard, RowRejected):
+        except (UnknownTenant, TenantUnavailable, RowRejected):
             return  # The windows fail for the same reason, and may be passed in again.
         if len(self._noted) > _KNOWN_MOST:
             self._noted.clear()  # Recording a range twice does no harm.

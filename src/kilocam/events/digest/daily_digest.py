@@ -18,7 +18,7 @@ from kilocam.core import Clock, Span, SystemClock, merge_spans
 from kilocam.core.types.analysis_results import TEXT, SkipReason
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.units import HOUR_US
-from kilocam.database import Row, TenantDatabase, Transaction
+from kilocam.database import Row, TenantDatabase, Transaction, repeat_on_primary
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.digest.anomalies import (
@@ -135,6 +135,7 @@ class DigestService:
         """The last complete day."""
         return self._today() - timedelta(days=1)
 
+    @repeat_on_primary
     async def count_events(
         self, tenant: str, wanted: EventFilter, bounds: Sequence[int]
     ) -> list[EventCounts]:
@@ -143,7 +144,7 @@ class DigestService:
         OCR text is left out, because masks may hide it.
         """
         cameras, labels, _, _ = filter_parameters(wanted)
-        async with self._for(tenant) as transaction:
+        async with self._for(tenant, replica=True) as transaction:
             await use_custom_plans(transaction)
             rows = await transaction.fetch(
                 _SQL["seen"], tenant, bounds, bounds[0], bounds[-1], [*FAULT_LABELS, TEXT],
@@ -158,6 +159,7 @@ class DigestService:
             for row in rows
         ]
 
+    @repeat_on_primary
     async def build(
         self, tenant: str, day: date, expected: Mapping[str, int], cameras: Sequence[str] = ()
     ) -> Digest:
@@ -185,7 +187,7 @@ class DigestService:
         start_us, end_us = bounds[_TODAY], bounds[-1]
         now_us = self._clock.wall_us()
         first_us, last_us = (_hour_near(at_us) for at_us in (start_us, end_us))
-        async with self._for(tenant) as transaction:
+        async with self._for(tenant, replica=True) as transaction:
             await use_custom_plans(transaction)
             account = await transaction.fetch(_SQL["account"], tenant, first_us, last_us)
             if not account:
@@ -243,9 +245,10 @@ class DigestService:
         return datetime.fromtimestamp(self._clock.wall_us() / 1e6, self._zone).date()
 
     @asynccontextmanager
-    async def _for(self, tenant: str) -> AsyncIterator[Transaction]:
+    async def _for(self, tenant: str, *, replica: bool = False) -> AsyncIterator[Transaction]:
+        begin = self._database.for_reading if replica else self._database.for_tenant
         with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
+            async with begin(tenant) as transaction:
                 yield transaction
 
 

@@ -11,7 +11,7 @@ from kilocam.core import Clock, Span, SystemClock, now_us
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.analysis_results import StageCount, TimedBox
 from kilocam.core.units import DAY_US
-from kilocam.database import Row, TenantDatabase, Transaction
+from kilocam.database import Row, TenantDatabase, Transaction, repeat_on_primary
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us
@@ -110,6 +110,7 @@ class EventQueries:
             cursor, limit, self._with_cyclist_filter(tenant, wanted, access_filter),
         )  # fmt: skip
 
+    @repeat_on_primary
     async def _events(
         self, tenant: str, wanted: EventFilter, after: PageStart, most: int
     ) -> list[Event]:
@@ -117,7 +118,7 @@ class EventQueries:
             tenant, *filter_parameters(wanted), wanted.text or None, *after,
             list(wanted.zones) or None, most, earliest_event_start(wanted),
         )  # fmt: skip
-        async with self._for(tenant) as transaction:
+        async with self._for(tenant, replica=True) as transaction:
             await use_custom_plans(transaction)
             if wanted.plates is not None:
                 return await fetch_plate_events(transaction, wanted.plates, parameters)
@@ -148,6 +149,7 @@ class EventQueries:
             for at, score, box in row["sights"]
         )
 
+    @repeat_on_primary
     async def search(
         self,
         tenant: str,
@@ -171,7 +173,7 @@ class EventQueries:
         most = check_limit(limit) + _reserve(access_filter)
         access_filter = access_filter or _no_filter
         found: Sequence[SearchMatch] = ()
-        async with self._for(tenant) as transaction:
+        async with self._for(tenant, replica=True) as transaction:
             query = await self._parse_query(transaction, tenant, text, context, wanted.cameras)
             narrowed = query.narrow(wanted)
             if narrowed is not None:
@@ -199,6 +201,7 @@ class EventQueries:
             return add_text_matches(answer, query, in_texts, await access_filter(matches), limit)
         return answer
 
+    @repeat_on_primary
     async def matches_in_time_order(
         self,
         tenant: str,
@@ -225,7 +228,7 @@ class EventQueries:
             )
 
         async def read(after: PageStart, most: int) -> list[Event]:
-            async with self._for(tenant) as transaction:
+            async with self._for(tenant, replica=True) as transaction:
                 return await _fetch_in_time_order(transaction, tenant, answer, after, most)
 
         return await _page(
@@ -243,6 +246,7 @@ class EventQueries:
         async with self._for(tenant) as transaction:
             return await self._parse_query(transaction, tenant, text, context)
 
+    @repeat_on_primary
     async def facets(
         self,
         tenant: str,
@@ -254,7 +258,7 @@ class EventQueries:
 
         OCR text of `cameras_without_text` does not count. Hours are those of `zone`.
         """
-        async with self._for(tenant) as transaction:
+        async with self._for(tenant, replica=True) as transaction:
             return await count_facets(
                 transaction, tenant, answer, zone or self._zone, cameras_without_text
             )
@@ -405,10 +409,11 @@ class EventQueries:
         cameras = [*context.cameras, *(NamedCamera(id=each) for each in sorted(removed))]
         return [e for e in cameras if context.permitted is None or e.id in context.permitted]
 
+    @repeat_on_primary
     async def _find_misspelt(
         self, tenant: str, query: SearchQuery, wanted: EventFilter
     ) -> list[SearchMatch]:
-        async with self._for(tenant) as transaction:
+        async with self._for(tenant, replica=True) as transaction:
             if not await self._has_trigrams(transaction):
                 return []
             return await find_misspelt(transaction, tenant, query, wanted)
@@ -419,9 +424,10 @@ class EventQueries:
         return self._trigrams
 
     @asynccontextmanager
-    async def _for(self, tenant: str) -> AsyncIterator[Transaction]:
+    async def _for(self, tenant: str, *, replica: bool = False) -> AsyncIterator[Transaction]:
+        begin = self._database.for_reading if replica else self._database.for_tenant
         with map_event_errors():
-            async with self._database.for_tenant(tenant) as transaction:
+            async with begin(tenant) as transaction:
                 yield transaction
 
 

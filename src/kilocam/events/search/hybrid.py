@@ -79,7 +79,7 @@ class HybridSearch:
 
         def prepare(query: SearchQuery, narrowed: EventFilter) -> None:
             nonlocal prepared, words, companions
-            if _describes_object(query, narrowed):
+            if prepared is None and _describes_object(query, narrowed):
                 words, companions = query.words, _companions(query)
                 prepared = asyncio.create_task(
                     self._pictures.prepare(tenant, query.description, narrowed)

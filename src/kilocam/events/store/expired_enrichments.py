@@ -13,7 +13,7 @@ from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import SPEECH, TEXT
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.core.units import DAY_US, HOUR_US
-from kilocam.database import ControlDatabase, SchemaLocation
+from kilocam.database import ControlDatabase, SchemaLocation, load_fenced_tenants
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import day_of, day_start_us
 
@@ -87,9 +87,10 @@ class EnrichmentExpiry:
         is_sound: bool,
     ) -> None:
         for first in range(0, len(keys), _CAMERAS_AT_ONCE):
-            some = keys[first : first + _CAMERAS_AT_ONCE]
-            where = ([key.tenant for key in some], [key.camera for key in some], *span)
             async with self._control.all_tenants(location) as transaction:
+                fenced = await load_fenced_tenants(transaction)
+                some = [k for k in keys[first : first + _CAMERAS_AT_ONCE] if k.tenant not in fenced]
+                where = ([key.tenant for key in some], [key.camera for key in some], *span)
                 label = SPEECH if is_sound else TEXT
                 await transaction.execute(_SQL["delete_texts"], *where, before_us, label)
                 if not is_sound:

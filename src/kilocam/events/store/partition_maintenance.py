@@ -61,7 +61,7 @@ class PartitionMaintenance:
     def __init__(self, control: ControlDatabase, *, pausing: bool = True) -> None:
         self._control = control
         self._pausing = pausing
-        self._finished_days: set[tuple[SchemaLocation, date]] = set()
+        self._finished_days: set[tuple[SchemaLocation, object, date]] = set()
 
     async def run(self, now_us: int, since_us: int) -> int:
         """Maintain the past days between two times; returns the number of new vector indexes.
@@ -73,16 +73,15 @@ class PartitionMaintenance:
         """
         made, first_open = 0, _first_open_day(now_us)
         for place in await self._control.schema_locations():
-            days = [
-                d for d in _days_over(now_us, since_us) if (place, d) not in self._finished_days
-            ]
             async with self._control.session(place, statement_s=_STATEMENT_S) as session:
                 if not await session.fetchval(_SQL["try_lock"], _LOCK):
                     continue  # another control process does it
                 await session.execute(_SQL["limit_memory"], _MEMORY)
-                for day in days:
-                    made += await self._maintain_day(session, day)
-                    self._finished_days.add((place, day))
+                moves = await session.fetchval(_SQL["moves_seen"])  # they add rows to past days
+                for day in _days_over(now_us, since_us):
+                    if (place, moves, day) not in self._finished_days:
+                        made += await self._maintain_day(session, day)
+                        self._finished_days.add((place, moves, day))
                 await fold_closed_days(
                     self._control, place, session, first_open, pausing=self._pausing
                 )

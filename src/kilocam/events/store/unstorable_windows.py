@@ -10,13 +10,15 @@ from datetime import date, timedelta
 from typing import NoReturn
 
 from kilocam.core import Clock, Window
-from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected
+from kilocam.core.types.analysis_results import ResultAway, ResultDeferred, ResultRejected
 from kilocam.database import DatabaseError, TenantDatabase
 from kilocam.events.partitions import day_of, request_partitions
 
 _MAX_FAILED_WINDOWS = 10_000
 _MAX_WAIT_US = 60_000_000
 """A camera may be added moments before its tenant has a schema; partitions take seconds."""
+_MAX_AWAY_US = 300_000_000
+"""Windows that wait for a shard hold back the checkpoint, which all tenants share."""
 
 
 class UnstorableWindows:
@@ -26,6 +28,7 @@ class UnstorableWindows:
         self._database = database
         self._clock = clock
         self._tenants: dict[str, int] = {}
+        self._away: dict[str, int] = {}
         self._days: dict[date, int] = {}
         self._asked: dict[date, int] = {}
         self._failed_windows: OrderedDict[Window, int] = OrderedDict()
@@ -33,6 +36,7 @@ class UnstorableWindows:
     def clear(self, tenant: str, day: date, window: Window | None = None) -> None:
         """Forget earlier failures of a tenant, a day and a window, after a successful write."""
         self._tenants.pop(tenant, None)
+        self._away.pop(tenant, None)
         self._days.pop(day, None)
         self._asked.pop(day, None)
         if window is not None:
@@ -51,6 +55,12 @@ class UnstorableWindows:
         first_us = self._tenants.setdefault(tenant, now_us)
         if now_us - first_us < _MAX_WAIT_US:
             raise ResultDeferred(f"tenant {tenant!r} does not exist yet, or was deleted")
+
+    def tenant_away(self, tenant: str, error: DatabaseError) -> ResultDeferred | ResultAway:
+        """The error for a window whose shard is away: it waits in the first five minutes."""
+        now_us = self._clock.monotonic_us()
+        waits = now_us - self._away.setdefault(tenant, now_us) < _MAX_AWAY_US
+        return ResultDeferred(str(error)) if waits else ResultAway(str(error))
 
     async def days_missing(self, days: Iterable[date]) -> NoReturn:
         """Request the partitions of some days from the control process.

@@ -16,7 +16,13 @@ from datetime import date
 
 from kilocam.core.types.analysis_results import OfferedWindow
 from kilocam.core.units import HOUR_US
-from kilocam.database import ControlDatabase, SchemaLocation, StatementTimeout, Transaction
+from kilocam.database import (
+    ControlDatabase,
+    SchemaLocation,
+    StatementTimeout,
+    Transaction,
+    load_fenced_tenants,
+)
 from kilocam.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import DROP_WAIT_MS
@@ -54,8 +60,9 @@ async def fold_closed_days(
             tenant, camera, hour_us = hour["tenant"], hour["camera"], hour["hour_us"]
             started = time.monotonic()
             async with control.all_tenants(location) as transaction:
-                await transaction.execute(_EVENT_SQL["hold"], tenant, [hour["partition"]])
-                await transaction.execute(_SQL["fold_hour"], tenant, camera, hour_us)
+                if tenant not in await load_fenced_tenants(transaction):
+                    await transaction.execute(_EVENT_SQL["hold"], tenant, [hour["partition"]])
+                    await transaction.execute(_SQL["fold_hour"], tenant, camera, hour_us)
             position, hour_count = (tenant, camera, hour_us + HOUR_US), hour_count + 1
             if pausing:
                 await asyncio.sleep(time.monotonic() - started)

@@ -37,8 +37,8 @@ from kilocam.database import (
     RowRejected,
     StatementTimeout,
     TenantDatabase,
+    TenantUnavailable,
     Transaction,
-    UnknownShard,
     UnknownTenant,
 )
 from kilocam.events.columns import load_event_queries
@@ -52,6 +52,7 @@ from kilocam.events.store.contributions import (
     load_last_objects,
     replace_contributions,
 )
+from kilocam.events.store.parked_windows import park_windows
 from kilocam.events.store.unstorable_windows import UnstorableWindows
 from kilocam.events.store.window_folding import unfold_windows
 from kilocam.events.store.window_rows import (
@@ -88,7 +89,11 @@ class WindowWriter:
         clock: Clock | None = None,
         rules_of: LoadRules | None = None,
         with_rules: FindCameras | None = None,
+        *,
+        parks: bool = True,
     ) -> None:
+        """With `parks`, skipped windows wait in the home shard while their own is away."""
+        self._parks = parks
         self._database = database
         self._version = version
         self._rules_of = rules_of
@@ -128,8 +133,8 @@ class WindowWriter:
         except UnknownTenant:
             self._unstorable.tenant_missing(tenant)
             self.missing_tenant_count += 1
-        except UnknownShard as error:
-            raise ResultDeferred(str(error)) from error
+        except TenantUnavailable as error:
+            raise self._unstorable.tenant_away(tenant, error) from error
         except NoPartition:
             await self._unstorable.days_missing({day, *_days(result)})
         except (RowRejected, ConfigError) as error:
@@ -163,6 +168,8 @@ class WindowWriter:
         for (tenant, _), group in groups:
             try:
                 known = await self._save_new(tenant, group)
+            except TenantUnavailable:
+                alone += group
             except (DatabaseUnavailable, StatementTimeout) as error:
                 failure = error
                 later += group
@@ -244,8 +251,8 @@ class WindowWriter:
                 async with self._database.for_tenant(tenant := row["member"]) as transaction:
                     settled |= await self._settled(transaction, tenant, whole, position)
                     objects |= await load_last_objects(transaction, tenant, whole, since_us)
-            except (UnknownTenant, UnknownShard):
-                continue  # the tenant was deleted with its windows
+            except (UnknownTenant, TenantUnavailable):
+                continue  # deleted; or away, and then its newest windows are offered again
         return ResumePoint(
             position=position,
             windows=frozenset(each for each in settled if each[0].is_in(partition)),
@@ -283,6 +290,8 @@ class WindowWriter:
                 written = await replace_windows(transaction, known)
                 written += [(each, ()) for each in new]
                 await self._add_objects(transaction, tenant, written)
+        except TenantUnavailable:
+            return False
         except (DatabaseUnavailable, StatementTimeout):
             raise
         except (DatabaseError, ConfigError):
@@ -326,8 +335,10 @@ class WindowWriter:
         except UnknownTenant:
             self._unstorable.tenant_missing(tenant)
             self.missing_tenant_count += len(group)
-        except UnknownShard as error:
-            raise ResultDeferred(str(error)) from error
+        except TenantUnavailable:
+            if not self._parks:
+                raise
+            await park_windows(self._database, tenant, group)
         except NoPartition:
             try:
                 await self._unstorable.days_missing([day])

@@ -13,6 +13,7 @@ from contextlib import suppress
 
 from kilocam.bus import Bus, BusError
 from kilocam.core import CameraKey, RetryDelay
+from kilocam.core.errors import skip_partial_outage
 from kilocam.database import has_other_keys
 from kilocam.fleet import AddressCipher, CameraDetails, Fleet
 from kilocam.installation.assignment_file import AssignedCamera, camera_item
@@ -132,14 +133,16 @@ class CameraPlacement:
 
     # -- between the queue and the database ------------------------------------------------------
 
-    async def apply_declared(self, store: Callable[[DeclaredCameras], Awaitable[None]]) -> None:
-        """Pass the cameras of all settings files to `store`, after a change."""
+    async def apply_declared(
+        self, store: Callable[[DeclaredCameras], Awaitable[None]], *, again: bool = False
+    ) -> None:
+        """Pass the cameras of all settings files to `store`, after a change or `again`."""
         view = self._registry.view
         if not (self.is_acting and self._installation.machine_name in view.declarations):
             self._applied, self._published = None, {}
             return
         declarations = {name: d for name, d in view.declarations.items() if d.cameras or d.dropped}
-        if declarations != self._applied:
+        if again or declarations != self._applied:
             declared = merge_declarations(view, self._cipher)
             await store(declared)
             self._applied, self._declared = declarations, declared
@@ -164,10 +167,18 @@ class CameraPlacement:
     async def _read_labels(self, cameras: Sequence[AssignedCamera], fleet: Fleet) -> None:
         read_s, count = self._labels_read
         if time.monotonic() - read_s > _LABELS_EVERY_S or count != len(cameras):
+            lists = self._registry.view.camera_lists.values()
+            published = {key: each.labels for part in lists for key, each in part.cameras.items()}
+            labels: dict[str, dict[str, tuple[str, ...]]] = {}
+            for tenant in {camera.tenant for camera in cameras}:
+                with skip_partial_outage():
+                    details = await fleet.documents.list(tenant, CameraDetails)
+                    labels[tenant] = {each.id: each.labels for each in details}
             self._labels = {
-                CameraKey(tenant, details.id): details.labels
-                for tenant in {camera.tenant for camera in cameras}
-                for details in await fleet.documents.list(tenant, CameraDetails)
+                each.key: labels[each.tenant].get(each.camera, ())
+                if each.tenant in labels
+                else published.get(str(each.key), ())
+                for each in cameras
             }
             self._labels_read = time.monotonic(), len(cameras)
 

@@ -1,43 +1,34 @@
 """The role `control`: keeps the database and the recorders' files up to date.
 
 It migrates the database, adds the cameras of the settings file, and writes which cameras each
-recorder records. It creates the first token, publishes the outbox, maintains the partitions of
-events and sends digests. It waits for the database; recorders need neither. Among several machines,
+recorder records. It creates the first token, runs `shard_work.py` for each shard, and
+sends digests. It waits for the database; recorders need neither. Among several machines,
 `camera_placement.py` decides which of them records a camera.
 """
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Sequence
-from contextlib import AsyncExitStack
+import time
+from collections.abc import Awaitable, Callable
+from contextlib import AsyncExitStack, suppress
 from functools import partial
-from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from kilocam.bus import Bus
-from kilocam.core import CameraKey, RetryDelay, now_us
-from kilocam.core.units import DAY_US
+from kilocam.core import CameraKey, KilocamError, RetryDelay
+from kilocam.core.errors import skip_partial_outage
 from kilocam.database import (
     ControlDatabase,
     DatabaseConflict,
-    DatabaseError,
     DatabaseUnavailable,
-    LongTransactionCheck,
-    OutboxMessage,
     StatementTimeout,
     TenantDatabase,
-    bootstrap,
 )
 from kilocam.events import (
-    EVENTS_TOPIC,
     DigestService,
-    EventChange,
-    PartitionMaintenance,
-    continue_change_numbers,
-    create_partitions,
-    create_requested_partitions,
+    WindowWriter,
 )
-from kilocam.events.store.change_numbers import follow_failovers
+from kilocam.events.store.parked_windows import deliver_parked_windows
 from kilocam.fleet import (
     DEFAULT_TENANT,
     Assignments,
@@ -47,17 +38,16 @@ from kilocam.fleet import (
     FleetUnavailable,
 )
 from kilocam.fleet.time_zone import drop_provisional_zone, load_time_zone
-from kilocam.installation.assignment_file import AssignedCamera
+from kilocam.installation.assignment_file import AssignedCamera, declared_camera
 from kilocam.installation.first_token import create_first_token
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.installation.local_assignments import LocalAssignments
-from kilocam.installation.message_schemas import create_bus, event_subject
+from kilocam.installation.message_schemas import create_bus
 from kilocam.notifications.digest_mailer import DigestMailer
 from kilocam.outputs.stored_outputs import load_stored_outputs
-from kilocam.retention.event_expiry import EventRetention
 from kilocam.retention.rule_file import RetentionRuleCopy
-from kilocam.retention.storage_reports import oldest_reported_footage
 from kilocam.roles.control.erased_tenants import complete_erasures
+from kilocam.roles.control.shard_work import ShardWork
 from kilocam.supervisor.role_process import RoleProcess
 
 if TYPE_CHECKING:
@@ -67,11 +57,9 @@ if TYPE_CHECKING:
 _log = logging.getLogger(__name__)
 _RETRY_S = 1.0
 _ASSIGN_EVERY_S = 1.0
-_RETENTION_EVERY_S = 60.0
-_MAINTAIN_EVERY_S = 600.0
-_SOON_DELETED_US = 2 * DAY_US
-"""Partitions that are deleted within this time get no maintenance."""
-_SEND_S = 10.0
+_SHARDS_EVERY_S = 10.0
+_FIRST_TRY_S = 30.0
+"""New tenants of the settings file wait so long for all shards to be prepared."""
 
 
 async def main(child: RoleProcess) -> None:
@@ -104,7 +92,12 @@ async def main(child: RoleProcess) -> None:
         loop = _ControlLoop(
             child, installation, control, fleet, bus, mail=mail, placement=placement
         )
-        await child.until_stopped(loop.work(), *([placement.run()] if placement else []))
+        try:
+            await child.until_stopped(
+                loop.work(database), *([placement.run()] if placement else [])
+            )
+        except* KilocamError as errors:  # one line, not the traceback of a group
+            raise errors.exceptions[0] from None
 
 
 class _ControlLoop:
@@ -124,7 +117,6 @@ class _ControlLoop:
         self._child = child
         self._installation = installation
         self._control = control
-        self._long_transactions = LongTransactionCheck(control)
         self._fleet = fleet
         self._cameras = FleetControl(control, fleet, installation.keyring)
         self._bus = bus
@@ -135,28 +127,33 @@ class _ControlLoop:
         self._assigned: Assignments | None = None
         """The last assignments that were written."""
         self._rules = RetentionRuleCopy(installation.data, installation.settings, control)
-        elsewhere = partial(oldest_reported_footage, control)
-        self._events = EventRetention(
-            control,
-            installation.footage,
-            lambda: self._keep_us,
-            elsewhere=elsewhere,
-            rules=lambda: self._rules.cameras,
-        )
+        bootstrapping = asyncio.Lock()
+        self._shards = [
+            ShardWork(
+                shard, installation, control, bus, rules=self._rules, bootstrapping=bootstrapping,
+                keep_us=lambda: self._keep_us, is_acting=lambda: self._is_acting,
+            )
+            for shard in installation.shards
+        ]  # fmt: skip
+        self._declared_s = 0.0
+        self._placement_problems: list[str] = []
 
-    async def work(self) -> None:
-        """Prepare the database once, then update all parts regularly."""
-        await self._retry(self._prepare)
+    async def work(self, database: TenantDatabase) -> None:
+        """Prepare the databases once, then update all parts regularly."""
+        await self._retry(self._migrate_home)
+        rules_known = asyncio.Event()
         async with asyncio.TaskGroup() as group:
-            for outbox in self._control.outboxes():
-                group.create_task(outbox.run(self._publish, self._publish_together))
-            if self._installation.settings.database.url:
-                group.create_task(follow_failovers(self._control))
+            for shard in self._shards:
+                group.create_task(shard.run(rules_known))
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_FIRST_TRY_S):
+                    await asyncio.gather(*(shard.tried.wait() for shard in self._shards[1:]))
+            await self._retry(self._prepare)
+            group.create_task(self._watch_shards(database))
             if self._installation.settings.mail.host:
                 group.create_task(self._mail.run())
-            await self._retry(self._assign)  # retention of events follows that of the cameras
-            group.create_task(self._apply_retention_regularly())
-            group.create_task(self._maintain_partitions_regularly())
+            await self._retry(self._assign)
+            rules_known.set()  # retention of events follows that of the cameras
             group.create_task(complete_erasures(self._control, self._installation))
             while True:
                 await asyncio.sleep(_ASSIGN_EVERY_S)
@@ -177,51 +174,49 @@ class _ControlLoop:
             else:
                 return
 
-    async def _prepare(self) -> None:
-        secrets = self._installation.database_secrets
+    async def _migrate_home(self) -> None:
         if self._placement is not None:
             await self._placement.check_keys()
-        for shard in self._installation.shards:
-            await bootstrap(shard.url, secrets, shard.name)
-        await self._control.migrate()
+        await self._shards[0].migrate()
+
+    async def _prepare(self) -> None:
+        await self._declare()
+        await create_first_token(self._installation, self._fleet.tokens)
+        await self._shards[0].open_for_events()
+
+    async def _declare(self) -> None:
+        """Store what the settings file declares; again when a shard is back that has missed it."""
+        self._declared_s = time.monotonic()
         # Among several machines, a camera that this file lacks may be in another one.
         await self._cameras.apply_declared(
             self._installation.settings.camera, lambda _: "keep" if self._placement else "remove"
         )
         await self._rules.declare(self._fleet.documents)
         if self._installation.settings.site.timezone:
-            await drop_provisional_zone(self._fleet.documents, DEFAULT_TENANT)
+            with skip_partial_outage():
+                await drop_provisional_zone(self._fleet.documents, DEFAULT_TENANT)
         if await load_stored_outputs(self._control):
             await asyncio.to_thread(self._installation.data.outputs_marker.touch)
-        await create_first_token(self._installation, self._fleet.tokens)
-        await create_partitions(self._control, now_us())
-        await self._continue_change_numbers()
 
-    async def _continue_change_numbers(self) -> None:
-        """Keep change numbers increasing after a failover or a restored backup."""
-        marker = self._installation.data.restore_marker
-        restored = await asyncio.to_thread(marker.exists)
-        await continue_change_numbers(self._control, restored=restored)
-        if restored:
-            await asyncio.to_thread(marker.unlink)
+    async def _watch_shards(self, database: TenantDatabase) -> None:
+        """Report tenants without a valid copy, and bring parked windows to their shards."""
+        writer, suspects = WindowWriter(database, "", parks=False), set[str]()
 
-    async def _apply_retention_regularly(self) -> None:
-        """Create and delete partitions of events.
+        async def step() -> None:
+            nonlocal suspects
+            found = set((await self._control.misplaced_tenants()).values())
+            lasting, suspects = found & suspects, found  # the switch of a move is no problem
+            for problem in lasting.difference(self._placement_problems):
+                _log.error("%s", problem)
+            self._placement_problems = sorted(lasting)
+            if self._is_acting:
+                await deliver_parked_windows(database, writer.skip)
 
-        This is a task of its own because a running `pg_dump` can block it for hours.
-        """
-        every_s = _RETENTION_EVERY_S
-        retry = RetryDelay(_log, "updating event partitions", first_s=every_s, longest_s=every_s)
-        while True:
-            try:
-                await self._continue_change_numbers()  # a failover can happen at any time
-                if self._is_acting:
-                    await self._events.run_once()
-            except DatabaseError as error:
-                await retry.wait(error)
-            else:
-                retry.succeeded()
-                await asyncio.sleep(every_s)
+        for state in await self._control.survey() if self._shards[1:] else ():
+            if state.is_current and state.problem:  # `ShardWork` reports the others
+                _log.warning("%s", state.problem)
+        retry = RetryDelay(_log, "checking the places of tenants", first_s=10, longest_s=10)
+        await retry.repeat(step, every_s=_SHARDS_EVERY_S)
 
     @property
     def _is_acting(self) -> bool:
@@ -237,35 +232,6 @@ class _ControlLoop:
             keeps += [keep_us or 0 for _, keep_us in self._assigned.paused]
         return max(keeps)
 
-    async def _maintain_partitions_regularly(self) -> None:
-        """Build the indexes of past days, and fold their windows."""
-        maintenance = PartitionMaintenance(self._control)
-        while True:
-            await asyncio.sleep(_MAINTAIN_EVERY_S)
-            if not self._is_acting:
-                continue
-            oldest_us = max(0, now_us() - self._keep_us + _SOON_DELETED_US)
-            try:
-                count = await maintenance.run(now_us(), oldest_us)
-            except DatabaseError as error:
-                _log.warning("past days were not indexed or folded, retry in 10 min: %s", error)
-            else:
-                if count:
-                    _log.info("%d embedding indexes of past days were built", count)
-
-    async def _publish(self, message: OutboxMessage) -> None:
-        """Publish changes of events on the queue; other messages have no readers there."""
-        if await create_requested_partitions(
-            self._control, message.tenant, message.topic, message.body
-        ):
-            return
-        if _is_change(message):
-            subject, change, id_ = _for_queue(message)
-            await self._bus.send(subject, change, id=id_, deadline_s=_SEND_S)
-
-    async def _publish_together(self, messages: Sequence[OutboxMessage]) -> int:
-        return await self._bus.send_in_order(map(_for_queue, takewhile(_is_change, messages)))
-
     async def _store_declared(self, declared: "DeclaredCameras") -> None:
         cameras = list(declared.cameras.values())
         await self._cameras.apply_declared(cameras, declared.fate_of)
@@ -273,10 +239,13 @@ class _ControlLoop:
         await self._rules.declare_all(self._fleet.documents, cameras, left)
 
     async def _assign(self) -> None:
+        is_due = time.monotonic() - self._declared_s > _SHARDS_EVERY_S
+        if again := is_due and self._cameras.can_apply_postponed:
+            await self._declare()
         await self._rules.refresh()  # first, as a recorder with an assignment begins to delete
         placement = self._placement
         if placement is not None:
-            await placement.apply_declared(self._store_declared)
+            await placement.apply_declared(self._store_declared, again=again)
         found = await self._cameras.assignments()
         if found != self._assigned:
             await self._write(found)
@@ -284,10 +253,9 @@ class _ControlLoop:
         if placement is not None:
             await placement.publish(self._listed, self._fleet)
         queue = self._bus.problem
-        await self._long_transactions.check()
-        late = self._long_transactions.problem
+        late = [*(shard.problem for shard in self._shards), *self._placement_problems[:1]]
         work = f"{len(found.cameras)} cameras are assigned" if self._is_acting else "standing by"
-        state = [work, queue, late, self._mail.problem]
+        state = [work, queue, *late, self._mail.problem]
         self._child.report("; ".join(filter(None, state)), ready=not queue)
 
     async def _write(self, found: Assignments) -> None:
@@ -309,18 +277,15 @@ class _ControlLoop:
             )
             for key, keep_us in found.paused
         ]  # fmt: skip
+        unstored = declared - {each.key for each in (*cameras, *paused)}
+        cameras += [
+            declared_camera(each, settings.storage.keep)
+            for each in settings.camera
+            if each.tenant in self._cameras.postponed
+            and CameraKey(each.tenant, each.id) in unstored
+        ]
         self._listed = [*cameras, *paused]
         if self._placement is None:
             await asyncio.to_thread(LocalAssignments(self._installation).write, self._listed)
             recorders = ", ".join(await asyncio.to_thread(self._installation.used_recorders))
             _log.info("%d cameras are assigned to %s", len(cameras), recorders)
-
-
-def _is_change(message: OutboxMessage) -> bool:
-    return message.topic.partition(".")[0] == EVENTS_TOPIC
-
-
-def _for_queue(message: OutboxMessage) -> tuple[str, EventChange, str]:
-    """Subject, value and id of the change of an event."""
-    change = EventChange.from_body(message.body)
-    return event_subject(change), change, f"{message.tenant}/{message.id}"

@@ -33,7 +33,7 @@ async def test_analysts_can_start_after_a_failover(
         loop = _ControlLoop(
             Mock(), home, control, Fleet(database, home.keyring), Mock(), mail=Mock()
         )
-        keeping = asyncio.create_task(loop._apply_retention_regularly())
+        keeping = asyncio.create_task(loop._shards[0]._apply_retention_regularly())
         async with asyncio.timeout(60):
             while not await windows.is_database_ready():
                 await asyncio.sleep(0.05)

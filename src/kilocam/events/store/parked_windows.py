@@ -1,0 +1,56 @@
+"""Keeps the skipped windows of a tenant in the home shard while its own is away.
+
+So they neither fill the analyst's memory nor hold back the checkpoint that tenants share.
+"""
+
+from collections.abc import Awaitable, Callable, Sequence
+from uuid import UUID
+
+from kilocam.bus import StreamPosition
+from kilocam.core import Window
+from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
+from kilocam.database import SYSTEM, TenantDatabase, TenantUnavailable
+from kilocam.database.named_queries import load_queries
+
+_SQL = load_queries("kilocam.events.store", "parked_windows.sql")
+_LAST_ID = UUID("f" * 32)
+
+
+async def park_windows(
+    database: TenantDatabase, tenant: str, skipped: Sequence[SkippedWindow]
+) -> None:
+    """Keep windows of one tenant; raises `DatabaseError`."""
+    values = [
+        (each.window.camera, each.window.start_us, each.window.end_us, each.version,
+         each.partition, each.position, each.reason)
+        for each in skipped
+    ]  # fmt: skip
+    async with database.for_tenant(SYSTEM) as transaction:
+        await transaction.execute(_SQL["park"], tenant, values)
+
+
+async def deliver_parked_windows(
+    database: TenantDatabase,
+    skip: Callable[[Sequence[SkippedWindow]], Awaitable[Sequence[SkippedWindow]]],
+) -> None:
+    """Pass them to `WindowWriter.skip`, which counts each once, and delete the stored ones."""
+    after = "", _LAST_ID
+    while True:
+        async with database.for_tenant(SYSTEM) as transaction:
+            if (row := await transaction.fetchrow(_SQL["next_parked"], *after)) is None:
+                return
+        tenant, _ = after = row["member"], row["id"]
+        windows = [
+            SkippedWindow(
+                window=Window(tenant=tenant, camera=camera, start_us=start_us, end_us=end_us),
+                version=version, partition=partition, position=StreamPosition(*position),
+                reason=SkipReason(reason),
+            )
+            for camera, start_us, end_us, version, partition, position, reason in row["windows"]
+        ]  # fmt: skip
+        try:
+            if not await skip(windows):
+                async with database.for_tenant(SYSTEM) as transaction:
+                    await transaction.execute(_SQL["drop_parked"], *after)
+        except TenantUnavailable:
+            after = tenant, _LAST_ID
