@@ -91,7 +91,7 @@ class OutputRunner:
 
     async def _follow(self, control: ControlDatabase, group: asyncio.TaskGroup) -> None:
         in_file = {(each.tenant, each.name) for each in self._installation.settings.stream}
-        stored = await load_stored_outputs(control)
+        stored = await load_stored_outputs(control, self._tasks)
         wanted = {(tenant, each) for tenant, each in stored if (tenant, each.id) not in in_file}
         for key in self._tasks.keys() - wanted:
             task = self._tasks.pop(key)

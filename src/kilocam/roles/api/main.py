@@ -12,8 +12,10 @@ from typing_extensions import override
 from kilocam.api.access_log import log_only_warnings_on_terminal
 from kilocam.api.app import WebApp
 from kilocam.api.https.listener import HttpsListener
+from kilocam.api.mask_access import IncompleteMasks
 from kilocam.bus import Bus
 from kilocam.core import CameraKey, ConfigError, now_us
+from kilocam.core.errors import skip_partial_outage
 from kilocam.core.languages import use_language
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.database import TenantDatabase
@@ -164,10 +166,13 @@ async def _warm_up_search(database: TenantDatabase) -> None:
 async def _load_masks(fleet: Fleet) -> Mapping[CameraKey, Redactions]:
     """The masks of all cameras of all tenants."""
     found: dict[CameraKey, Redactions] = {}
-    for tenant in await fleet.tenant_ids():
-        masked = await fleet.rules.masks_by_camera(tenant)
-        found |= {CameraKey(tenant, camera): hidden for camera, hidden in masked.items()}
-    return found
+    unread = set(await fleet.tenant_ids())
+    for tenant in sorted(unread):
+        with skip_partial_outage():
+            masked = await fleet.rules.masks_by_camera(tenant)
+            found |= {CameraKey(tenant, camera): hidden for camera, hidden in masked.items()}
+            unread.remove(tenant)
+    return IncompleteMasks(found) if unread else found
 
 
 def _change_notifications(bus: Bus) -> ChangeNotifications:
