@@ -16,7 +16,6 @@ from kilocam.events.backfill.requests import (
     BackfillEstimate,
     BackfillRequestStore,
     BackfillScope,
-    BackfillState,
     DisabledClassSpan,
 )
 from kilocam.events.digest.anomalies import MIN_DAYS, describe_anomaly
@@ -105,7 +104,6 @@ __all__ = [
     "BackfillQueue",
     "BackfillRequestStore",
     "BackfillScope",
-    "BackfillState",
     "CameraDay",
     "CameraFaultStore",
     "CameraWindowCounts",

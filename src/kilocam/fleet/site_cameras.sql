@@ -1,5 +1,9 @@
 -- name: add_order
--- Request footage from a site, unless a request has this id.
+-- Request footage from a site, unless a request has this id. An operation with that id has thereby
+-- made its first attempt, so cancelling it runs its undo.
+with begun as (
+  update operation set attempt = 1 where tenant = $1 and id = $2::text::uuid and attempt = 0
+)
 insert into footage_order (tenant, id, site, camera, start, ends, ordered_by)
 values ($1, $2::text::uuid, $3, $4, $5, $6, $7) on conflict do nothing;
 

@@ -42,6 +42,7 @@ class FootageUpload:
         self.size = 0
         self.have = 0
         """Bytes that the central server has."""
+        self.is_cancelled = False
 
     def write(self, records: Iterable[bytes]) -> None:
         """Write the file; blocking. If the disk is full, raise `OSError` and leave no file."""
@@ -60,7 +61,7 @@ class FootageUpload:
 
     async def send(self, central: CentralClient, free: asyncio.Event | None = None) -> None:
         """Upload the missing parts while `free` is set; raises as `CentralClient.upload_part`."""
-        while self.have < self.size:
+        while self.have < self.size and not self.is_cancelled:
             if free is not None:
                 await free.wait()
             part = await asyncio.to_thread(self._read, central.part)
@@ -293,6 +294,8 @@ class SiteSync:
         for request in progress:
             if request["ended"]:
                 self._requests.pop(str(request["id"]), None)
+        for id_ in self._requests.keys() - {each["id"] for each in answer["orders"]}:
+            self._requests.pop(id_).upload.is_cancelled = True
         for new in answer["orders"]:
             if new["id"] not in self._requests:
                 self._requests[new["id"]] = _FootageRequest(

@@ -85,3 +85,20 @@ def test_analysis_page_explains_skipped_windows(
         expect(panel).to_contain_text(f"{count:,} {reasons[reason]}")
     unchecked = "Spot checks of those in which nothing seemed to move: none was checked yet."
     expect(page.get_by_test_id("missed")).to_have_text(unchecked if "quiet" in skipped else "")
+
+
+def test_skipped_footage_is_ordered_and_its_result_shown(page: Page, system: RunningSystem) -> None:
+    def with_result(route) -> None:
+        result = {"analysed": 1200, "events": 7, "unreadable": 3, "away": 0}
+        route.fulfill(json=route.fetch().json() | {"state": "succeeded", "result": result})
+
+    page.route("**/v1/operations/*", with_result)
+    page.goto(f"{system.url}/#/system")
+    with page.expect_response("**/v1/analysis/skipped") as begun:
+        page.get_by_role("button", name="Analyse skipped footage").click()
+    expect(page.get_by_test_id("analyse-skipped").get_by_role("status")).to_have_text(
+        "Pieces analysed: 1,200. New events: 7. Deleted or damaged: 3."
+    )
+    page.unroute_all()
+    cancel = "place => fetch(place, {method: 'DELETE'}).then(answer => answer.status)"
+    assert page.evaluate(cancel, begun.value.headers["location"]) == 200

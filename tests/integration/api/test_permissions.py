@@ -44,7 +44,7 @@ TABLE = [
     (OPERATORS, None, """add_camera list_brands probe_camera get_storage export_cameras set_mode
         create_alert
         import_cameras save_search remove_search begin_operation put_plan"""),
-    (OPERATORS, None, "discover_cameras find_streams preview_retention"),
+    (OPERATORS, None, "analyse_windows discover_cameras find_streams preview_retention"),
     (OPERATORS, None, "get_retention list_retention_rules change_retention_rule"),
     (OPERATORS, None, "get_default_retention forecast_default_retention"),
     ({"admin"}, None, """preview_default_retention change_default_retention list_outputs add_output

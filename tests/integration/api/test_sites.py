@@ -1,5 +1,6 @@
 """Reports of sites, which can only change their own cameras."""
 
+import asyncio
 from collections.abc import AsyncIterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -11,13 +12,17 @@ import pytest
 import pytest_asyncio
 from bench.harness.postgres import Installation, PostgresServer
 from fastapi import FastAPI
+from tests.fakes.long_calls import long_calls
 
 from kilocam.accounts import UserDirectory
 from kilocam.accounts.sessions import SessionManager
 from kilocam.api import Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
+from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.cameras import CameraOperations
+from kilocam.api.operations.long.analyse_windows import SkippedWindowOperations
+from kilocam.api.operations.long.fetch_footage import FetchOperations
 from kilocam.api.operations.sites import SiteCameraStatuses, SiteOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
@@ -49,6 +54,7 @@ class GatewayFixture:
     app: FastAPI
     fleet: Fleet
     insight: EventQueries
+    long: LongCalls
 
     async def client(self, name: str, role: Role = Role.SITE) -> httpx.AsyncClient:
         made = await self.fleet.tokens.create("default", role, actor="test", name=name)
@@ -83,10 +89,13 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
             SiteCameras(database, fleet), SiteEventStore(database, load_camera_rules),
             FootageImporter(tmp_path / "parts", tmp_path, 7 * DAY), states, 7 * DAY,
         ).register(catalogue)  # fmt: skip
+        long = long_calls(database, fleet, tmp_path)
+        FetchOperations(long, SiteCameras(database, fleet)).register(catalogue)
+        SkippedWindowOperations(long, fleet).register(catalogue)
         mount_operations(
             app, catalogue, CallerAuthenticator(fleet.tokens, SessionManager(keyring), RateLimit())
         )
-        yield GatewayFixture(app, fleet, EventQueries(database))
+        yield GatewayFixture(app, fleet, EventQueries(database), long)
 
 
 def _report(*cameras: str, machine: str = "", **more: object) -> dict[str, Any]:
@@ -214,3 +223,57 @@ async def test_completed_fetch_can_be_requested_again(gateway: GatewayFixture) -
         assert (await operator.post(path, json=span)).json()["id"] != first["id"]
         future = {**span, "to": format_time(now_us() + 60 * S)}
         assert (await operator.post(path, json=future)).status_code == 422
+
+
+async def test_fetch_is_an_operation_with_key_progress_failure_and_cancel(gateway) -> None:
+    span = {"from": format_time(now_us() - 60 * S), "to": format_time(now_us())}
+    path, report, long = "/v1/cameras/north-gate/fetch", _report("gate"), gateway.long
+    viewer, north = await gateway.client("", Role.VIEWER), await gateway.client("north")
+
+    async def orders(*progress):
+        answer = await north.post("/v1/site/report", json={**report, "orders": progress})
+        return [each["id"] for each in answer.json()["orders"]]
+
+    await orders()
+    headers = {"Prefer": "respond-async", "Idempotency-Key": "a"}
+    first, again = [await viewer.post(path, json=span, headers=headers) for _ in range(2)]
+    id_ = first.json()["id"]
+    assert first.headers["location"] == again.headers["location"] == f"/v1/operations/{id_}"
+    other = {**span, "from": format_time(now_us() - 90 * S)}
+    assert (await viewer.post(path, json=other, headers=headers)).status_code == 422
+    working = asyncio.create_task(long.worker.finish("default", id_))
+    async with asyncio.timeout(60):
+        while (await long.store.get("default", id_)).progress != 0.25:
+            await orders({"id": id_, "come": 1, "size": 4})
+            await asyncio.sleep(0.1)
+    await orders({"id": id_, "come": 4, "size": 4, "ended": True})
+    assert (await working).result["state"] == "here"
+
+    id_ = (await viewer.post(path, json=span)).json()["id"]
+    await orders({"id": id_, "come": 0, "size": 0, "ended": True, "problem": "no footage"})
+    assert "no footage" in (await long.worker.finish("default", id_)).error["detail"]
+
+    id_ = (await viewer.post(path, json=span)).json()["id"]
+    assert await orders() == [id_]
+    await long.store.cancel("default", id_)  # before any worker has had it
+    assert (await long.worker.finish("default", id_)).state == "cancelled"
+    assert await orders({"id": id_, "come": 1, "size": 4}) == []
+    assert (await viewer.get(f"/v1/fetches/{id_}")).json()["state"] == "failed"
+
+
+async def test_skipped_windows_are_ordered_for_own_cameras_only(gateway) -> None:
+    await (await gateway.client("north")).post("/v1/site/report", json=_report("gate"))
+    operator, path = await gateway.client("", Role.OPERATOR), "/v1/analysis/skipped"
+    span = {"from": format_time(now_us() - DAY), "to": format_time(now_us() + DAY)}
+    for wrong, status in (
+        ({"cameras": ["north-gate"]}, 422),
+        ({"cameras": ["nowhere"]}, 404),
+        ({"from": format_time(now_us() - 32 * DAY)}, 422),
+        ({"from": format_time(now_us() + DAY // 2)}, 422),
+    ):
+        assert (await operator.post(path, json=span | wrong)).status_code == status
+    assert (await operator.post(path, json=span)).status_code == 202
+    async with gateway.long.store.transaction("default") as transaction:
+        ordered = await transaction.fetchval("select input from operation")
+    assert ordered["cameras"] == ["front-door"]
+    assert ordered["to_us"] <= now_us()

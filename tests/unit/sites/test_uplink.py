@@ -134,3 +134,23 @@ async def test_full_disk_is_reported_and_request_not_repeated(
     assert "No space left on device" in problem
     assert centre.orders == []
     assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.asyncio
+async def test_upload_ends_when_its_order_is_cancelled(tmp_path: Path) -> None:
+    centre, parts = FakeCentralClient(), []
+
+    async def upload_part(_name, at, part, _size):
+        parts.append(part)
+        centre.orders = []
+        await sync._report()
+        return at + len(part)
+
+    centre.refuses, centre.part, centre.upload_part = False, 1, upload_part
+    centre.orders = [{"id": "1", "camera": "gate", "start_us": 0, "end_us": 1}]
+    sync = _site_sync(centre, lambda *_: [b"abc"], tmp_path)
+    await sync._report()
+    await sync._fetch_requested_footage()
+    assert parts == [b"a"]
+    assert not (tmp_path / "order").exists()
+    assert sync.may_upload.is_set()

@@ -1,1 +1,1 @@
-"""Analyses stored footage again for object classes that were disabled."""
+"""Analyses stored footage later: classes that were disabled, and windows that were skipped."""

@@ -104,11 +104,19 @@ class BackfillService(ThrottledService[BackfillRange]):
     _previous: _PreviousRange | None = field(init=False, default=None)
     _retry: Retry = field(init=False)
     _wake: asyncio.Event = field(init=False, default_factory=asyncio.Event)
+    _turn: asyncio.Lock = field(init=False, default_factory=asyncio.Lock)
     _failed: tuple[CameraKey, int, int] | None = field(init=False, default=None)
     """Range that last had too many failures in a row: camera, start and number of attempts."""
 
     def __post_init__(self) -> None:
         self._retry = Retry(self.options.write_timeout_s)
+
+    async def analyse(self, task: AnalysisTask) -> AnalysisOutcome:
+        """Run a task in the worker; all callers together keep to the share of a core."""
+        async with self._turn:
+            outcome = await self.workers.do(task)
+            await throttle(outcome.cost_us, self.options.core_share)
+        return outcome
 
     @property
     def _core_share(self) -> float:
@@ -148,7 +156,7 @@ class BackfillService(ThrottledService[BackfillRange]):
         state = self._state_before(target)
         for window in target.windows:
             try:
-                outcome = await self.workers.do(_task(target, window, state))
+                outcome = await self.analyse(_task(target, window, state))
             except FootageError as error:
                 may_return = isinstance(error, FootageAwayError)
                 if may_return and self._failed_attempts(target) < _MAX_ATTEMPTS:
@@ -168,7 +176,6 @@ class BackfillService(ThrottledService[BackfillRange]):
             objects += [(window, each) for each in outcome.findings.objects]
             counts["looked"] += 1
             counts["cost_us"] += outcome.cost_us
-            await throttle(outcome.cost_us, self.options.core_share)
         self._previous = _PreviousRange(target.key, target.labels, target.end_us, state)
         self.counts += counts
         return BackfillResult(
@@ -193,10 +200,9 @@ class BackfillService(ThrottledService[BackfillRange]):
 
     async def _store(self, target: BackfillRange, result: BackfillResult) -> None:
         try:
-            while (
-                saved := await self._retry.attempt(_STORING, self.sink.save_result(target, result))
-            ) is FAILED:
-                pass
+            saved = await self._retry.attempt_repeatedly(
+                _STORING, lambda: self.sink.save_result(target, result)
+            )
         except ResultRejected as error:
             _log.warning("camera %s: a back-fill result was not stored: %s", target.key, error)
             if result.objects:  # mark the range as done without objects, or it would come again
@@ -208,6 +214,8 @@ class BackfillService(ThrottledService[BackfillRange]):
             else:
                 await asyncio.sleep(self.options.retry_delay_s)
         else:
+            if saved is FAILED:  # the range stays open, and other tenants have their turn
+                return
             self.counts["stretches"] += 1
             for window, contribution in saved or ():
                 self.on_saved(window, (contribution,))

@@ -10,6 +10,7 @@ from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.events import refuse_unknown_cameras
 from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.rules import check_classes
+from kilocam.api.problems import Problem
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events import (
@@ -98,6 +99,7 @@ class OperationOut(ApiModel):
     plan: PlanOut
     result: Came
     error: None = None
+    problem: Annotated[dict[str, object] | None, Field(description="Why it has failed (RFC 9457).")]
     created: str
     updated: str
 
@@ -181,6 +183,7 @@ def _out(made: Backfill) -> OperationOut:
             unreadable=made.unreadable,
             core_seconds=round(made.cost_us / 1e6, 1),
         ),
+        problem=Problem(409, "failed", made.error).body() if made.error else None,
         created=format_time(made.created_us),
         updated=format_time(made.updated_us),
     )

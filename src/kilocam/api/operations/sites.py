@@ -10,13 +10,12 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from errno import ENOSPC
 from typing import Annotated, Any, Protocol
-from uuid import UUID, uuid4
+from uuid import UUID
 
 from pydantic import AfterValidator, Field
 
-from kilocam.api.catalogue import Body, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Body, Caller, Catalogue, Nothing, Operation
 from kilocam.api.operations.cameras import CameraStatusSource
-from kilocam.api.operations.footage import RangeIn
 from kilocam.api.operations.site_sharing import SiteSharing, SiteTurn, hash_masks
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
@@ -27,7 +26,7 @@ from kilocam.core.types.event_attributes import attributes_of
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.events.public_event import SiteEventIn
-from kilocam.fleet import FootageRequest, Role, SiteCameras
+from kilocam.fleet import Role, SiteCameras
 from kilocam.fleet.site_cameras import SiteCameraNames
 from kilocam.record import MAX_CLOCK_AHEAD_US, FormatError
 
@@ -91,7 +90,8 @@ class SiteReport(SiteMessage):
 
     machine: Annotated[UUID, Field(description="Random id of the machine.")]
     cameras: Annotated[list[SiteCameraIn], Field(max_length=2000)]
-    orders: Annotated[tuple[OrderProgress, ...], Field(max_length=100)] = ()
+    # A site gets 100 orders at most, but one of an earlier release also reports cancelled ones.
+    orders: Annotated[tuple[OrderProgress, ...], Field(max_length=2000)] = ()
 
 
 class SiteOrderOut(ApiModel):
@@ -149,25 +149,6 @@ class PartOut(ApiModel):
             description="Bytes that have arrived: continue there. All bytes: the footage is stored."
         ),
     ]
-
-
-class FetchOut(ApiModel):
-    """Footage that is fetched from a site."""
-
-    id: str
-    camera: str
-    start: str
-    end: str
-    state: Annotated[str, Field(description="`waiting`, `coming`, `here` or `failed`.")]
-    come: Annotated[int, Field(description="Bytes that have arrived.")]
-    size: Annotated[int, Field(description="Bytes of the whole footage. 0: not known yet.")]
-    problem: str
-
-
-class OneFetch(ApiModel):
-    """A fetch of footage."""
-
-    id: UUID
 
 
 class FootageReceiver(Protocol):
@@ -255,7 +236,7 @@ class SiteCameraStatuses:
 
 
 class SiteOperations:
-    """The operations for sites, and for fetching their footage."""
+    """The operations for sites."""
 
     def __init__(
         self,
@@ -301,17 +282,6 @@ class SiteOperations:
             method="PUT", path="/v1/site/parcels/{name}", needs=Role.SITE,
             accepts=("application/octet-stream",),
             takes=PartIn, gives=PartOut, call=self.bring,
-        ))  # fmt: skip
-        add(Operation(
-            name="fetch_footage", summary="Fetch footage of a camera from its site.",
-            method="POST", path="/v1/cameras/{id}/fetch", needs=Role.VIEWER, status=202,
-            takes=RangeIn, gives=FetchOut, call=self.fetch,
-            location=lambda made: f"/v1/fetches/{made.id}", reach=Reach.CAMERA,
-        ))  # fmt: skip
-        add(Operation(
-            name="get_fetch", summary="Get the progress of a fetch of footage from a site.",
-            method="GET", path="/v1/fetches/{id}", needs=Role.VIEWER,
-            takes=OneFetch, gives=FetchOut, call=self.fetched, reach=Reach.PERMITTED,
         ))  # fmt: skip
 
     async def report(self, caller: Caller, given: SiteReport) -> SiteAnswer:
@@ -406,19 +376,6 @@ class SiteOperations:
             raise Problem(status, kind, detail) from None
         return PartOut(have=have)
 
-    async def fetch(self, caller: Caller, given: RangeIn) -> FetchOut:
-        """Request footage from a site, which sends it when it has time."""
-        footage = caller.tenant, given.id, given.start, given.end
-        id_ = await self._sites.find_request(*footage) or str(uuid4())
-        return _fetch_out(await self._sites.request_footage(*footage, actor=caller.actor, id_=id_))
-
-    async def fetched(self, caller: Caller, given: OneFetch) -> FetchOut:
-        """The progress of a fetch."""
-        request = await self._sites.request(caller.tenant, str(given.id))
-        if not caller.principal.sees(request.camera):
-            raise Problem(404, "not-found", f"fetch {given.id} does not exist")
-        return _fetch_out(request)
-
 
 def _site(caller: Caller) -> str:
     """The name of the site that sends the request."""
@@ -447,20 +404,4 @@ def _site_event(camera: str, event: SiteEventIn) -> SiteEvent:
         description=event.description,
         described_by=event.described_by,
         **attributes_of(event),
-    )
-
-
-def _fetch_out(order: FootageRequest) -> FetchOut:
-    state = "coming" if order.come else "waiting"
-    if order.ended:
-        state = "failed" if order.problem else "here"
-    return FetchOut(
-        id=order.id,
-        camera=order.camera,
-        start=format_time(order.start_us),
-        end=format_time(order.end_us),
-        state=state,
-        come=order.come,
-        size=order.size,
-        problem=order.problem,
     )

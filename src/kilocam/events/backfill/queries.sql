@@ -84,52 +84,44 @@ select sum(looked)::bigint as looked, sum(cost_us)::bigint as cost_us from (
 ) latest;
 
 -- name: create_request
--- Creates a request; returns nothing if the caller's key was used before.
-insert into backfill (tenant, id, key, state, cameras, classes, since, until, plan)
-values ($1, $2::text::uuid, $3, $4, $5, $6, $7, $8, $9)
-on conflict (tenant, key) do nothing returning true;
+-- Adds the scope and the plan to an operation; returns nothing if it has them.
+insert into backfill (tenant, id, cameras, classes, since, until, plan)
+values ($1, $2::text::uuid, $3, $4, $5, $6, $7) on conflict (tenant, id) do nothing returning true;
 
--- name: requests
--- Requests, newest first: one by id, one by the caller's key, or all.
-select id::text as id, state, cameras, classes, since as since_us, until as until_us, plan,
-  stretches, looked, unreadable, events, cost_us, created as created_us, updated as updated_us
-from backfill
-where tenant = $1 and ($2::text is null or id = $2::text::uuid) and ($3::text is null or key = $3)
-order by created desc, id limit $4;
-
--- name: count_open
--- Number of open requests.
-select count(*) from backfill where tenant = $1 and state in ('queued', 'running');
+-- name: request
+-- One request with the state of its operation.
+select id::text as id, o.state, o.progress, o.error->>'detail' as error, b.cameras, classes,
+  since as since_us, until as until_us, plan, stretches, looked, unreadable, events, cost_us,
+  o.created as created_us, o.updated as updated_us
+from backfill b join operation o using (tenant, id) where tenant = $1 and id = $2::text::uuid;
 
 -- name: open_requests
 -- Open requests, oldest first; footage recorded after a request is not part of it.
-select id::text as id, cameras, classes, since as since_us, least(until, created) as until_us
-from backfill
-where tenant = $1 and state in ('queued', 'running') order by created, id;
+select id::text as id, b.cameras, classes, since as since_us, least(until, b.created) as until_us
+from backfill b join operation o using (tenant, id)
+where tenant = $1 and o.state in ('queued', 'running') order by b.created, id;
 
--- name: set_state
--- Changes the state of a request, unless it is finished.
-update backfill set state = $3, updated = now()
-where tenant = $1 and id = $2::text::uuid and state in ('queued', 'running') and state <> $3;
+-- name: begin_request
+-- All analysts share the work, so none takes the operation's lease, and it stays due until its end.
+update operation set state = 'running', updated = now()
+where tenant = $1 and id = $2::text::uuid and state = 'queued';
+
+-- name: end_request
+-- Ends an open request. It has failed if none of its windows could be analysed.
+update operation o set progress = 1, due = null, updated = now(),
+  state = case when has_failed then 'failed' else 'succeeded' end,
+  result = jsonb_build_object('analysed', looked, 'events', events, 'unreadable', unreadable),
+  error = case when has_failed then jsonb_build_object('status', 409, 'detail',
+    'none of its ' || unreadable || ' windows could be analysed: check that the footage still plays')
+  end
+from backfill b, lateral (select looked = 0 and unreadable > 0 as has_failed) outcome
+where o.tenant = $1 and o.id = $2::text::uuid and (b.tenant, b.id) = (o.tenant, o.id)
+  and o.state in ('queued', 'running');
 
 -- name: delete_old_requests
--- Deletes requests that finished long ago.
-delete from backfill
-where tenant = $1 and state not in ('queued', 'running') and updated < now() - interval '30 days';
-
--- name: add_tenant
--- Records that a tenant is about to create a request, so that analysts check for it.
-insert into backfill_tenant (tenant, member) values ($1, $2)
-on conflict (tenant, member) do update set asked = now();
-
--- name: tenants
--- Tenants that may have requests.
-select member from backfill_tenant where tenant = $1 order by member;
-
--- name: remove_tenant
--- Removes a tenant without requests, unless it was recorded just now.
-delete from backfill_tenant
-where tenant = $1 and member = $2 and asked < now() - interval '2 minutes';
+-- Deletes requests whose operations are gone.
+delete from backfill b
+where tenant = $1 and not exists (select from operation o where o.tenant = $1 and o.id = b.id);
 
 -- name: next_range
 -- The next range to analyse in our partitions, begun before $7: the newest hour first, each from
@@ -184,6 +176,23 @@ where tenant = $1 and camera = $2 and start >= $3 and start < $4 and sense = 'se
 
 -- name: add_progress
 -- Updates the progress of a request.
-update backfill set stretches = stretches + 1, looked = looked + $3, unreadable = unreadable + $4,
-  events = events + $5, cost_us = cost_us + $6, updated = now()
-where tenant = $1 and id = $2::text::uuid;
+with counted as (
+  update backfill set stretches = stretches + 1, looked = looked + $3, unreadable = unreadable + $4,
+    events = events + $5, cost_us = cost_us + $6
+  where tenant = $1 and id = $2::text::uuid
+  returning stretches / greatest(1, (plan->>'stretches')::float8) as share
+)
+update operation set progress = least(1, share), updated = now() from counted
+where tenant = $1 and id = $2::text::uuid and state <> 'succeeded';
+
+-- name: stored_windows
+-- The windows of a camera in a range, and whether they were skipped for a reason that may be over.
+select start as start_us, max(ends) as end_us, max(version) as version,
+  bool_and(outcome not in ('looked', 'quiet', 'camera', 'codec')) as is_due
+from camera_windows($1, $2, $3, $4) group by start order by start;
+
+-- name: stored_objects
+-- The detections of a camera in a range.
+select event::text as id, label, still, sights, appearance from contribution
+where tenant = $1 and camera = $2 and start >= $3 and start < $4 and sense in ('seen', 'sought')
+order by first, event;

@@ -7,21 +7,29 @@ second result is ignored.
 
 from bisect import bisect_left
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from itertools import islice
 from operator import itemgetter
 
 from kilocam.core import CameraKey, Clock, Window
 from kilocam.core.types.analysis_results import BackfillRange, BackfillResult, Contribution
 from kilocam.core.types.geometry import Box, iou
-from kilocam.database import SYSTEM, Row, TenantDatabase, Transaction, UnknownShard, UnknownTenant
+from kilocam.database import (
+    DatabaseUnavailable,
+    Row,
+    TenantDatabase,
+    Transaction,
+    UnknownTenant,
+)
 from kilocam.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
-from kilocam.events.backfill.requests import BackfillState, read_scope, scope_parameters
+from kilocam.events.backfill.requests import BACKFILL_KIND, read_scope, scope_parameters
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_storage_errors
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.query_parser import similar_labels
 from kilocam.events.store.contributions import ContributionKind, add_contributions
+from kilocam.operations import OperationStore
 
 _SQL = load_queries("kilocam.events.backfill")
 
@@ -50,47 +58,34 @@ class BackfillQueue:
 
     async def next(self, partitions: Collection[int]) -> BackfillRange | None:
         """The next range of a camera in these partitions; tenants take turns."""
-        async with self._database.for_tenant(SYSTEM) as transaction:
-            rows = await transaction.fetch(_SQL["tenants"], SYSTEM)
-        tenants = [row["member"] for row in rows]
+        tenants: set[str] = set()
+        for shard in self._database.shard_names:
+            with suppress(DatabaseUnavailable):  # it holds up only its own tenants
+                rows = await OperationStore(self._database).due(shard, [BACKFILL_KIND])
+                tenants.update(row["tenant"] for row in rows)
         for tenant in sorted(tenants, key=lambda each: (each <= self._last, each)):
-            try:
-                found = await self._next_of(tenant, partitions)
-            except (UnknownTenant, UnknownShard):
-                await self._expect_no_more(tenant)
-                continue
-            if found is not None:
-                self._last = tenant
-                return found
+            with suppress(UnknownTenant, DatabaseUnavailable):
+                if found := await self._next_of(tenant, partitions):
+                    self._last = tenant
+                    return found
         return None
 
     async def _next_of(self, tenant: str, partitions: Collection[int]) -> BackfillRange | None:
         over_us = self._clock.wall_us() - SPAN_US - LIVE_ANALYSIS_DELAY_US
         async with self._database.for_tenant(tenant) as transaction:
-            requests = await transaction.fetch(_SQL["open_requests"], tenant)
-            for row in requests:
+            for row in await transaction.fetch(_SQL["open_requests"], tenant):
                 parameters = scope_parameters(tenant, read_scope(row))
                 found = await transaction.fetchrow(
                     _SQL["next_range"], *parameters, list(partitions), over_us
                 )
                 if found is not None:
-                    await transaction.execute(
-                        _SQL["set_state"], tenant, row["id"], BackfillState.RUNNING
-                    )
+                    await transaction.execute(_SQL["begin_request"], tenant, row["id"])
                     return await _load_range(
                         transaction, CameraKey(tenant, found["camera"]), row, found
                     )
                 if not await transaction.fetchval(_SQL["count_ranges"], *parameters):
-                    await transaction.execute(
-                        _SQL["set_state"], tenant, row["id"], BackfillState.SUCCEEDED
-                    )
-        if not requests:
-            await self._expect_no_more(tenant)
+                    await transaction.execute(_SQL["end_request"], tenant, row["id"])
         return None
-
-    async def _expect_no_more(self, tenant: str) -> None:
-        async with self._database.for_tenant(SYSTEM) as transaction:
-            await transaction.execute(_SQL["remove_tenant"], SYSTEM, tenant)
 
     async def save_result(
         self, backfill_range: BackfillRange, result: BackfillResult

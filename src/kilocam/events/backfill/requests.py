@@ -1,28 +1,28 @@
 """Backfill requests: analyse old footage again for classes that were disabled.
 
-Analysts work on a request range by range (`queue.py`). They skip ranges in which the classes were
-already analysed (`disabled_classes.py`).
+A request is an operation, which has its state and key, with a row of `backfill` for its scope.
+Analysts work on it range by range (`queue.py`). They skip ranges in which the classes were already
+analysed (`disabled_classes.py`).
 """
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import asdict, dataclass
-from enum import StrEnum
 from typing import Any
-from uuid import UUID, uuid4
 
 from kilocam.core import Span
-from kilocam.database import SYSTEM, Row, TenantDatabase, Transaction
+from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.missing_windows import find_missing_windows
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
+from kilocam.operations import NewOperation, OperationState, insert_operation
 
 _SQL = load_queries("kilocam.events.backfill")
 
+BACKFILL_KIND = "look_again"
 MAX_OPEN_REQUESTS = 20
 """Queued and running requests of a tenant."""
-MAX_LISTED_REQUESTS = 100
 SAMPLED_SPANS = 300
 """Ranges whose windows are counted for an estimate; the rest is extrapolated."""
 DEFAULT_KEY_FRAME_COST_US = 20_000.0
@@ -32,15 +32,6 @@ WHOLE_WINDOW_FACTOR = 4.0
 COMMON_CLASSES, COMMON_SHARE, RARE_SHARE = frozenset({"person", "car"}), 0.7, 0.1
 """Share of windows with changes that show the requested class and need full analysis. Most moving
 objects are people and cars."""
-
-
-class BackfillState(StrEnum):
-    """The state of a request."""
-
-    QUEUED = "queued"
-    RUNNING = "running"
-    SUCCEEDED = "succeeded"
-    CANCELLED = "cancelled"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -75,7 +66,9 @@ class Backfill:
     """A request with its progress."""
 
     id: str
-    state: BackfillState
+    state: OperationState
+    progress: float
+    error: str | None
     scope: BackfillScope
     plan: BackfillEstimate
     stretches: int
@@ -89,16 +82,9 @@ class Backfill:
     updated_us: int
 
     @property
-    def progress(self) -> float:
-        """Between 0 and 1."""
-        if self.state is BackfillState.SUCCEEDED:
-            return 1.0
-        return min(1.0, self.stretches / self.plan.stretches) if self.plan.stretches else 0.0
-
-    @property
     def remaining_s(self) -> float | None:
         """Estimated remaining time from the cost so far; None if the request is finished."""
-        if self.state not in (BackfillState.QUEUED, BackfillState.RUNNING):
+        if self.state not in (OperationState.QUEUED, OperationState.RUNNING):
             return None
         done, plan = self.stretches, self.plan
         core_s = self.cost_us / 1e6 / done if done else plan.core_s / plan.stretches
@@ -152,52 +138,32 @@ class BackfillRequestStore:
             InvalidEventRequest: the key belongs to another request, or too many requests are open.
         """
         plan = await self.estimate(tenant, scope)
-        async with self._for(
-            SYSTEM
-        ) as transaction:  # before the request exists, so that analysts cannot miss it
-            await transaction.execute(_SQL["add_tenant"], SYSTEM, tenant)
+        # A key's earlier request is compared by its scope, so the fingerprint only names the kind.
+        new = NewOperation(
+            BACKFILL_KIND, title=", ".join(scope.labels), cameras=scope.cameras, role="operator",
+            key=key, fingerprint=BACKFILL_KIND,
+        )  # fmt: skip
         async with self._for(tenant) as transaction:
+            open_count = len(await transaction.fetch(_SQL["open_requests"], tenant))
+            id_ = (await insert_operation(transaction, tenant, new)).id
             await transaction.execute(_SQL["delete_old_requests"], tenant)
-            request = await self._create(transaction, tenant, scope, plan, key)
+            is_new = await transaction.fetchval(
+                _SQL["create_request"], tenant, id_, list(scope.cameras), list(scope.labels),
+                scope.from_us, scope.to_us, asdict(plan),
+            )  # fmt: skip
+            if is_new and not plan.stretches:
+                await transaction.execute(_SQL["end_request"], tenant, id_)
+            elif is_new and open_count >= MAX_OPEN_REQUESTS:
+                raise InvalidEventRequest(
+                    f"{open_count} backfill requests are still open: "
+                    "wait for one to finish, or cancel one"
+                )
+            request = await _one(transaction, tenant, id_)
         if request.scope != scope:
             raise InvalidEventRequest(
                 f"the key {key!r} was used for another request: choose a new one"
             )
         return request
-
-    async def _create(
-        self,
-        transaction: Transaction,
-        tenant: str,
-        scope: BackfillScope,
-        plan: BackfillEstimate,
-        key: str | None,
-    ) -> Backfill:
-        open_count = await transaction.fetchval(_SQL["count_open"], tenant)
-        id_: str | None = str(uuid4())
-        state = BackfillState.QUEUED if plan.stretches else BackfillState.SUCCEEDED
-        known = key and await transaction.fetchrow(_SQL["requests"], tenant, None, key, 1)
-        if open_count >= MAX_OPEN_REQUESTS and plan.stretches and not known:
-            raise InvalidEventRequest(
-                f"{open_count} backfill requests are still open: "
-                "wait for one to finish, or cancel one"
-            )
-        is_new = await transaction.fetchval(
-            _SQL["create_request"], tenant, id_, key, state, list(scope.cameras),
-            list(scope.labels), scope.from_us, scope.to_us, asdict(plan),
-        )  # fmt: skip
-        which = (id_, None) if is_new else (None, key)
-        row = await transaction.fetchrow(_SQL["requests"], tenant, *which, 1)
-        assert row is not None
-        return _read(row)
-
-    async def list_requests(self, tenant: str) -> tuple[Backfill, ...]:
-        """All requests, newest first."""
-        async with self._for(tenant) as transaction:
-            rows = await transaction.fetch(
-                _SQL["requests"], tenant, None, None, MAX_LISTED_REQUESTS
-            )
-        return tuple(map(_read, rows))
 
     async def get(self, tenant: str, id_: str) -> Backfill:
         """One request.
@@ -206,17 +172,6 @@ class BackfillRequestStore:
             EventsNotFound: no request has this id, or it was deleted after 30 days.
         """
         async with self._for(tenant) as transaction:
-            return await _one(transaction, tenant, id_)
-
-    async def cancel(self, tenant: str, id_: str) -> Backfill:
-        """Cancel a request; results so far stay, and the range in progress is finished.
-
-        Raises:
-            EventsNotFound: as for `get`.
-        """
-        async with self._for(tenant) as transaction:
-            await _one(transaction, tenant, id_)
-            await transaction.execute(_SQL["set_state"], tenant, id_, BackfillState.CANCELLED)
             return await _one(transaction, tenant, id_)
 
     async def disabled_classes(
@@ -321,10 +276,7 @@ def scope_parameters(tenant: str, scope: BackfillScope) -> tuple[object, ...]:
 
 
 async def _one(transaction: Transaction, tenant: str, id_: str) -> Backfill:
-    try:
-        row = await transaction.fetchrow(_SQL["requests"], tenant, str(UUID(id_)), None, 1)
-    except ValueError:
-        row = None
+    row = await transaction.fetchrow(_SQL["request"], tenant, id_)
     if row is None:
         raise EventsNotFound(
             f"operation {id_[:80]!r} does not exist: operations are deleted after 30 days"
@@ -335,9 +287,10 @@ async def _one(transaction: Transaction, tenant: str, id_: str) -> Backfill:
 def _read(row: Row) -> Backfill:
     names = (
         "id", "stretches", "looked", "unreadable", "events", "cost_us", "created_us", "updated_us",
+        "progress", "error",
     )  # fmt: skip
     return Backfill(
-        state=BackfillState(row["state"]),
+        state=OperationState(row["state"]),
         scope=read_scope(row),
         plan=BackfillEstimate(**row["plan"]),
         **{name: row[name] for name in names},

@@ -54,6 +54,7 @@ from kilocam.installation.installation import Installation
 from kilocam.installation.message_schemas import create_bus
 from kilocam.installation.model_manager import manage_models
 from kilocam.installation.shared_models import share_models
+from kilocam.operations import OperationKind, OperationStore, OperationWorker
 from kilocam.record import Archive
 from kilocam.roles.analyst.backfill import backfill_service, show_metrics
 from kilocam.roles.analyst.camera_settings import CameraAnalysisSettings
@@ -68,6 +69,7 @@ from kilocam.roles.analyst.machine_share import (
 )
 from kilocam.roles.analyst.metrics import show_analysis_metrics
 from kilocam.roles.analyst.picture_health import picture_health_service
+from kilocam.roles.analyst.skipped_windows import SkippedWindowAnalysis
 from kilocam.roles.analyst.strong_look import show_strong_look_metrics, strong_look_workers
 from kilocam.roles.analyst.worker import analysis_worker_command, installation_worker_command
 from kilocam.supervisor.role_process import RoleProcess, freeze_garbage_collector
@@ -187,6 +189,7 @@ class _AnalystProcess:
                 leases, pool, strong_workers, footage, enrichments
             )
             backfill = await stack.enter_async_context(self._backfill(analyst, enrichments))
+            loops.append(self._operations(archive, backfill).run)
             enrichments.show_metrics(child)
             models.show_metrics(child)
             show_metrics(child, backfill)
@@ -281,6 +284,13 @@ class _AnalystProcess:
                 partial(save_thresholds_regularly, self._installation, self._child.name, analyst),
             ],
         )
+
+    def _operations(self, archive: Archive, backfill: BackfillService) -> OperationWorker:
+        database, name = self._database, f"{self._installation.machine_name}/{self._child.name}"
+        late = SkippedWindowAnalysis(database, archive, backfill, self._settings.analysis.classes)
+        worker = OperationWorker(OperationStore(database), name)
+        worker.add(OperationKind("analyse_windows", late.step))
+        return worker
 
     def _backfill(
         self, analyst: AnalysisService, enrichments: Enrichments

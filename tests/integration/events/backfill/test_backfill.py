@@ -1,10 +1,13 @@
 """Backfill of disabled classes."""
 
 from dataclasses import dataclass, replace
+from itertools import takewhile
+from uuid import uuid4
 
 import pytest
 import pytest_asyncio
 from bench.harness.clock import FakeClock
+from bench.harness.postgres import Installation
 from bench.harness.sample_windows import (
     GATE,
     NOW_US,
@@ -20,11 +23,11 @@ from kilocam.analysis import BackfillResult as Found
 from kilocam.analysis import StageCount
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import BackfillRange
+from kilocam.database import MigrationPackage
 from kilocam.events import (
     BackfillQueue,
     BackfillRequestStore,
     BackfillScope,
-    BackfillState,
     DisabledClassLog,
     DisabledClassSpan,
     EventFilter,
@@ -32,6 +35,8 @@ from kilocam.events import (
     InvalidEventRequest,
 )
 from kilocam.events.backfill.disabled_classes import SPAN_US
+from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.operations import OperationNotFound, OperationState, OperationStore
 
 pytestmark = pytest.mark.asyncio
 YARD, VAULT = CameraKey("default", "yard"), CameraKey("other", "vault")
@@ -89,7 +94,7 @@ async def test_backfill_finds_disabled_classes_once(
     assert plan.core_s > 0
     assert plan.wall_s == pytest.approx(plan.core_s / 0.5, abs=0.2)
     begun = await backfill.requests.create("default", DOGS)
-    assert (begun.state, begun.plan, begun.progress) == (BackfillState.QUEUED, plan, 0.0)
+    assert (begun.state, begun.plan, begun.progress) == (OperationState.QUEUED, plan, 0.0)
     stretches, looks, opened = 0, 0, 0
     while due_range := await backfill.queue.next(EVERY):
         assert due_range.labels == {"dog"}
@@ -104,11 +109,11 @@ async def test_backfill_finds_disabled_classes_once(
         )  # a second one comes too late
     assert (stretches, looks) == (plan.stretches, plan.looks)
     done = await backfill.requests.get("default", begun.id)
-    assert (done.state, done.looked, done.events) == (BackfillState.SUCCEEDED, looks, opened)
+    assert (done.state, done.looked, done.events) == (OperationState.SUCCEEDED, looks, opened)
     events = await env.queries.events("default", EventFilter(labels=("dog",)))
     assert len(events.items) == opened
     assert (await backfill.requests.estimate("default", DOGS)).stretches == 0
-    assert (await backfill.requests.create("default", DOGS)).state is BackfillState.SUCCEEDED
+    assert (await backfill.requests.create("default", DOGS)).state is OperationState.SUCCEEDED
     # Cats are still owed, and nothing of another tenant was touched.
     assert {each.label for each in await _unsought(backfill, "default")} == {"cat"}
     assert {each.label for each in await _unsought(backfill, "other")} == {"cat", "dog"}
@@ -155,19 +160,20 @@ async def test_backfill_ignores_objects_known_under_a_similar_class(
 
 
 async def test_backfill_request_is_idempotent_cancellable_and_private(
-    backfill: BackfillFixture,
+    env: EventsFixture, backfill: BackfillFixture
 ) -> None:
+    operations = OperationStore(env.database)
     one = await backfill.requests.create("default", DOGS, key="mine")
     assert await backfill.requests.create("default", DOGS, key="mine") == one
     with pytest.raises(InvalidEventRequest, match="another request"):
         await backfill.requests.create("default", replace(DOGS, labels=("cat",)), key="mine")
     with pytest.raises(EventsNotFound):
         await backfill.requests.get("other", one.id)
-    with pytest.raises(EventsNotFound):
-        await backfill.requests.cancel("other", one.id)
-    assert (await backfill.requests.cancel("default", one.id)).state is BackfillState.CANCELLED
+    with pytest.raises(OperationNotFound):
+        await operations.cancel("other", one.id)
+    assert (await operations.cancel("default", one.id)).state is OperationState.CANCELLED
     assert await backfill.queue.next(EVERY) is None
-    assert (await backfill.requests.cancel("default", one.id)).state is BackfillState.CANCELLED
+    assert (await operations.cancel("default", one.id)).state is OperationState.CANCELLED
 
 
 async def test_backfill_takes_only_past_ranges_of_own_partitions(
@@ -178,5 +184,49 @@ async def test_backfill_takes_only_past_ranges_of_own_partitions(
     assert await backfill.queue.next(others) is None
     now = BackfillQueue(env.database, FakeClock(T0))
     assert await now.next(EVERY) is None
-    [waits] = await backfill.requests.list_requests("default")
-    assert waits.state is BackfillState.QUEUED
+    [waits] = await OperationStore(env.database).newest("default")
+    assert waits.state is OperationState.QUEUED
+
+
+async def test_backfill_without_a_readable_window_fails(env, backfill) -> None:
+    begun = await backfill.requests.create("default", DOGS)
+    operations, shares = OperationStore(env.database), []
+    while due_range := await backfill.queue.next(EVERY):
+        gone = Found(objects=(), looked=0, unreadable=len(due_range.windows), cost_us=0)
+        await backfill.queue.save_result(due_range, gone)
+        shares.append((await operations.get("default", begun.id)).progress)
+    assert shares == [(n + 1) / len(shares) for n in range(begun.plan.stretches)]
+    done = await backfill.requests.get("default", begun.id)
+    assert done.state is OperationState.FAILED
+    assert "40 windows" in done.error
+
+
+class EarlierMigrations(MigrationPackage):
+    def migrations(self):
+        return list(takewhile(lambda m: m.name != "backfill_operations", super().migrations()))
+
+
+async def test_stored_backfills_become_operations_and_go_on(postgres) -> None:
+    installation = Installation(
+        postgres, (FLEET_MIGRATIONS, EarlierMigrations("events", "insight"))
+    )
+    await installation.migrate()
+    plan = {"stretches": 4, "windows": 9, "looks": 3, "core_s": 1, "wall_s": 2, "basis": ""}
+    ids = {state: str(uuid4()) for state in ("running", "cancelled")}
+    installation.migrations = (FLEET_MIGRATIONS, EVENTS_MIGRATIONS)
+    async with installation.database() as database, installation.control() as control:
+        for state, id_ in ids.items():
+            async with database.for_tenant("default") as transaction:
+                await transaction.execute(
+                    "insert into backfill values "
+                    "('default', $1::text::uuid, $2, $2, '{}', '{dog}', $3, $4, $5, 1)",
+                    id_, state, DOGS.from_us, DOGS.to_us, plan,
+                )  # fmt: skip
+        await control.migrate()
+        requests = BackfillRequestStore(database, 1)
+        for state, id_ in ids.items():
+            same = await requests.create("default", DOGS, key=state)
+            assert (same.id, same.state, same.progress) == (id_, state, 0.25)
+        assert await BackfillQueue(database, FakeClock(NOW_US)).next(EVERY) is None
+        states = {each.id: each.state for each in await OperationStore(database).newest("default")}
+        assert states == {ids["running"]: "succeeded", ids["cancelled"]: "cancelled"}

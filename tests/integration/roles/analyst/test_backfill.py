@@ -26,19 +26,19 @@ from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask, D
 from kilocam.analysis.models.manifest import DETECTOR_MODEL, load_manifest
 from kilocam.bus import StreamPosition
 from kilocam.core import Window
-from kilocam.database import TenantDatabase
+from kilocam.database import ControlDatabase, TenantDatabase
 from kilocam.events import (
     OBJECT_LABELS,
     BackfillQueue,
     BackfillRequestStore,
     BackfillScope,
-    BackfillState,
     DisabledClassLog,
     EventFilter,
     EventQueries,
     create_partitions,
 )
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.operations import OperationState
 from kilocam.roles.analyst.main import LiveResultStorage
 from kilocam.roles.analyst.worker import analysis_worker_command
 
@@ -52,14 +52,14 @@ class BackfillFixture:
     database: TenantDatabase
     street: Recording
     pool: AnalysisPool
+    control: ControlDatabase
 
-    async def look_live(self) -> None:
-        """Store the result of live analysis without people."""
-        labels = OBJECT_LABELS - {"person"}
-        disabled = DisabledClassLog(self.database, lambda _: {"person"})
+    async def look_live(self, labels=OBJECT_LABELS - {"person"}, first=0) -> None:
+        """Store the result of live analysis, by default without people."""
+        disabled = DisabledClassLog(self.database, lambda _: OBJECT_LABELS - labels)
         storage = LiveResultStorage(self.database, disabled, lambda *_: None)
         key, memory = self.street.key, DetectionState()
-        for number, start_us in enumerate(self.street.keys_us):
+        for number, start_us in enumerate(self.street.keys_us[first:]):
             window = Window(
                 tenant=key.tenant, camera=key.camera, start_us=start_us, end_us=start_us + 2 * S
             )
@@ -102,7 +102,7 @@ async def env(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Backfil
         AnalysisPool(command, PoolOptions(workers=1, task_s=60)) as pool,
     ):
         await create_partitions(control, T0)
-        yield BackfillFixture(database, street, pool)
+        yield BackfillFixture(database, street, pool, control)
 
 
 class Dying:
@@ -139,14 +139,14 @@ async def test_backfill_finds_disabled_classes_despite_crashes(
     work = BackfillQueue(env.database, FakeClock(T0 + 3600 * S))
     dying = Dying(env.pool, 3)
     killed = asyncio.create_task(_seek(dying, work))
-    await dying.dead.wait()
+    await asyncio.wait_for(dying.dead.wait(), 120)
     killed.cancel()
     with suppress(asyncio.CancelledError):
         await killed
     assert not (await insight.events("default", people)).items  # a range is stored as a whole
 
     seeking = asyncio.create_task(_seek(env.pool, work))
-    while (done := await backfills.get("default", asked.id)).state is not BackfillState.SUCCEEDED:
+    while (done := await backfills.get("default", asked.id)).state is not OperationState.SUCCEEDED:
         assert not seeking.done(), seeking.result()
         await asyncio.sleep(0.05)
     seeking.cancel()

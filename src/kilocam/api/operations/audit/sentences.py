@@ -63,6 +63,7 @@ SENTENCES = {
     "undo_mark": translatable("{who} took back a mark of incidents."),
     "export_counts": translatable("{who} exported the counts of a day."),
     "plan_operation": translatable("{who} estimated a new analysis of footage."),
+    "analyse_windows": translatable("{who} started a new analysis of footage."),
     "begin_operation": translatable("{who} started a new analysis of footage."),
     "cancel_operation": translatable("{who} cancelled a new analysis of footage."),
     "keep_footage": translatable("{who} saved footage into the case “{name}”."),

@@ -1,7 +1,7 @@
 // Requests to the server. `api` calls any operation with the types of operations.ts.
 import { isDataSaverOn } from "./ui/DataSaver";
 import { chosenStream } from "./player/streamChoice";
-import { AskOut, CameraOut, CameraStateOut, FetchOut, Operations, ROUTES, SavedOut, StepOut } from "./operations";
+import { AskOut, CameraOut, CameraStateOut, Operations, ROUTES, SavedOut, StepOut } from "./operations";
 import { shownZone } from "./format";
 import { language, t } from "./i18n";
 
@@ -113,11 +113,6 @@ const range = (from: number, to: number): string => `from=${iso(from)}&to=${iso(
 
 export const footage = (id: string, from: number, to: number, signal: AbortSignal): Promise<Footage> =>
   call(`/v1/cameras/${id}/footage?${range(from, to)}`, { signal });
-
-export const fetchFootage = (id: string, from: number, to: number): Promise<FetchOut> =>
-  api("fetch_footage", { id, from: iso(from), to: iso(to) });
-
-export const fetched = (id: string): Promise<FetchOut> => call(`/v1/fetches/${id}`);
 
 /** The URL of something that plays, as good as the link may have it. */
 export function withQuality(url: string, id?: string): string {

@@ -2,6 +2,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { ArrowLeft } from "lucide-preact";
 import { IconButton } from "../ui/IconButton";
+import { AnalyseSkipped } from "./AnalyseSkipped";
 import { Analysis, Stage, analysis, api } from "../api";
 import { isOperator, ownsInstallation, useCameraName, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
@@ -36,9 +37,9 @@ const many = (count: number): string => count.toLocaleString(language);
 const percent = (share: number): string => `${(100 * share).toFixed(share < 0.0995 && share > 0 ? 1 : 0)} %`;
 
 /** What was analysed in the last day, renewed while somebody looks. */
-function useAnalysis(camera: string): [Analysis | null, string] {
-  const { data, trouble } = useLoad(() => analysis(camera, AbortSignal.timeout(AGAIN_MS)), [camera], AGAIN_MS);
-  return [data ?? null, trouble];
+function useAnalysis(camera: string): [Analysis | null, string, () => void] {
+  const { data, trouble, reload } = useLoad(() => analysis(camera, AbortSignal.timeout(AGAIN_MS)), [camera], AGAIN_MS);
+  return [data ?? null, trouble, reload];
 }
 
 /** Says so where most footage was not analysed, and nothing while all is well. */
@@ -57,7 +58,8 @@ export function AnalysisStatus() {
   const [camera, setCamera] = useState("");
   const nameOf = useCameraName();
   const [cameras, setCameras] = useState<string[]>([]);
-  const [shown, trouble] = useAnalysis(camera);
+  const { session } = useShared();
+  const [shown, trouble, reload] = useAnalysis(camera);
   // Such as that another detector runs in place of the default one.
   const notice = useLoad(async () => (await api("list_models", {})).problem, [shown]).data;
   useEffect(() => {
@@ -72,6 +74,7 @@ export function AnalysisStatus() {
       </div>
       <section class="account" data-testid="analysis">
         <p>{analysedWords(shown)}</p>
+        {isOperator(session) && <AnalyseSkipped key={camera} camera={camera} onDone={reload} />}
         {trouble && <p class="trouble">{trouble}</p>}
         {notice && <p data-testid="model-notice">{notice}</p>}
         <Remedies />

@@ -7,6 +7,7 @@ import { attempt } from "../ui/Dialog";
 import { EmptyState } from "../ui/EmptyState";
 import { formatWhen, localTimes } from "../format";
 import { IconButton } from "../ui/IconButton";
+import { lateAnalysisWords } from "../events/AnalyseSkipped";
 import { OPERATIONS_CHANGED, isOpen } from "./runOperation";
 import { OperationStatus } from "../operations";
 import { t } from "../i18n";
@@ -92,6 +93,7 @@ function OperationRow({ operation }: { operation: OperationStatus }) {
         <h2>{name}</h2>
         <p class="dim">{[...facts].join(" · ")}</p>
         {isOpen(operation) && <progress value={progress} aria-label={name} />}
+        {kind === "analyse_windows" && state === "succeeded" && <p>{lateAnalysisWords(operation.result)}</p>}
         {problem && <p class="operation-problem">{localTimes(String(problem.detail))}</p>}
       </div>
       <b>{stateName(operation)}</b>

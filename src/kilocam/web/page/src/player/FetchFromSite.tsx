@@ -1,12 +1,12 @@
 // Footage that another place has, and that is fetched from there.
-import { useEffect, useState } from "preact/hooks";
-import { Footage, fetchFootage, fetched } from "../api";
+import { useRef, useState } from "preact/hooks";
+import { Footage } from "../api";
 import { FetchOut } from "../operations";
+import { runOperation } from "../operations/runOperation";
 import { isInside } from "./timeline/footage";
 import { formatClock } from "../format";
 import { t } from "../i18n";
 
-const ASK_MS = 1500;
 const HALF_MS = 30_000; // fetched before and after the moment
 
 type Props = { id: string; at: number; found: Footage | null; onHere: () => void };
@@ -15,33 +15,29 @@ type Props = { id: string; at: number; found: Footage | null; onHere: () => void
 export function FetchFromSite({ id, at, found, onHere }: Props) {
   const [order, setOrder] = useState<FetchOut | null>(null);
   const [trouble, setTrouble] = useState("");
-  useEffect(() => {
-    if (!order || order.state === "here" || order.state === "failed") return;
-    const timer = setTimeout(async () => {
-      try {
-        const now = await fetched(order.id);
-        setOrder(now);
-        if (now.state === "here") onHere();
-      } catch {
-        setOrder({ ...order }); // asked again
-      }
-    }, ASK_MS);
-    return () => clearTimeout(timer);
-  }, [order]);
-  const begin = () =>
-    fetchFootage(id, at - HALF_MS, Math.min(Date.now() - 5000, at + HALF_MS))
-      .then(setOrder)
-      .catch((error) => setTrouble(error.message));
+  const [progress, setProgress] = useState<number | null>(null);
+  const arrived = useRef(onHere);
+  arrived.current = onHere;
+  const begin = async () => {
+    const from = new Date(at - HALF_MS).toISOString();
+    const to = new Date(Math.min(Date.now() - 5000, at + HALF_MS)).toISOString();
+    setTrouble("");
+    setProgress(0);
+    try {
+      setOrder((await runOperation("fetch_footage", { id, from, to }, setProgress)) as FetchOut);
+      arrived.current();
+    } catch (error) {
+      setTrouble((error as Error).message);
+    }
+    setProgress(null);
+  };
 
-  if (order && order.state !== "here") {
-    const share = order.size ? ` ${Math.floor((100 * order.come) / order.size)} %` : "";
-    const text = order.state === "failed" ? order.problem : t("Fetching it from the site…{0}", share);
+  if (progress !== null)
     return (
-      <p class={order.state === "failed" ? "trouble" : "dim"} data-testid="at-site">
-        {text}
+      <p class="dim" data-testid="at-site">
+        {t("Fetching it from the site…{0}", progress ? ` ${Math.floor(100 * progress)} %` : "")}
       </p>
     );
-  }
   const there = found?.at_site.some((span) => isInside(span, at));
   if (!there || (order && isInside(order, at))) return null;
   return (

@@ -1,0 +1,60 @@
+"""Reads and writes the windows that live analysis has left out, folded or not."""
+
+from collections.abc import Sequence
+
+from kilocam.core import CameraKey, Window
+from kilocam.core.types.analysis_results import Contribution, ResultDeferred, TimedBox, WindowResult
+from kilocam.database import Row, Transaction
+from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
+from kilocam.events.rules.hits import LoadRules, apply_rules
+from kilocam.events.store.contributions import ContributionKind, add_contributions
+from kilocam.events.store.window_folding import unfold_windows
+from kilocam.events.store.window_rows import replace_windows
+
+_SQL = {**load_event_queries(), **load_queries("kilocam.events.backfill")}
+
+
+async def load_windows(
+    transaction: Transaction, key: CameraKey, from_us: int, to_us: int
+) -> list[Row]:
+    """The stored windows in order of time: `start_us`, `end_us`, `version` and `is_due`."""
+    return await transaction.fetch(_SQL["stored_windows"], *key, from_us, to_us)
+
+
+async def load_objects(
+    transaction: Transaction, key: CameraKey, from_us: int, to_us: int
+) -> list[Contribution]:
+    """The stored detections in order of time."""
+    return [
+        Contribution(
+            event_id=row["id"], opens=False, label=row["label"], still=row["still"],
+            boxes=[TimedBox(at_us=at, score=s, box=tuple(box)) for at, s, box in row["sights"]],
+            appearance=row["appearance"],
+        )
+        for row in await transaction.fetch(_SQL["stored_objects"], *key, from_us, to_us)
+    ]  # fmt: skip
+
+
+async def save_late_results(
+    transaction: Transaction, results: Sequence[WindowResult], rules_of: LoadRules
+) -> None:
+    """Store one camera's windows, given in order of time, as live analysis would have.
+
+    Raises:
+        ResultDeferred: another analysis has stored one of them meanwhile.
+    """
+    first, last = results[0].window, results[-1].window
+    tenant, camera = key = first.key
+    await transaction.execute(_SQL["hold"], tenant, [key.partition])
+    stored = await load_windows(transaction, key, first.start_us, last.start_us + 1)
+    done = {row["start_us"] for row in stored if not row["is_due"]}
+    if any(each.window.start_us in done for each in results):
+        raise ResultDeferred(f"camera {key}: another analysis has stored these windows")
+    await unfold_windows(transaction, tenant, results)
+    await transaction.execute(_SQL["put_cameras"], tenant, [camera], [last.start_us])
+    lost = {id_ for _, ids in await replace_windows(transaction, results) for id_ in ids}
+    added = [(result.window, each) for result in results for each in result.objects]
+    touched = await add_contributions(transaction, tenant, ContributionKind.DETECTION, added, lost)
+    whole = Window(tenant=tenant, camera=camera, start_us=first.start_us, end_us=last.end_us)
+    await apply_rules(transaction, rules_of, whole, touched)
