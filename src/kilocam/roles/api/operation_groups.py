@@ -23,7 +23,9 @@ from kilocam.api.operations.digest import DigestOperations
 from kilocam.api.operations.events import EventOperations
 from kilocam.api.operations.files.exports import ExportOperations
 from kilocam.api.operations.footage import FootageOperations
+from kilocam.api.operations.long.analyse_windows import SkippedWindowOperations
 from kilocam.api.operations.long.apply_rule import RuleEvaluation
+from kilocam.api.operations.long.fetch_footage import FetchOperations
 from kilocam.api.operations.long.states import StateOperations
 from kilocam.api.operations.models import ModelOperations
 from kilocam.api.operations.outputs import OutputOperations
@@ -199,6 +201,8 @@ async def event_operations(
             partial(load_default_keep_us, fleet.documents, settings.storage),
             peers=server.peers,
         ),
+        FetchOperations(stores.operations, SiteCameras(database, fleet)),
+        SkippedWindowOperations(stores.operations, fleet),
         AskOperations(answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of),
     ), pictures
 
