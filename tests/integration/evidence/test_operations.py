@@ -8,14 +8,16 @@ from contextlib import asynccontextmanager
 
 import pytest
 from bench.harness.footage import FootageSpec, store_footage
-from bench.harness.sample_windows import T0, S
+from bench.harness.sample_windows import GATE, T0, S
 from tests.fakes.whole_api import SPAN, ok
 
-from kilocam.core import format_time
+from kilocam.core import CameraKey, format_time
 from kilocam.evidence import ClipCopies, ClipFiles, DatabaseClips, ExportsFull, copy_clips
 from kilocam.evidence.stray_clips import report_stray_clips
+from kilocam.fleet import SiteCameras
 from kilocam.operations import OperationWorker
-from kilocam.record import log_files
+from kilocam.record import Archive, log_files
+from kilocam.record.maintain.footage_transfer import FootageImporter, coverage_records
 
 pytestmark = pytest.mark.asyncio
 KEEP = {"name": "Theft", "cameras": ["gate", "yard"], **SPAN}
@@ -122,6 +124,42 @@ async def test_footage_that_retention_deletes_meanwhile_is_named(api):
     await finish(api, partly)
     [case] = ok(await api.admin().get("/v1/cases"))["items"]
     assert "retention" in case["clips"][0]["left_out"]
+
+
+async def test_footage_of_a_site_is_fetched_first(api, ten_seconds, tmp_path):
+    sites, site = SiteCameras(api.stores.database, api.stores.fleet), Archive([ten_seconds])
+    importer = FootageImporter(tmp_path / "parts", api.installation.data.footage, 10**15)
+
+    def upload(name, records):
+        data = b"".join(records)
+        importer.add(name, 0, data, len(data), lambda _: CameraKey("default", "north-gate"))
+
+    async def begin():
+        id_ = await begin_keep(api, cameras=["north-gate"])
+        await work_as_another(api, id_)
+        [request] = await sites.open_requests("default", "north")
+        return id_, request
+
+    await sites.sync_cameras("default", "north", ["gate"], actor="test")
+    upload("north/coverage", coverage_records(site, [GATE], T0, T0 + 10 * S))
+    async with asyncio.timeout(60):
+        path = "/v1/cameras/north-gate/footage"
+        while not ok(await api.admin().get(path, params=SPAN))["at_site"]:
+            await asyncio.sleep(0.1)
+    id_, _ = await begin()
+    ok(await api.admin().delete(f"/v1/operations/{id_}"))
+    await finish(api, id_)
+
+    id_, request = await begin()
+    await sites.update_request("default", "north", request.id, 0, 0, ended=True, problem="no disk")
+    assert "no disk" in (await finish(api, id_)).error["detail"]
+
+    id_, request = await begin()
+    upload("north/footage", site.records(GATE, request.start_us, request.end_us))
+    await sites.update_request("default", "north", request.id, 1, 1, ended=True)
+    await finish(api, id_)
+    [case] = ok(await api.admin().get("/v1/cases"))["items"]
+    assert [(e["recorded"], e["left_out"]) for e in case["clips"]] == [(1, "")]
 
 
 async def test_export_is_for_its_author_and_masks_and_ends(api, tmp_path):
