@@ -12,12 +12,6 @@ from itertools import pairwise
 
 from kilocam.analysis import PIPELINE_VERSION, BackfillService, WindowResult
 from kilocam.analysis.backfill.skipped_windows import LateAnalysis
-from kilocam.analysis.backfill.unoffered_windows import (
-    MAX_DISTANCE_US,
-    count_missing_footage,
-    find_holes,
-    find_window_starts,
-)
 from kilocam.analysis.detection.pipeline import WindowFindings
 from kilocam.analysis.detection.tracked_object import LOST_STILL_US
 from kilocam.analysis.throttled_service import throttle
@@ -35,6 +29,12 @@ from kilocam.fleet import load_camera_classes, load_camera_rules
 from kilocam.operations import Finished, NextStep, OperationRefused, OperationRun
 from kilocam.record import Archive
 from kilocam.record.gop_tracker import WINDOW_US
+from kilocam.roles.analyst.unoffered_windows import (
+    MAX_DISTANCE_US,
+    count_missing_footage,
+    find_holes,
+    find_window_starts,
+)
 
 _COUNTS = ("analysed", "events", "unreadable", "away", "no_footage", "waiting")
 _SETTLED = StreamPosition(2**62, 0)
