@@ -83,7 +83,8 @@ async def test_only_its_actor_and_administrators_see_an_operation(api):
 async def test_operation_fails_when_its_actor_loses_the_permission(api):
     ben = await api.user("Ben", grants=GATE_OPERATOR)
     id_ = await begin(ben)
-    ok(await api.admin().patch("/v1/users/ben", json={"grants": [{"cameras": ["gate"]}]}))
+    [user] = api.stores.users.users("default")
+    ok(await api.admin().patch(f"/v1/users/{user}", json={"grants": [{"cameras": ["gate"]}]}))
     end = await api.stores.operations.worker.finish("default", id_)
     assert (end.state, end.error["status"]) == ("failed", 403)
     assert await listed(ben) == ok(await api.admin().get("/v1/cases"))["items"] == []
