@@ -5,6 +5,7 @@ import time
 from contextlib import suppress
 from fractions import Fraction
 
+import asyncpg
 import httpx
 import numpy as np
 import pytest
@@ -20,6 +21,9 @@ from kilocam.media import PatternSpec, VideoEncoding, encode_media
 from kilocam.simulate import CameraGroup
 
 FPS, PASS_S, EVERY_S = 5, 4, 14
+COVERED = """
+  select range_agg(tstzrange(start, start + '3.5 s'))
+    @> tstzrange(to_timestamp($1), to_timestamp($2)) from kilocam.window_state"""
 
 
 def pictures():
@@ -46,21 +50,21 @@ def wait_for(it, path, is_wanted):
     wait_until(has_come, 120, str(path))
 
 
-def wait_for_event(it, tenant, from_us, to_us=2**62):
+def wait_for_event(it, tenant, from_us):
     def has_one(page):
-        cars = [each for each in page["items"] if each["label"] in ("car", "truck")]
-        return any(from_us < parse_time(each["end"]) < to_us for each in cars)
+        cars = [each for each in page["items"] if each["class"] in ("car", "truck")]
+        return any(from_us < parse_time(each["end"]) for each in cars)
 
     wait_for(it, f"/v1/events?tenant={tenant}", has_one)
 
 
 def check_others_work(it, camera, count):
-    """`count` cameras record in the end; one of them is on the dead shard."""
-    since_us = now_us()
+    """Add camera number `count`; returns a time in which the dead shard's camera has recorded."""
     assert call(it, "/v1/events?tenant=shop").status_code == 503
     call(it, "/v1/cameras", {"id": camera, "url": it._played.url(count - 1)}).raise_for_status()
     wait_until(lambda: it.total("recorder", "recording") == count, 60, "all cameras")
-    wait_for_event(it, "default", since_us)
+    since_us = now_us()
+    wait_for_event(it, "default", since_us + 10_000_000)
     assert call(it, "/v1/search", {"query": "vehicle"}).json()["items"]
     call(it, "/v1/audit").raise_for_status()
     wait_for(
@@ -69,6 +73,17 @@ def check_others_work(it, camera, count):
         lambda found: found["ranges"],
     )
     wait_until(lambda: "shard 'far'" in str(it.child("control-0")), 60, "the shard is reported")
+    return since_us, now_us() - 4_000_000
+
+
+async def has_windows(far, from_us, to_us):
+    """Whether analysed or skipped windows follow each other without a hole."""
+    await asyncio.sleep(0.5)
+    connection = await asyncpg.connect(far.url(ADMIN, "kilocam"))
+    try:
+        return await connection.fetchval(COVERED, from_us / 1e6, to_us / 1e6)
+    finally:
+        await connection.close()
 
 
 def live_through_outages(far):
@@ -90,8 +105,7 @@ def live_through_outages(far):
             call(it, "/v1/cameras?tenant=shop", till).raise_for_status()
             wait_for_event(it, "shop", 0)
             far.freeze()
-            away_us = now_us()
-            check_others_work(it, "while-frozen", 3)
+            frozen = check_others_work(it, "while-frozen", 3)
             far.thaw()
             far.discard()
             it._running.terminate()
@@ -99,11 +113,11 @@ def live_through_outages(far):
             it.start(extra=extra)
             wait_for(it, "/v1/events", bool)
             it.wait_ready()
-            check_others_work(it, "after-restart", 4)
-            back_us = now_us()
+            dead = check_others_work(it, "after-restart", 4)
             far.start()
-            wait_for_event(it, "shop", back_us)
-            wait_for_event(it, "shop", away_us, back_us)
+            wait_for_event(it, "shop", now_us())
+            for span in (frozen, dead):
+                wait_until(lambda span=span: asyncio.run(has_windows(far, *span)), 120, "windows")
         finally:
             print(log := it.log.read_text())
     assert "Traceback" not in log
