@@ -110,17 +110,19 @@ def after_statement(patch, text: str, action) -> None:
 
 
 async def _write_documents(database: TenantDatabase) -> None:
-    for name in ("before", "after"):
-        with suppress(DatabaseUnavailable):
+    insert = "insert into document values ('acme', 'w', $1, '1')"
+    with suppress(DatabaseUnavailable):
+        async with database.for_tenant("acme") as transaction:
+            await transaction.execute("set local idle_in_transaction_session_timeout = '9s'")
+            await transaction.execute(insert, "before")
+        async with database.for_tenant(SYSTEM) as transaction:
+            await transaction.execute("select 'between transactions'")
+    while True:
+        with suppress(DatabaseUnavailable):  # the circuit breaker, after a lost connection
             async with database.for_tenant("acme") as transaction:
-                if name == "before":  # instead of a minute
-                    await transaction.execute("set local idle_in_transaction_session_timeout='9s'")
-                await transaction.execute(
-                    "insert into document values ('acme', 'w', $1, '1')", name
-                )
-        if name == "before":
-            async with database.for_tenant(SYSTEM) as transaction:
-                await transaction.execute("select 'between transactions'")
+                await transaction.execute(insert, "after")
+            return
+        await asyncio.sleep(0.1)
 
 
 async def _main() -> None:
