@@ -39,6 +39,7 @@ from kilocam.core import now_us
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import ADMIN, ControlDatabase, SchemaLocation, TenantDatabase
 from kilocam.events.partitions import PARTITIONED_TABLES, day_of
+from kilocam.fleet.tenant_moves import TenantMoves
 
 Receivers = dict[str, Callable[[], set[str]]]
 """The ids of the events that each receiver has."""
@@ -86,6 +87,10 @@ async def _measure(it: RunningKilocam, receivers: Receivers, rows: int, idle: bo
     await tenant_command(it, "add", "near", "--shard", "home")
     await tenant_command(it, "add", "away", "--shard", "far")
     async with databases(it) as (control, database):
+        async with database.for_tenant("near"):  # keeps the move from switching
+            await TenantMoves(control).order("near", "far")
+            assert "(moving to far)" in await tenant_command(it, "list", "--long")
+            assert "stays on shard home" in await tenant_command(it, "move", "near", "--cancel")
         await _seed(control, database, rows)
         it.post_json("/v1/searches", {"name": "people", "query": "person"})
         old_day = partial(checksums, control, tenant="default", like=f"%{day_of(_OLD_US):%Y%m%d}")

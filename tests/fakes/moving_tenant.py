@@ -33,6 +33,8 @@ _ODD_ROWS = r"""
   insert into audit_log values ('acme', gen_random_uuid(), now(), '', '', '', '', '', '');
   insert into clip_part select 'acme', 'clip', n, '\x005c22' from generate_series(0, 20) n;
   insert into alert (tenant, search, event, start) values ('acme', 's', gen_random_uuid(), now());
+  insert into likeness (tenant, camera, start, event, label, model, at, vector)
+  values ('acme', 'gate', now(), gen_random_uuid(), 'car', 'm', now(), '[0.1234, -6e-5]');
   insert into seen_mark (tenant, id, camera, start, ends, as_of, seen, whole, actor)
   select 'acme', md5('')::uuid, 'gate', now(), now(), 1, true, true, '' from generate_series(1, 2);
 """

@@ -66,7 +66,7 @@ class TenantErasure:
                     raise FleetNotFound(f"tenant {tenant!r} does not exist: check the name")
                 cameras = await self._cameras(tenant, SchemaLocation(shard=shard))
                 await home.execute(_SQL["mark_erased"], tenant, cameras, SYSTEM)
-                record = await insert_operation(home, SYSTEM, _order(tenant, settle_s))
+                record = await insert_operation(home, SYSTEM, _order(tenant, shard, settle_s))
             async with self._control.all_tenants(SchemaLocation(shard=shard)) as transaction:
                 await transaction.execute(_SQL["stop_cameras"], tenant)
         return record
@@ -93,7 +93,7 @@ class TenantErasure:
             rows = await home.fetch(_SQL["undeleted_tenants"])
         for row in rows:
             async with self._control.all_tenants() as home:
-                await insert_operation(home, SYSTEM, _order(row["tenant"], settle_s))
+                await insert_operation(home, SYSTEM, _order(row["tenant"], HOME, settle_s))
 
     def kind(self, delete_files: Callable[[str], None]) -> OperationKind:
         """The operation; `delete_files` gets the tenant, and runs in a thread."""
@@ -110,7 +110,8 @@ class TenantErasure:
             await delete_rows(session, tables, tenant, count)
 
     async def _step(self, delete_files: Callable[[str], None], run: OperationRun) -> Finished:
-        tenant, shards = run.input["tenant"], self._control.shard_names
+        tenant = run.input["tenant"]
+        shards = sorted({run.input["shard"], *self._control.shard_names})  # settings may lack it
         done, failure = list(run.checkpoint.get("shards", ())), None
         await run.save(NextStep({"shards": done}, is_final=True))
         for shard in [name for name in shards if name not in done]:
@@ -134,5 +135,6 @@ class TenantErasure:
         return Finished()
 
 
-def _order(tenant: str, settle_s: float) -> NewOperation:
-    return NewOperation(_KIND, {"tenant": tenant}, tenant, delay_s=settle_s, key=f"erase/{tenant}")
+def _order(tenant: str, shard: str, settle_s: float) -> NewOperation:
+    given = {"tenant": tenant, "shard": shard}
+    return NewOperation(_KIND, given, tenant, delay_s=settle_s, key=f"erase/{tenant}")

@@ -3,6 +3,7 @@
 import asyncio
 from dataclasses import replace
 
+import asyncpg
 import pytest
 import pytest_asyncio
 from bench.harness.postgres import Installation, running_postgres
@@ -138,6 +139,12 @@ async def test_impossible_orders_are_refused_in_one_line(installation):
         assert "older" in await refusal(migrations=(("fleet", 999),))
         assert "full" in await refusal(max_bytes=1)
         assert "too full" in await refusal(max_bytes=(await control.survey())[1].size_bytes + 10**6)
+
+        administrator = await asyncpg.connect(second.url)
+        await administrator.execute("drop extension vector")
+        assert "pgvector" in await refusal()
+        await administrator.execute("create extension vector")
+        await administrator.close()
 
         moves = TenantMoves(control)
         assert await moves.order("acme", "far") == await moves.order("acme", "far")

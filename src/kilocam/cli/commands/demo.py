@@ -5,9 +5,10 @@ from pathlib import Path
 import click
 
 from kilocam.analysis.models.manifest import cache_directory
-from kilocam.cli.options import data_option
+from kilocam.cli.options import config_option, data_option
 from kilocam.cli.settings_check import check_settings
 from kilocam.cli.startup import ROLES, Startup, choose_address, listen_address
+from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.installation.installation import Installation
@@ -23,13 +24,16 @@ from kilocam.supervisor.child_spec import ChildTimeouts, RoleChild
     show_default=True,
     help="Number of simulated cameras.",
 )
+@config_option("Settings file (TOML); it must have no cameras.")
 @data_option("Data directory; created if it does not exist.")
 @click.option("--http", help="HOST:PORT of the web UI and the API; default: 127.0.0.1:8000.")
-def demo(*, cameras: int, data: Path, http: str | None) -> None:
+def demo(*, cameras: int, config: Path | None, data: Path, http: str | None) -> None:
     """Run Kilocam with simulated cameras, which play real footage."""
     cache = cache_directory()
     DemoFootage.find(cache)
-    settings = load_settings()
+    settings = load_settings(config)
+    if config and settings.camera:
+        raise ConfigError(f"{config} has cameras: run `kilocam up --config {config}` instead")
     check_settings(settings)
     address = choose_address(*listen_address(http or settings.http.listen))
     _, port = choose_address("127.0.0.1", 0)
