@@ -119,6 +119,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no connection to the queue."
           description: Recording continues, but analysis and fail-over wait. Check NATS.
+      - alert: KilocamShardDown
+        expr: min by (job, namespace, shard) (kilocam_shard_up) == 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "The database shard {{ $labels.shard }} cannot be used."
+          description: Its tenants are recorded, but their events wait. Run `kilocam doctor`.
+      - alert: KilocamShardFull
+        expr: max by (job, namespace, shard) (kilocam_shard_size_bytes / kilocam_shard_max_bytes) > 0.9
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The database shard {{ $labels.shard }} is nearly full."
+          description: Run `kilocam tenant move`, or raise its max_bytes.
 
   - name: kilocam-object-store
     rules:

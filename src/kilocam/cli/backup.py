@@ -5,6 +5,7 @@ A backup is a folder:
     backup.json     written last; without it the backup is not complete
     database/       the embedded database, see `engines/postgres_backup.py`
     dump/           or the database of `database.url`, see `database/dump.py`
+    dump-NAME/      each further shard, see `cli/shard_backup.py`
     data/           small files of the data directory, with the keys of footage
     evidence/       kept clips
     keys.json       the key file
@@ -18,26 +19,29 @@ recorder publishes the windows of the last hour again, so waiting footage is sti
 import json
 import os
 import shutil
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable, Collection, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
 from kilocam import __version__
-from kilocam.cli.database_backup import back_up_own_database, describe_dump, plan_database_restore
+from kilocam.cli.database_backup import DatabaseRestore, plan_database_restore
+from kilocam.cli.shard_backup import MOVE_WAIT_S, back_up_databases, dump_folder
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.files import write_atomic
+from kilocam.database import HOME, DatabaseError
 from kilocam.engines.postgres import EmbeddedPostgres
-from kilocam.engines.postgres_backup import back_up_database, restore_database, running_database
+from kilocam.engines.postgres_backup import restore_database, running_database
 from kilocam.evidence import copy_clips
 from kilocam.installation.installation import Installation
 from kilocam.record import list_names, prepare_paths
 from kilocam.supervisor.status import DataLock
 
-FORMAT = 2
+FORMAT = 3
+_FORMAT_WITHOUT_SHARDS = 2
 _FORMAT_WITHOUT_DUMP = 1
-"""Older versions read this one. They would ignore a dump, and report success."""
+"""Older versions read these. They would ignore a dump, and report success."""
 _ABOUT = "backup.json"
 _FOLDERS = ("assignments", "certificate-pins", "films")
 """Folders of the data directory that are copied, in addition to all files in it."""
@@ -57,6 +61,8 @@ class Backup:
     """Whether it has the files of the embedded database."""
     dump: str | None
     """A summary of its dump of the database of `database.url`; None if it has none."""
+    shards: dict[str, str]
+    """The same for further shards, by name."""
     footage_bytes: int | None
     """None if the backup has no recordings."""
 
@@ -65,8 +71,8 @@ class Backup:
 class RestoreResult:
     """What a restore did with the database and with old data."""
 
-    has_database: bool
-    """False if the database was left as it is."""
+    restored: set[str]
+    """Names of shards; the others were left as they are."""
     old_folder: Path | None
     old_schemas: list[str]
 
@@ -78,10 +84,12 @@ def make_backup(
     config: Path | None,
     footage: bool,
     own_database: bool = True,
+    without_shards: Collection[str] = (),
+    say: Callable[[str], None] = lambda _line: None,
 ) -> Backup:
     """Write a backup into `folder`, which must be new or empty.
 
-    Without `own_database`, it lacks the database of `database.url`.
+    Without `own_database`, it lacks all databases. `say` gets progress and warnings.
 
     Raises:
         ConfigError: the data directory is not one of Kilocam, or `folder` is not empty.
@@ -107,7 +115,14 @@ def make_backup(
     folder.mkdir(parents=True, exist_ok=True)
     folder.chmod(0o700)
     try:
-        return _write(installation, folder, config, footage=footage, own_database=own_database)
+        dumps = {}
+        if own_database or postgres is not None:
+            with _running(installation) as wait_s:
+                dumps = back_up_databases(installation, folder, without_shards, wait_s, say)
+        return _write(installation, folder, config, dumps, footage=footage)
+    except DatabaseError as error:
+        advice = "" if postgres else ". --no-database makes one without the database"
+        raise KilocamError(f"no backup was made: {error}{advice}") from error
     except OSError as error:
         raise KilocamError(
             f"backup {folder} is not complete ({error.strerror}: {error.filename}): free space or "
@@ -130,16 +145,11 @@ def _write(
     installation: Installation,
     folder: Path,
     config: Path | None,
+    dumps: dict[str, str],
     *,
     footage: bool,
-    own_database: bool,
 ) -> Backup:
-    postgres, dump = installation.postgres, None
-    if postgres is not None:
-        with _running(installation, postgres):
-            back_up_database(postgres, folder / "database")
-    elif own_database:
-        dump = describe_dump(back_up_own_database(installation, folder / "dump"))
+    postgres, dump = installation.postgres, dumps.pop(HOME, None)
     _copy_state(installation.data.root, folder / "data")
     copy_clips(installation.data.evidence, folder / "evidence")
     _copy_secret(installation.key_file, folder / "keys.json")
@@ -155,9 +165,11 @@ def _write(
         made=datetime.now(UTC).isoformat(timespec="seconds"),
         database=postgres is not None,
         dump=dump,
+        shards=dumps,
         footage_bytes=copied,
     )
-    about = {"format": FORMAT if dump else _FORMAT_WITHOUT_DUMP, "kilocam": __version__,
+    needed = FORMAT if dumps else _FORMAT_WITHOUT_SHARDS if dump else _FORMAT_WITHOUT_DUMP
+    about = {"format": needed, "kilocam": __version__, "shards": dumps,
              "made": made.made, "database": made.database, "dump": dump,
              "footage_bytes": copied}  # fmt: skip
     os.sync()  # backup.json must not be on disk before the other files
@@ -186,6 +198,7 @@ def read_backup(folder: Path) -> Backup:
             made=str(about["made"]),
             database=bool(about["database"]),
             dump=about.get("dump"),
+            shards=dict(about.get("shards", {})),
             footage_bytes=about["footage_bytes"],
         )
     except (OSError, ValueError, KeyError, TypeError):
@@ -202,15 +215,14 @@ def restore_backup(
 ) -> RestoreResult:
     """Restore a backup into the data directory; existing footage stays.
 
-    The database of `database.url` is restored if it is empty, or with `replace`. Without
+    Each external database is restored if it is empty, or with `replace`. Without
     `own_database` it is left alone.
 
     Raises:
         ConfigError: Kilocam runs there, or there is old data and `replace` is false.
         KilocamError: the backup is damaged, the disk is full, or the database refuses it.
     """
-    data, url = installation.data, installation.settings.database.url
-    embedded, planned = not url, None
+    data, embedded = installation.data, not installation.settings.database.url
     if embedded and not backup.database:
         raise ConfigError(
             f"backup {backup.folder} was made with an external database: name the settings file "
@@ -218,9 +230,7 @@ def restore_backup(
         )
     data.open()
     with DataLock(data.run):
-        if url and own_database and (backup.dump or backup.database):
-            dump = backup.folder / "dump" if backup.dump else None
-            planned = plan_database_restore(url, dump, replace=replace)
+        planned = _plan_databases(installation, backup, replace=replace) if own_database else {}
         before = _make_way(installation, replace=replace)
         try:
             if embedded:
@@ -237,11 +247,30 @@ def restore_backup(
                 "free space or make it writable, then restore again with --replace"
             ) from None
         os.sync()
-        # A new object reads the restored key file.
-        schemas = planned.run(Installation(data, installation.settings)) if planned else []
-    return RestoreResult(
-        has_database=embedded or planned is not None, old_folder=before, old_schemas=schemas
-    )
+        with_keys = Installation(data, installation.settings)  # reads the restored key file
+        schemas = [schema for each in planned.values() for schema in each.run(with_keys)]
+    restored = {HOME, *planned} if embedded else {*planned}
+    return RestoreResult(restored=restored, old_folder=before, old_schemas=schemas)
+
+
+def _plan_databases(
+    installation: Installation, backup: Backup, *, replace: bool
+) -> dict[str, DatabaseRestore]:
+    """Check all databases before the first is changed."""
+    settings, planned = installation.settings.database, {}
+    urls = {each.name: each.url for each in settings.shard}
+    if unknown := backup.shards.keys() - urls.keys():
+        raise ConfigError(
+            f"backup {backup.folder} has the shard {min(unknown)!r}, which the settings lack: name "
+            "the file with its [[database.shard]] with --config"
+        )
+    if settings.url and (backup.dump or backup.database):
+        dump = dump_folder(backup.folder, HOME) if backup.dump else None
+        planned[HOME] = plan_database_restore(settings.url, dump, replace=replace)
+    for name in backup.shards:
+        dump = dump_folder(backup.folder, name)
+        planned[name] = plan_database_restore(urls[name], dump, replace=replace)
+    return {name: each for name, each in planned.items() if each}
 
 
 def _restore_footage(installation: Installation, backup: Backup) -> None:
@@ -286,16 +315,17 @@ def _make_way(installation: Installation, *, replace: bool) -> Path | None:
 
 
 @contextmanager
-def _running(installation: Installation, postgres: EmbeddedPostgres) -> Iterator[None]:
-    """Use the database of a running Kilocam, or start it for the time of the backup."""
+def _running(installation: Installation) -> Iterator[float]:
+    """Start the embedded database unless Kilocam runs; yields how long to wait for a move."""
+    postgres, run, wait_s = installation.postgres, installation.data.run, MOVE_WAIT_S
     with ExitStack() as stack:
-        try:
-            stack.enter_context(DataLock(installation.data.run))
-        except ConfigError:  # a running Kilocam holds it
-            pass
-        else:
-            stack.enter_context(running_database(postgres, installation.data.run / "postgres.log"))
-        yield
+        if postgres is not None:
+            with suppress(ConfigError):  # a running Kilocam holds it
+                stack.enter_context(DataLock(run))
+                wait_s = 0
+            if not wait_s:
+                stack.enter_context(running_database(postgres, run / "postgres.log"))
+        yield wait_s
 
 
 def _copy_state(root: Path, into: Path) -> None:

@@ -1,13 +1,12 @@
-"""The part of a backup and of a restore that concerns the database of `database.url`."""
+"""The restore of one database from its dump."""
 
 import asyncio
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
-from kilocam.core import ConfigError, KilocamError
+from kilocam.core import ConfigError
 from kilocam.database import DatabaseError, redact_url
 from kilocam.database.dump import DumpContents, read_dump
-from kilocam.database.dump_export import export_dump
 from kilocam.database.dump_import import (
     import_dump,
     inspect_target,
@@ -21,6 +20,7 @@ from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 class DatabaseRestore:
     """A checked dump, and the database that is going to get it."""
 
+    url: str = field(repr=False)
     folder: Path
     contents: DumpContents
     replaces_data: bool
@@ -31,7 +31,7 @@ class DatabaseRestore:
         Raises:
             DatabaseError: the database cannot be reached, or refuses the dump.
         """
-        url, secrets = installation.settings.database.url, installation.database_secrets
+        url, secrets = self.url, installation.database_secrets
         aside = asyncio.run(set_data_aside(url)) if self.replaces_data else []
         try:
             asyncio.run(import_dump(url, secrets, self.folder, self.contents, MIGRATION_PACKAGES))
@@ -41,17 +41,6 @@ class DatabaseRestore:
                 f"the database is not restored: {error}; then restore again with --replace{old}"
             ) from error
         return aside
-
-
-def back_up_own_database(installation: Installation, folder: Path) -> DumpContents:
-    """Write a dump into the new `folder`; raises `KilocamError`."""
-    url = installation.settings.database.url
-    try:
-        return asyncio.run(export_dump(url, installation.database_secrets, folder))
-    except DatabaseError as error:
-        raise KilocamError(
-            f"no backup was made: {error}. --no-database makes one without the database"
-        ) from error
 
 
 def plan_database_restore(url: str, dump: Path | None, *, replace: bool) -> DatabaseRestore | None:
@@ -77,7 +66,7 @@ def plan_database_restore(url: str, dump: Path | None, *, replace: bool) -> Data
             return None
         raise ConfigError(
             f"database {where} has the data of another Kilocam: name an empty one in "
-            "database.url, or replace the data with --replace"
+            "the settings, or replace the data with --replace"
         )
     if target.is_in_use:
         raise ConfigError(
@@ -85,7 +74,7 @@ def plan_database_restore(url: str, dump: Path | None, *, replace: bool) -> Data
             "of this machine with --no-database"
         )
     plan_migrations(contents, MIGRATION_PACKAGES)
-    return DatabaseRestore(folder=dump, contents=contents, replaces_data=target.has_data)
+    return DatabaseRestore(url=url, folder=dump, contents=contents, replaces_data=target.has_data)
 
 
 def describe_dump(contents: DumpContents) -> str:

@@ -31,6 +31,7 @@ from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.analysis.workers.worker_pool import PoolOptions, WorkerPool, worker_command
 from kilocam.cli.check_result import CheckResult
 from kilocam.cli.doctor_outputs import examine_outputs
+from kilocam.cli.doctor_shards import examine_shards
 from kilocam.cli.startup import check_cameras, choose_address, listen_address
 from kilocam.cli.sub_stream_offer import examine_sub_streams
 from kilocam.core import ConfigError, url_scheme
@@ -60,6 +61,7 @@ def run_checks(installation: Installation, http: str | None = None) -> Iterator[
     yield from examine_sub_streams(installation.settings, installation.data.root)
     yield examine_streams(installation.settings)
     yield from examine_outputs(installation)
+    yield from asyncio.run(examine_shards(installation))
     marks = DiskIdentities(installation.data.storage_marks)
     for path in installation.footage:
         yield _disk(path, marks)

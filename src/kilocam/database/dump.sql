@@ -56,3 +56,12 @@ select exists (select from pg_stat_activity
 -- name: is_forced
 -- Whether row security applies to the owner of a table.
 select relforcerowsecurity from pg_class where oid = $1::text::regclass;
+
+-- name: directory
+-- The shard of each tenant.
+select tenant, shard from kilocam.directory;
+
+-- name: moves
+-- Moves and erasures of tenants; also those that have ended.
+select id::text, title as tenant, kind = 'move_tenant' and state in ('queued', 'running') as is_moving
+from kilocam.operation where tenant = '_system' and kind in ('move_tenant', 'erase_tenant');

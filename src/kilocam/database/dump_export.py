@@ -2,6 +2,8 @@
 
 import asyncio
 import gzip
+from contextlib import suppress
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, BinaryIO, cast
 
@@ -22,16 +24,51 @@ from kilocam.database.dump import (
     rows_file,
 )
 from kilocam.database.error_mapping import map_driver_errors
-from kilocam.database.errors import DatabaseError
+from kilocam.database.errors import DatabaseError, DatabaseUnavailable
 from kilocam.database.named_queries import load_queries
-from kilocam.database.pool import connect
-from kilocam.database.tenant_placement import MAIN_SCHEMA
+from kilocam.database.pool import PoolLimits, connect
+from kilocam.database.tenant_placement import HOME, MAIN_SCHEMA, check_shard_name
 
 _SQL = load_queries("kilocam.database", "dump.sql")
+_DATABASE_SQL = load_queries("kilocam.database")
 _ATTEMPTS = 5
+_UNPREPARED = (pg.InvalidCatalogNameError, pg.InvalidAuthorizationSpecificationError)
 
 
-async def export_dump(url: str, secrets: DatabaseSecrets, folder: Path) -> DumpContents:
+@dataclass(slots=True)
+class DirectoryState:
+    """What must not change between the dumps of several shards."""
+
+    shards: dict[str, str] = field(default_factory=dict)
+    """By tenant."""
+    operations: frozenset[str] = frozenset()
+    moving: str = ""
+    """A tenant whose move has not ended."""
+
+
+async def read_directory(url: str, secrets: DatabaseSecrets) -> DirectoryState:
+    """Read the home database, which may be unprepared or of an earlier release."""
+    state, login = DirectoryState(), with_login(url, MIGRATE, secrets.password(MIGRATE))
+    try:
+        connection = await connect(login, "kilocam-dump", PoolLimits(connect_s=30.0))
+    except DatabaseUnavailable as error:
+        if isinstance(error.__cause__, _UNPREPARED):
+            return state
+        raise
+    try:
+        with map_driver_errors(redact_url(url)), suppress(pg.UndefinedTableError):
+            state.shards = {row[0]: row[1] for row in await connection.fetch(_SQL["directory"])}
+            moves = await connection.fetch(_SQL["moves"])
+            state.operations = frozenset(row["id"] for row in moves)
+            state.moving = next((row["tenant"] for row in moves if row["is_moving"]), "")
+    finally:
+        connection.terminate()
+    return state
+
+
+async def export_dump(
+    url: str, secrets: DatabaseSecrets, folder: Path, shard: str = HOME
+) -> DumpContents:
     """Write the rows of all tenants, as they are at one moment, into the new `folder`.
 
     Raises:
@@ -47,6 +84,8 @@ async def export_dump(url: str, secrets: DatabaseSecrets, folder: Path) -> DumpC
             await connection.execute(SESSION_SETTINGS)
             tables = await _begin_snapshot(connection, where)
             await _check_complete(connection, where, tables)
+            if any(table["name"] == "shard_name" for table in tables):
+                check_shard_name(shard, await connection.fetchval(_DATABASE_SQL["shard_name"]))
             contents = await _write_tables(connection, tables, folder)
     finally:
         connection.terminate()
@@ -66,7 +105,7 @@ async def _begin_snapshot(
         names = [row["quoted"] for row in await connection.fetch(_SQL["tables"])]
         if not names:
             raise DatabaseError(
-                f"database {where} has no tables of Kilocam: check database.url in the settings"
+                f"database {where} has no tables of Kilocam: check its url in the settings"
             )
         await connection.execute("begin isolation level repeatable read read only")
         try:

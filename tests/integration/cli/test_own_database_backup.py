@@ -180,7 +180,7 @@ async def test_database_with_data_changes_only_with_replace_and_while_unused(old
     kept = await machine.run("restore", backup)
     assert (kept.exit_code, "is not restored" in kept.output) == (0, True)
     async with old.control() as control:
-        await control.schema_locations()
+        await control.sizes()
         assert "in use" in (await machine.run("restore", backup, "--replace")).output
     assert await old.rows() == later
     async with old.superuser() as connection:

@@ -20,6 +20,7 @@ HEALTHY = {
     "store_lag_seconds": "30", "store_lost_files_total": "2", "analyse_backlog_windows": "3",
     "analyse_lag_seconds": "4", "streams_behind_seconds": "0", "footage_unreachable_machines": "0",
     'api_requests_total,status="200"': "0+100", 'api_requests_total,status="503"': "0+1",
+    "shard_up": "1", "shard_size_bytes": "80", "shard_max_bytes": "100",
 }  # fmt: skip
 """The first value of each series, and what it grows by in a minute."""
 TROUBLES = [
@@ -40,6 +41,8 @@ TROUBLES = [
     ({"supervisor_ready": "0"}, {"ProcessNotReady"}),
     ({"supervisor_restarts_total": "0+1"}, {"ProcessRestarts"}),
     ({"bus_connected": "0"}, {"QueueDown"}),
+    ({"shard_up": "0"}, {"ShardDown"}),
+    ({"shard_size_bytes": "91"}, {"ShardFull"}),
     ({"store_up": "0"}, {"StoreDown"}),
     ({"store_lag_seconds": "3600+60"}, {"CopiesLate"}),
     ({"store_lost_files_total": "2+1"}, {"FootageLostWithoutCopy"}),

@@ -8,7 +8,7 @@ from kilocam.cli.backup import make_backup
 from kilocam.cli.options import config_option, data_option
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.database import redact_url
+from kilocam.database import HOME, redact_url
 from kilocam.installation.installation import Installation
 
 
@@ -17,15 +17,26 @@ from kilocam.installation.installation import Installation
 @config_option("Settings file of `kilocam up`; it is part of the backup.")
 @data_option()
 @click.option("--footage", is_flag=True, help="Add all recordings.")
-@click.option("--no-database", is_flag=True, help="Leave out the database of database.url.")
+@click.option(
+    "--no-database", is_flag=True, help="Leave out the database of database.url, and all shards."
+)
+@click.option(
+    "--without-shard", metavar="NAME", multiple=True, help="Leave out this further shard."
+)
 def backup(
-    *, folder: Path, config: Path | None, data: Path, footage: bool, no_database: bool
+    *,
+    folder: Path,
+    config: Path | None,
+    data: Path,
+    footage: bool,
+    no_database: bool,
+    without_shard: tuple[str, ...],
 ) -> None:
     """Write a backup into FOLDER, which must be new or empty. Kilocam can keep running.
 
     A backup holds cameras, events, rules, searches, tokens and keys. Keep it as safe as a password:
     with it anybody can read the passwords of the cameras. `kilocam restore` restores it.
-    The database is part of it, be it the embedded one or that of database.url.
+    The database is part of it, be it the embedded one or that of database.url, with all shards.
 
     Recordings are part of it only with --footage. On the disk of the recordings they take hardly
     any space, because complete files become hard links.
@@ -34,9 +45,16 @@ def backup(
     installation = Installation(DataDir(data), settings)
     if no_database and not settings.database.url:
         raise click.UsageError("--no-database needs database.url: name the settings with --config")
+    if HOME in without_shard:
+        raise click.UsageError("the other shards are of no use without home: use --no-database")
     made = make_backup(
-        installation, folder, config=config, footage=footage, own_database=not no_database
-    )
+        installation, folder, config=config, footage=footage, own_database=not no_database,
+        without_shards=without_shard, say=lambda line: click.echo(line, err=True),
+    )  # fmt: skip
+    for name in sorted({*without_shard, *(each.name for each in settings.database.shard)}):
+        summary = made.shards.get(name)
+        state = f"in this backup ({summary})" if summary else "not in this backup"
+        click.echo(f"the shard {name} is {state}", err=True)
     if made.dump:
         where = redact_url(settings.database.url)
         click.echo(f"the database {where} is in this backup ({made.dump})", err=True)

@@ -11,7 +11,7 @@ from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.database import ADMIN, redact_url
-from kilocam.database.dump_export import export_dump
+from kilocam.database.dump_export import export_dump, read_directory
 from kilocam.database.dump_import import import_dump
 from kilocam.engines.postgres import EmbeddedPostgres
 from kilocam.engines.postgres_backup import running_database
@@ -28,6 +28,7 @@ def move_database(*, config: Path | None, data: Path) -> None:
     """Copy the embedded database to the empty one of database.url. Stop Kilocam first.
 
     The embedded database stays as it is. Without database.url, Kilocam uses it again.
+    Further shards stay where they are.
     """
     installation = Installation(DataDir(data), load_settings(config))
     url, folders = installation.settings.database.url, installation.data
@@ -44,6 +45,10 @@ def move_database(*, config: Path | None, data: Path) -> None:
     with DataLock(folders.run), tempfile.TemporaryDirectory(dir=folders.run) as temporary:
         dump = Path(temporary) / "dump"
         with running_database(embedded, folders.run / "postgres.log"):
+            if moving := asyncio.run(read_directory(embedded.url, secrets)).moving:
+                raise ConfigError(
+                    f"tenant {moving!r} is moving: run Kilocam without database.url to finish"
+                )
             contents = asyncio.run(export_dump(embedded.url, secrets, dump))
         asyncio.run(import_dump(url, secrets, dump, contents, MIGRATION_PACKAGES))
         embedded.moved_marker.touch()

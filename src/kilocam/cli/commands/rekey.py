@@ -19,7 +19,8 @@ def rekey(*, config: Path | None, data: Path) -> None:
     """Continue with a new key file after the old one was lost. Kilocam can keep running.
 
     The embedded database accepts the present key file. Events, rules and API tokens stay. Enter the
-    addresses of cameras that are not in the settings file again.
+    addresses of cameras that are not in the settings file again. Further shards accept the key file
+    at the next start.
     """
     installation = Installation(DataDir(data), load_settings(config))
     if installation.settings.database.url:

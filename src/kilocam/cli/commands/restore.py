@@ -6,9 +6,10 @@ import click
 
 from kilocam.cli.backup import read_backup, restore_backup
 from kilocam.cli.options import config_option, data_option
+from kilocam.cli.shard_backup import restore_shard
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
-from kilocam.database import redact_url
+from kilocam.database import HOME, redact_url
 from kilocam.installation.installation import Installation
 
 
@@ -21,38 +22,60 @@ from kilocam.installation.installation import Installation
     is_flag=True,
     help="Move existing data to a folder in the data directory, and to a schema in the database.",
 )
-@click.option("--no-database", is_flag=True, help="Leave the database of database.url as it is.")
+@click.option("--no-database", is_flag=True, help="Leave database.url and all shards as they are.")
+@click.option(
+    "--shard", metavar="NAME", help="Restore only this further shard; Kilocam can keep running."
+)
 def restore(
-    *, folder: Path, config: Path | None, data: Path, replace: bool, no_database: bool
+    *,
+    folder: Path,
+    config: Path | None,
+    data: Path,
+    replace: bool,
+    no_database: bool,
+    shard: str | None,
 ) -> None:
     """Restore the backup in FOLDER into a data directory. Stop Kilocam first.
 
     Existing recordings stay. Run this command as the user who runs Kilocam.
 
     The database of database.url is restored if it is empty, or with --replace. Stop Kilocam on all
-    machines for that.
+    machines for that. The same holds for each shard.
     """
     backup = read_backup(folder)
     installation = Installation(DataDir(data), load_settings(config))
     url = installation.settings.database.url
-    if no_database and not url:
+    if shard is not None:
+        if no_database:
+            raise click.UsageError("--shard restores a database: leave out --no-database")
+        _name_old_schemas(restore_shard(installation, folder, shard, replace=replace))
+        click.echo(f"the shard {shard} is restored ({backup.shards[shard]}): restart Kilocam")
+        return
+    if no_database and not (url or backup.shards):
         raise click.UsageError("--no-database needs database.url: name the settings with --config")
     done = restore_backup(installation, backup, replace=replace, own_database=not no_database)
     if done.old_folder is not None:
         click.echo(f"the old data is in {done.old_folder}: delete it when all works", err=True)
-    for schema in done.old_schemas:
-        click.echo(f"the old rows are in schema {schema}: drop it when all works", err=True)
+    _name_old_schemas(done.old_schemas)
     if config is None and (folder / "kilocam.toml").exists():
         click.echo(f"the settings file of the backup is {folder / 'kilocam.toml'}", err=True)
-    if not done.has_database:
-        if no_database:
-            why = "--no-database leaves it as it is"
-        elif backup.dump:
-            why = "it has data already; --replace replaces that"
+    names = {HOME: f"database {redact_url(url)}"} if url else {}
+    names |= {each.name: f"shard {each.name}" for each in installation.settings.database.shard}
+    for name, shown in names.items():
+        summary = backup.dump if name == HOME else backup.shards.get(name)
+        if name in done.restored:
+            state = f"restored ({summary})"
+        elif no_database:
+            state = "not restored: --no-database leaves it as it is"
+        elif summary:
+            state = "not restored: it has data already; --replace replaces that"
         else:
-            why = "this backup does not hold it"
-        click.echo(f"the database {redact_url(url)} is not restored: {why}", err=True)
-    elif backup.dump:
-        click.echo(f"the database {redact_url(url)} is restored ({backup.dump})", err=True)
-    part = "" if done.has_database else " without the database"
+            state = "not restored: this backup does not hold it"
+        click.echo(f"the {shown} is {state}", err=True)
+    part = "" if HOME in done.restored else " without the database"
     click.echo(f"the backup of {backup.made} is restored{part}: start `kilocam up`")
+
+
+def _name_old_schemas(schemas: list[str]) -> None:
+    for schema in schemas:
+        click.echo(f"the old rows are in schema {schema}: drop it when all works", err=True)

@@ -6,11 +6,14 @@ from functools import partial
 
 from kilocam.api.operations.cameras import CameraStatusSource
 from kilocam.api.operations.health.camera_checks import CameraChecks
+from kilocam.api.operations.health.findings import Audience, HealthCheck, HealthFinding
 from kilocam.api.operations.health.overview import HealthOperations
 from kilocam.api.operations.health.system_checks import SystemChecks
 from kilocam.api.operations.health.wall import WallOperations
 from kilocam.api.operations.model_catalogue import ModelSource
 from kilocam.core import Clock, SystemClock
+from kilocam.database import TenantDatabase
+from kilocam.database.shard_health import shard_problem
 from kilocam.events.store.active_cameras import load_active_cameras
 from kilocam.fleet.reports import ReportReader
 from kilocam.installation.installation import Installation
@@ -47,7 +50,8 @@ def health_operations(
         model_catalogue=models,
     )
     cameras = CameraChecks(fleet, statuses, stores.events, system.is_analysis_off, clock)
-    return HealthOperations([*cameras.checks(), *system.checks()], fleet, system.storage, clock)
+    checks = [*cameras.checks(), *_shard_checks(stores.database), *system.checks()]
+    return HealthOperations(checks, fleet, system.storage, clock)
 
 
 def wall_operations(stores: ApiStores, statuses: CameraStatusSource) -> WallOperations:
@@ -70,3 +74,22 @@ async def _wanted_outputs(
     wanted = {name: OutputStatus(name=name, delivered=0, letters=0, updated_us=0) for name in names}
     wanted |= {each.name: each for each in found if each.state != "stopped"}
     return [wanted[name] for name in sorted(wanted)]
+
+
+def _shard_checks(database: TenantDatabase) -> list[HealthCheck]:
+    """The check of all shards, if there are several."""
+
+    async def find(_tenant: str) -> list[HealthFinding]:
+        return [
+            HealthFinding(
+                kind="shard_problem" if each.is_reachable else "shard_away",
+                subject=each.name,
+                detail=problem if each.is_reachable else "",  # it names the server
+            )
+            for each in await database.survey()
+            if (problem := shard_problem(each))
+        ]
+
+    owners = Audience.OWNING_ADMINISTRATORS
+    check = HealthCheck(area="shards", find=find, audience=owners, is_for_tenant=False)
+    return [check] if database.shard_names[1:] else []

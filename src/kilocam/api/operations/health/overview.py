@@ -60,7 +60,10 @@ class HealthAreaOut(ApiModel):
     """A part of the installation."""
 
     name: Annotated[
-        str, Field(description="cameras, analysis, database, disks, outputs, machines or models.")
+        str,
+        Field(
+            description="cameras, analysis, database, shards, disks, outputs, machines or models."
+        ),
     ]
     state: Annotated[_AreaState, Field(description="`off`: the installation does not use it.")]
 

@@ -18,6 +18,7 @@ export const AREAS: Record<string, [string, LucideIcon]> = {
   cameras: [t("Cameras"), Cctv],
   analysis: [t("Analysis"), ScanEye],
   database: [t("Database"), Database],
+  shards: [t("Shards"), Database],
   disks: [t("Disks"), HardDrive],
   outputs: [t("Outputs"), Send],
   machines: [t("Machines"), Server],

@@ -18,6 +18,11 @@ const KINDS: Record<string, Words> = {
     t("Recording and live video go on. Check the database and its disk."),
     MACHINES,
   ],
+  shard_away: [
+    t("A shard does not answer"),
+    t("Its tenants are still recorded, but their events wait. Check its database server."),
+  ],
+  shard_problem: [t("A shard needs attention"), t("It takes no new tenants.")],
   not_stored: [t("Footage is not stored"), t("Check the disk: it is full, slow or broken."), STORAGE],
   machine_away: [t("A machine is away"), t("Check its power and its network."), MACHINES],
   process_down: [t("A process is not ready"), READ_LOG, MACHINES],
