@@ -47,6 +47,7 @@ from kilocam.notifications.digest_mailer import DigestMailer
 from kilocam.outputs.stored_outputs import load_stored_outputs
 from kilocam.retention.rule_file import RetentionRuleCopy
 from kilocam.roles.control.erased_tenants import complete_erasures
+from kilocam.roles.control.shard_metrics import measure_shards
 from kilocam.roles.control.shard_work import ShardWork
 from kilocam.supervisor.role_process import RoleProcess
 
@@ -148,6 +149,7 @@ class _ControlLoop:
             with suppress(TimeoutError):
                 async with asyncio.timeout(_FIRST_TRY_S):
                     await asyncio.gather(*(shard.tried.wait() for shard in self._shards[1:]))
+            group.create_task(measure_shards(self._child, self._control))
             await self._retry(self._prepare)
             group.create_task(self._watch_shards(database))
             if self._installation.settings.mail.host:
