@@ -17,7 +17,7 @@ from kilocam.evidence.clip_stores import BucketClips
 from kilocam.fleet import KeyFolder
 from kilocam.installation.installation import Installation
 from kilocam.object_store import Bucket
-from kilocam.roles.control.erased_tenants import delete_kept_clips
+from kilocam.roles.control.tenant_operations import delete_kept_clips
 
 pytestmark = pytest.mark.asyncio
 PART = 256 << 10

@@ -46,9 +46,9 @@ from kilocam.installation.message_schemas import create_bus
 from kilocam.notifications.digest_mailer import DigestMailer
 from kilocam.outputs.stored_outputs import load_stored_outputs
 from kilocam.retention.rule_file import RetentionRuleCopy
-from kilocam.roles.control.erased_tenants import complete_erasures
 from kilocam.roles.control.shard_metrics import measure_shards
 from kilocam.roles.control.shard_work import ShardWork
+from kilocam.roles.control.tenant_operations import run_tenant_operations
 from kilocam.supervisor.role_process import RoleProcess
 
 if TYPE_CHECKING:
@@ -156,7 +156,7 @@ class _ControlLoop:
                 group.create_task(self._mail.run())
             await self._retry(self._assign)
             rules_known.set()  # retention of events follows that of the cameras
-            group.create_task(complete_erasures(self._control, self._installation))
+            group.create_task(run_tenant_operations(self._control, database, self._installation))
             while True:
                 await asyncio.sleep(_ASSIGN_EVERY_S)
                 await self._retry(self._assign)

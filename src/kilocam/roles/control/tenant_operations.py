@@ -14,18 +14,19 @@ from kilocam.operations import OperationStore, OperationWorker
 _log = logging.getLogger(__name__)
 
 
-async def complete_erasures(control: ControlDatabase, installation: Installation) -> None:
+async def run_tenant_operations(
+    control: ControlDatabase, database: TenantDatabase, installation: Installation
+) -> None:
     """Run until cancelled."""
     erasure = TenantErasure(control)
-    async with TenantDatabase(installation.shards, installation.database_secrets) as database:
-        name = f"{installation.machine_name}/control"
-        worker = OperationWorker(OperationStore(database), name)
-        worker.add(TenantMoves(control).kind)
-        worker.add(erasure.kind(partial(delete_kept_clips, installation)))
-        retry = RetryDelay(_log, "finding erasures of an earlier release", first_s=10, longest_s=60)
-        async with asyncio.TaskGroup() as group:
-            group.create_task(retry.repeat(erasure.order_unfinished, every_s=600))
-            await worker.run()
+    name = f"{installation.machine_name}/control"
+    worker = OperationWorker(OperationStore(database), name)
+    worker.add(TenantMoves(control).kind)
+    worker.add(erasure.kind(partial(delete_kept_clips, installation)))
+    retry = RetryDelay(_log, "finding erasures of an earlier release", first_s=10, longest_s=60)
+    async with asyncio.TaskGroup() as group:
+        group.create_task(retry.repeat(erasure.order_unfinished, every_s=600))
+        await worker.run()
 
 
 def delete_kept_clips(installation: Installation, tenant: str) -> None:
