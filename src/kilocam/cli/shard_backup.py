@@ -8,6 +8,7 @@ import asyncio
 import shutil
 import time
 from collections.abc import Callable, Collection
+from functools import partial
 from pathlib import Path
 
 from kilocam.cli.database_backup import describe_dump, plan_database_restore
@@ -15,6 +16,7 @@ from kilocam.core import ConfigError, KilocamError
 from kilocam.database import HOME, ControlDatabase, DatabaseError, Shard
 from kilocam.database.dump_export import DirectoryState, export_dump, read_directory
 from kilocam.engines.postgres_backup import back_up_database
+from kilocam.fleet.erasure import TenantErasure
 from kilocam.installation.installation import Installation
 
 MOVE_WAIT_S = 3600.0
@@ -70,7 +72,21 @@ def restore_shard(
     planned = plan_database_restore(shard.url, dump_folder(backup, name), replace=replace)
     if planned is None:
         raise ConfigError(f"shard {name!r} has data already: --replace replaces that")
-    return planned.run(installation)
+    control = ControlDatabase(installation.shards, installation.database_secrets, ())
+    return asyncio.run(_load_without_erased(control, name, partial(planned.run, installation)))
+
+
+async def _load_without_erased(
+    control: ControlDatabase, shard: str, load: Callable[[], list[str]]
+) -> list[str]:
+    """Home is asked first, so that nothing is loaded while it is away."""
+    async with control:
+        erasure = TenantErasure(control)
+        erased = await erasure.erased_tenants()
+        old_schemas = await asyncio.to_thread(load)
+        for tenant in erased:
+            await erasure.delete_rows(tenant, shard)
+    return old_schemas
 
 
 def _read(installation: Installation) -> DirectoryState:

@@ -20,6 +20,7 @@ from kilocam.core.metrics import Metrics
 from kilocam.database import SYSTEM, TenantDatabase, bootstrap
 from kilocam.engines.postgres_backup import running_database
 from kilocam.fleet import CameraInput, Fleet
+from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.tenant_moves import TenantMoves
 from kilocam.operations import OperationStore, OperationWorker
 from kilocam.roles.control.shard_metrics import measure_shards
@@ -210,3 +211,11 @@ async def test_backup_during_moves_agrees_with_the_directory(old, tmp_path, monk
     await stale.run("restore", old.backup, "--shard", "far")
     assert "'near' has no valid copy" in await problems(stale)
     assert "lacks a tenant" in (await stale.run("backup", tmp_path / "b")).output
+
+
+@pytest.mark.full
+async def test_restored_shard_lacks_a_tenant_that_was_erased_since(old):
+    await TenantErasure(old.control).erase("acme")
+    new = await other_settings(old)
+    assert (await new.run("restore", old.backup, "--shard", "far")).exit_code == 0
+    assert (await new.rows())["camera"] == []

@@ -24,7 +24,7 @@ from kilocam.installation.installation import Installation
 )
 @click.option("--no-database", is_flag=True, help="Leave database.url and all shards as they are.")
 @click.option(
-    "--shard", metavar="NAME", help="Restore only this further shard; Kilocam can keep running."
+    "--shard", metavar="NAME", help="Restore only this further shard, while Kilocam runs."
 )
 def restore(
     *,
