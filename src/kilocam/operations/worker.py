@@ -15,7 +15,7 @@ from kilocam.operations.run import OperationRun
 from kilocam.operations.store import POLL_S, SQL, OperationStore
 from kilocam.operations.types import LEASE_S, Finished, NextStep, OperationRecord, Values
 
-IDLE_S = 10.0
+IDLE_S = LEASE_S
 """Between searches while nothing is due. A process begins its own orders at once."""
 MAX_RUNNING = 16
 MAX_RUNNING_ALIKE = 2

@@ -46,14 +46,15 @@ grant select, insert, update, delete on operation to kilocam_app;
 set local role none;
 create function kilocam.due_operations(kinds text[], within interval)
 returns table (tenant text, id text, kind text, worker text, is_ending boolean, due_s float8)
-language sql stable security definer set search_path = pg_catalog, pg_temp
-as $$
+language plpgsql stable security definer set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan  -- planning would cost an idle worker more than the query
+as $$ begin return query
   select o.tenant, o.id::text, o.kind, o.worker, o.ending is not null,
     extract(epoch from o.due - now())::float8
   from kilocam.operation o
   where o.due <= now() + within and o.kind = any(kinds) and (select kilocam.tenant()) = '_system'
-  order by o.due
-$$;
+  order by o.due;
+end $$;
 revoke execute on function kilocam.due_operations from public;
 grant execute on function kilocam.due_operations to kilocam_app;
 set local role kilocam_owner;
