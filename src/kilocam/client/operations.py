@@ -284,9 +284,17 @@ class ClientOperations:
     def export_cameras(self) -> bytes:
         """Get all cameras as CSV, without passwords."""
 
-    @operation("POST", "/v1/cameras.csv")
-    def import_cameras(self, *, dry_run: bool = ..., body: bytes) -> ImportOut:
+    @operation("POST", "/v1/cameras.csv", {"idempotency_key": "Idempotency-Key"})
+    def import_cameras(
+        self, *, dry_run: bool = ..., idempotency_key: str | None = ..., body: bytes
+    ) -> ImportOut:
         """Add and change cameras from a CSV file."""
+
+    @operation("POST", "/v1/cameras.csv", {"idempotency_key": "Idempotency-Key"}, is_async=True)
+    def start_import_cameras(
+        self, *, dry_run: bool = ..., idempotency_key: str | None = ..., body: bytes
+    ) -> OperationStatus:
+        """Begin `import_cameras` as an operation."""
 
     @operation("GET", "/v1/cameras/{id}/device")
     def get_device(self, *, id: str) -> DeviceOut:
@@ -411,14 +419,11 @@ class ClientOperations:
     def restore_camera(self, *, id: str, version: int) -> CameraOut:
         """Undo a change or the removal of a camera; name, groups and classes stay."""
 
-    @operation("GET", "/v1/cases")
-    def list_cases(self) -> CaseList:
-        """List cases with their kept clips, events and notes."""
-
-    @operation("POST", "/v1/cases")
+    @operation("POST", "/v1/cases", {"idempotency_key": "Idempotency-Key"})
     def keep_footage(
         self,
         *,
+        idempotency_key: str | None = ...,
         cameras: list[str],
         from_: str,
         to: str,
@@ -429,6 +434,26 @@ class ClientOperations:
         masked: bool = ...,
     ) -> CaseOut:
         """Keep footage in a case, safe from retention."""
+
+    @operation("POST", "/v1/cases", {"idempotency_key": "Idempotency-Key"}, is_async=True)
+    def start_keep_footage(
+        self,
+        *,
+        idempotency_key: str | None = ...,
+        cameras: list[str],
+        from_: str,
+        to: str,
+        name: str = ...,
+        id: str = ...,
+        note: str = ...,
+        event: str | None = ...,
+        masked: bool = ...,
+    ) -> OperationStatus:
+        """Begin `keep_footage` as an operation."""
+
+    @operation("GET", "/v1/cases")
+    def list_cases(self) -> CaseList:
+        """List cases with their kept clips, events and notes."""
 
     @operation("DELETE", "/v1/cases/{id}")
     def remove_case(self, *, id: str) -> None:
@@ -446,9 +471,19 @@ class ClientOperations:
     def get_kept_picture(self, *, id: str, clip: str) -> bytes:
         """Get a picture of a kept clip."""
 
-    @operation("GET", "/v1/cases/{id}/export")
-    def export_case(self, *, id: str, language: str = ...) -> bytes:
+    @operation("GET", "/v1/cases/{id}/export", {"idempotency_key": "Idempotency-Key"})
+    def export_case(
+        self, *, id: str, language: str = ..., idempotency_key: str | None = ...
+    ) -> bytes:
         """Get a case as a signed ZIP with a report and a verifier."""
+
+    @operation(
+        "GET", "/v1/cases/{id}/export", {"idempotency_key": "Idempotency-Key"}, is_async=True
+    )
+    def start_export_case(
+        self, *, id: str, language: str = ..., idempotency_key: str | None = ...
+    ) -> OperationStatus:
+        """Begin `export_case` as an operation."""
 
     @operation("POST", "/v1/cases/{id}/links")
     def share_case(
@@ -534,6 +569,10 @@ class ClientOperations:
     def get_event(self, *, id: str) -> OneEventOut:
         """Get an event with the track of its object."""
 
+    @operation("GET", "/v1/operations/{id}/file")
+    def get_export(self, *, id: str) -> bytes:
+        """Get the file that an export has made."""
+
     @operation("GET", "/v1/cameras/{id}/footage")
     def get_footage(self, *, id: str, from_: str, to: str) -> FootageOut:
         """List the recorded ranges of a camera, and its gaps with their causes."""
@@ -566,7 +605,7 @@ class ClientOperations:
     ) -> bytes:
         """Get the picture of a camera at a moment (JPEG)."""
 
-    @operation("GET", "/v1/cameras/{id}/clip.mp4")
+    @operation("GET", "/v1/cameras/{id}/clip.mp4", {"idempotency_key": "Idempotency-Key"})
     def get_clip(
         self,
         *,
@@ -577,14 +616,57 @@ class ClientOperations:
         stream: Literal["main", "sub", "auto"] = ...,
         quality: Literal["full", "low"] = ...,
         h265: Literal["no", "yes"] = ...,
+        idempotency_key: str | None = ...,
     ) -> bytes:
         """Get a range as an MP4 file."""
 
-    @operation("GET", "/v1/cameras/{id}/timelapse.mp4")
+    @operation(
+        "GET", "/v1/cameras/{id}/clip.mp4", {"idempotency_key": "Idempotency-Key"}, is_async=True
+    )
+    def start_get_clip(
+        self,
+        *,
+        id: str,
+        from_: str,
+        to: str,
+        flat: str = ...,
+        stream: Literal["main", "sub", "auto"] = ...,
+        quality: Literal["full", "low"] = ...,
+        h265: Literal["no", "yes"] = ...,
+        idempotency_key: str | None = ...,
+    ) -> OperationStatus:
+        """Begin `get_clip` as an operation."""
+
+    @operation("GET", "/v1/cameras/{id}/timelapse.mp4", {"idempotency_key": "Idempotency-Key"})
     def get_timelapse(
-        self, *, id: str, from_: str, to: str, flat: str = ..., seconds: float = ...
+        self,
+        *,
+        id: str,
+        from_: str,
+        to: str,
+        flat: str = ...,
+        seconds: float = ...,
+        idempotency_key: str | None = ...,
     ) -> bytes:
         """Get a time-lapse of up to 31 days as an MP4 file without sound."""
+
+    @operation(
+        "GET",
+        "/v1/cameras/{id}/timelapse.mp4",
+        {"idempotency_key": "Idempotency-Key"},
+        is_async=True,
+    )
+    def start_get_timelapse(
+        self,
+        *,
+        id: str,
+        from_: str,
+        to: str,
+        flat: str = ...,
+        seconds: float = ...,
+        idempotency_key: str | None = ...,
+    ) -> OperationStatus:
+        """Begin `get_timelapse` as an operation."""
 
     @operation("GET", "/v1/health")
     def get_health(self, *, brief: bool = ...) -> HealthOut:
@@ -650,6 +732,49 @@ class ClientOperations:
     def get_plan(self, *, id: str) -> bytes:
         """Get the site plan of a layout."""
 
+    @operation("POST", "/v1/analysis/skipped", {"idempotency_key": "Idempotency-Key"})
+    def analyse_windows(
+        self, *, idempotency_key: str | None = ..., cameras: list[str] = ..., from_: str, to: str
+    ) -> OperationStatus:
+        """Analyse stored footage that was skipped under overload or in an outage."""
+
+    @operation(
+        "POST", "/v1/cameras/{id}/rules/{name}/evaluate", {"idempotency_key": "Idempotency-Key"}
+    )
+    def evaluate_rule(
+        self, *, id: str, name: str, idempotency_key: str | None = ..., from_: str, to: str
+    ) -> EvaluatedOut:
+        """Apply a rule to earlier events."""
+
+    @operation(
+        "POST",
+        "/v1/cameras/{id}/rules/{name}/evaluate",
+        {"idempotency_key": "Idempotency-Key"},
+        is_async=True,
+    )
+    def start_evaluate_rule(
+        self, *, id: str, name: str, idempotency_key: str | None = ..., from_: str, to: str
+    ) -> OperationStatus:
+        """Begin `evaluate_rule` as an operation."""
+
+    @operation("POST", "/v1/cameras/{id}/fetch", {"idempotency_key": "Idempotency-Key"})
+    def fetch_footage(
+        self, *, id: str, idempotency_key: str | None = ..., from_: str, to: str
+    ) -> FetchOut:
+        """Fetch footage of a camera from its site."""
+
+    @operation(
+        "POST", "/v1/cameras/{id}/fetch", {"idempotency_key": "Idempotency-Key"}, is_async=True
+    )
+    def start_fetch_footage(
+        self, *, id: str, idempotency_key: str | None = ..., from_: str, to: str
+    ) -> OperationStatus:
+        """Begin `fetch_footage` as an operation."""
+
+    @operation("GET", "/v1/fetches/{id}")
+    def get_fetch(self, *, id: str) -> FetchOut:
+        """Get the progress of a fetch of footage from a site."""
+
     @operation("GET", "/v1/operations/{id}")
     def get_operation(self, *, id: str) -> OperationOut | OperationStatus:
         """Get the state of an operation."""
@@ -682,9 +807,15 @@ class ClientOperations:
     def list_model_catalogue(self) -> CatalogueModelList:
         """List the models that can be added, with state."""
 
-    @operation("PUT", "/v1/model-catalogue/{name}")
-    def add_model(self, *, name: str) -> CatalogueModelOut:
+    @operation("PUT", "/v1/model-catalogue/{name}", {"idempotency_key": "Idempotency-Key"})
+    def add_model(self, *, name: str, idempotency_key: str | None = ...) -> CatalogueModelOut:
         """Begin to download and install a model on all machines."""
+
+    @operation(
+        "PUT", "/v1/model-catalogue/{name}", {"idempotency_key": "Idempotency-Key"}, is_async=True
+    )
+    def start_add_model(self, *, name: str, idempotency_key: str | None = ...) -> OperationStatus:
+        """Begin `add_model` as an operation."""
 
     @operation("DELETE", "/v1/model-catalogue/{name}")
     def remove_model(self, *, name: str) -> None:
@@ -752,6 +883,12 @@ class ClientOperations:
     @operation("GET", "/v1/streams/{name}/letters")
     def list_letters(self, *, name: str, limit: int = ...) -> LetterList:
         """List events that the receiver of an output refused, newest first."""
+
+    @operation("POST", "/v1/streams/{name}/letters/resend", {"idempotency_key": "Idempotency-Key"})
+    def resend_dead_letters(
+        self, *, name: str, idempotency_key: str | None = ...
+    ) -> OperationStatus:
+        """Send the refused events of an output again."""
 
     @operation("GET", "/v1/plate-lists")
     def list_plate_lists(self) -> PlateLists:
@@ -988,10 +1125,6 @@ class ClientOperations:
     def remove_rule(self, *, id: str, name: str) -> None:
         """Remove a rule; its earlier results stay."""
 
-    @operation("POST", "/v1/cameras/{id}/rules/{name}/evaluate")
-    def evaluate_rule(self, *, id: str, name: str, from_: str, to: str) -> EvaluatedOut:
-        """Apply a rule to earlier events."""
-
     @operation("GET", "/v1/cameras/{id}/hits")
     def list_hits(
         self,
@@ -1170,14 +1303,6 @@ class ClientOperations:
     @operation("DELETE", "/v1/outputs/{name}")
     def remove_output(self, *, name: str) -> None:
         """Remove an output with its dead letters."""
-
-    @operation("POST", "/v1/cameras/{id}/fetch")
-    def fetch_footage(self, *, id: str, from_: str, to: str) -> FetchOut:
-        """Fetch footage of a camera from its site."""
-
-    @operation("GET", "/v1/fetches/{id}")
-    def get_fetch(self, *, id: str) -> FetchOut:
-        """Get the progress of a fetch of footage from a site."""
 
     @operation("GET", "/v1/cameras/{id}/streams")
     def get_streams(self, *, id: str) -> CameraStreamsOut:

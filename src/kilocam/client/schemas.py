@@ -296,6 +296,7 @@ OperationOut = TypedDict(
         "plan": PlanOut,
         "result": Came,
         "error": NotRequired[None],
+        "problem": dict[str, Any] | None,
         "created": str,
         "updated": str,
     },
@@ -892,6 +893,22 @@ class LayoutList(TypedDict):
     next_cursor: NotRequired[None]
 
 
+EvaluatedOut = TypedDict(
+    "EvaluatedOut", {"rule": str, "from": str, "to": str, "events": int, "hits": int}
+)
+
+
+class FetchOut(TypedDict):
+    id: str
+    camera: str
+    start: str
+    end: str
+    state: str
+    come: int
+    size: int
+    problem: str
+
+
 class MachineOut(TypedDict):
     name: str
     state: Literal["running", "draining", "drained", "refused", "away"]
@@ -1072,6 +1089,7 @@ class StreamOut(TypedDict):
     name: str
     delivered: int
     dead_letters: int
+    stored_dead_letters: int
     updated: str
     state: Literal["ok", "idle", "failing", "stopped"]
     last_delivered: str | None
@@ -1334,9 +1352,6 @@ class RuleList(TypedDict):
     next_cursor: NotRequired[None]
 
 
-EvaluatedOut = TypedDict(
-    "EvaluatedOut", {"rule": str, "from": str, "to": str, "events": int, "hits": int}
-)
 HitOut = TypedDict(
     "HitOut",
     {
@@ -1618,17 +1633,6 @@ class OutputList(TypedDict):
     items: list[OutputOut]
     next_cursor: NotRequired[None]
     kinds: list[str]
-
-
-class FetchOut(TypedDict):
-    id: str
-    camera: str
-    start: str
-    end: str
-    state: str
-    come: int
-    size: int
-    problem: str
 
 
 class CameraStreamOut(TypedDict):

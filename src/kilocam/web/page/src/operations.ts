@@ -31,7 +31,7 @@ export type AuditEntryOut = { at: string; actor: string; actor_name: string; add
 export type AuditList = { items: Array<AuditEntryOut>; next_cursor: string | null; };
 export type PlanOut = { stretches: number; windows: number; looks: number; core_seconds: number; wall_seconds: number; basis: string; };
 export type Came = { events: number; looked: number; unreadable: number; core_seconds: number; };
-export type OperationOut = { id: string; kind: "look_again"; state: string; progress: number; remaining_seconds: number | null; classes: Array<string>; cameras: Array<string>; from: string; to: string; plan: PlanOut; result: Came; error?: null; created: string; updated: string; };
+export type OperationOut = { id: string; kind: "look_again"; state: string; progress: number; remaining_seconds: number | null; classes: Array<string>; cameras: Array<string>; from: string; to: string; plan: PlanOut; result: Came; error?: null; problem: Record<string, unknown> | null; created: string; updated: string; };
 export type OperationStatus = { id: string; kind: "look_again" | "keep_footage" | "export" | "fetch_footage" | "apply_rule" | "import_cameras" | "add_model" | "resend_dead_letters" | "analyse_windows" | "erase_tenant" | "move_tenant"; title: string; state: string; progress: number; cancellable: boolean; cameras: Array<string>; actor: string; result: Record<string, unknown>; problem: Record<string, unknown> | null; created: string; updated: string; };
 export type OperationList = { items: Array<OperationOut | OperationStatus>; next_cursor?: null; };
 export type CardFillOut = { start: string; end: string; cause: "not_connected" | "refused" | "timed_out" | "unauthorized" | "not_found" | "protocol_error" | "ended_by_camera" | "silent" | "stalled" | "recorder_stopped" | "recorder_died" | "recorder_frozen" | "disk_full" | "disk_failed" | "disk_slow" | "damaged" | "camera_removed" | "at_site" | "away" | "expired" | "unknown"; state: "open" | "waiting" | "filled" | "partly" | "failed"; seconds: number; filled_seconds: number; by_clock: boolean; problem: string; };
@@ -95,6 +95,8 @@ export type PushKeyOut = { key: string; };
 export type ReviewedOut = { events: Array<string>; };
 export type LayoutOut = { id: string; name: string; cameras: Array<string>; shared?: boolean; positions?: Record<string, Array<number>>; has_plan: boolean; };
 export type LayoutList = { items: Array<LayoutOut>; next_cursor?: null; };
+export type EvaluatedOut = { rule: string; from: string; to: string; events: number; hits: number; };
+export type FetchOut = { id: string; camera: string; start: string; end: string; state: string; come: number; size: number; problem: string; };
 export type MachineOut = { name: string; state: "running" | "draining" | "drained" | "refused" | "away"; drain: boolean; roles: Array<string>; labels: Array<string>; address: string; version: string; recorders: number; cameras: number; recording: number; clock_offset_s: number; away_since: string | null; uncopied_bytes: number | null; uncopied: string; problems: Array<string>; };
 export type MachineList = { items: Array<MachineOut>; next_cursor?: null; problems: Array<string>; };
 export type MachineModelOut = { machine: string; state: "available" | "installing" | "installed" | "failed"; version: string; source: string; step: string; done_bytes: number; problem: string; };
@@ -112,7 +114,7 @@ export type RulePreviewOut = { messages: number; since: string | null; };
 export type ZoneOut = { camera: string; name: string; title: string; rules: Array<string>; other_rules: number; };
 export type ZoneList = { items: Array<ZoneOut>; next_cursor?: null; };
 export type PresenceMode = { mode: "home" | "away"; };
-export type StreamOut = { name: string; delivered: number; dead_letters: number; updated: string; state: "ok" | "idle" | "failing" | "stopped"; last_delivered: string | null; last_error: string; last_error_at: string | null; };
+export type StreamOut = { name: string; delivered: number; dead_letters: number; stored_dead_letters: number; updated: string; state: "ok" | "idle" | "failing" | "stopped"; last_delivered: string | null; last_error: string; last_error_at: string | null; };
 export type StreamList = { items: Array<StreamOut>; next_cursor?: null; };
 export type LetterOut = { event_id: string; camera: string; at: string; why: string; body: Record<string, unknown>; };
 export type LetterList = { items: Array<LetterOut>; next_cursor?: null; };
@@ -146,7 +148,6 @@ export type Hours = { days: Array<"mon" | "tue" | "wed" | "thu" | "fri" | "sat" 
 export type Schedule = { time_zone?: string; hours?: Array<Hours>; };
 export type RuleOut = { kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; name: string; title: string; version: number; updated: string; };
 export type RuleList = { items: Array<RuleOut>; next_cursor?: null; };
-export type EvaluatedOut = { rule: string; from: string; to: string; events: number; hits: number; };
 export type HitOut = { rule: string; kind: string; version: number; camera: string; at: string; event_id: string | null; class: string; direction: string | null; value: number | null; uncertainty: number | null; snapshot_url: string; clip_url: string; };
 export type HitList = { items: Array<HitOut>; next_cursor: string | null; };
 export type CountOut = { rule: string; kind: string; direction: string | null; class: string; hits: number; };
@@ -171,7 +172,6 @@ export type DefaultRetentionOut = { rule: RetentionDurations; max_bytes: number;
 export type DefaultLossOut = { cameras: number; deleted_s: number; thinned_s: number; about_bytes: number; is_upper_bound: boolean; text: string; over_limit_bytes: number; };
 export type OutputOut = { name: string; in_settings: boolean; status: StreamOut | null; kind?: "webhook" | "mqtt" | "kafka" | "parquet" | null; target?: string; user?: string; classes?: Array<string>; alerts?: boolean; every?: string | null; };
 export type OutputList = { items: Array<OutputOut>; next_cursor?: null; kinds: Array<string>; };
-export type FetchOut = { id: string; camera: string; start: string; end: string; state: string; come: number; size: number; problem: string; };
 export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
 export type CameraStreamsOut = { items: Array<CameraStreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; };
 export type TimeZoneOut = { timezone: string; source: "chosen" | "settings" | "machine"; default: string; is_default_set: boolean; };
@@ -219,7 +219,7 @@ export type Operations = {
   go_to_preset: [{ id: string; preset: string; }, PresetOut];
   remove_preset: [{ id: string; preset: string; }, PresetOut];
   export_cameras: [{ }, Blob];
-  import_cameras: [{ dry_run?: boolean; body: Blob; }, ImportOut];
+  import_cameras: [{ dry_run?: boolean; idempotency_key?: string | null; body: Blob; }, ImportOut];
   get_device: [{ id: string; }, DeviceOut];
   discover_cameras: [{ network?: string; }, DiscoveryOut];
   list_brands: [{ }, BrandList];
@@ -235,13 +235,13 @@ export type Operations = {
   remove_camera: [{ id: string; }, null];
   get_pipeline: [{ id: string; }, PipelineOut];
   restore_camera: [{ id: string; version: number; }, CameraOut];
+  keep_footage: [{ idempotency_key?: string | null; cameras: Array<string>; from: string; to: string; name?: string; id?: string; note?: string; event?: string | null; masked?: boolean; }, CaseOut];
   list_cases: [{ }, CaseList];
-  keep_footage: [{ cameras: Array<string>; from: string; to: string; name?: string; id?: string; note?: string; event?: string | null; masked?: boolean; }, CaseOut];
   remove_case: [{ id: string; }, null];
   add_case_note: [{ id: string; text: string; }, CaseOut];
   get_kept_clip: [{ id: string; clip: string; }, Blob];
   get_kept_picture: [{ id: string; clip: string; }, Blob];
-  export_case: [{ id: string; language?: string; }, Blob];
+  export_case: [{ id: string; language?: string; idempotency_key?: string | null; }, Blob];
   share_case: [{ id: string; name: string; expires_in?: string; password?: string; }, NewShareLinkOut];
   revoke_share_link: [{ id: string; link: string; }, CaseOut];
   count_by_hour: [{ timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; camera?: string; group?: string; usual?: boolean; }, HourlyCountsOut];
@@ -251,11 +251,12 @@ export type Operations = {
   list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; plate?: string; plate_list?: string; limit?: number; cursor?: string | null; }, EventList];
   poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; }, Changes];
   get_event: [{ id: string; }, OneEventOut];
+  get_export: [{ id: string; }, Blob];
   get_footage: [{ id: string; from: string; to: string; }, FootageOut];
   get_playlist: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; from: string; to?: string | null; }, Blob];
   get_snapshot: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; at?: string | null; width?: number | null; part?: string; key_frame?: boolean; }, Blob];
-  get_clip: [{ id: string; from: string; to: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; }, Blob];
-  get_timelapse: [{ id: string; from: string; to: string; flat?: string; seconds?: number; }, Blob];
+  get_clip: [{ id: string; from: string; to: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; idempotency_key?: string | null; }, Blob];
+  get_timelapse: [{ id: string; from: string; to: string; flat?: string; seconds?: number; idempotency_key?: string | null; }, Blob];
   get_health: [{ brief?: boolean; }, HealthOut];
   get_still: [{ id: string; width?: number; }, Blob];
   list_active_cameras: [{ }, ActiveCameraList];
@@ -270,6 +271,10 @@ export type Operations = {
   remove_layout: [{ id: string; }, null];
   put_plan: [{ id: string; body: Blob; }, null];
   get_plan: [{ id: string; }, Blob];
+  analyse_windows: [{ idempotency_key?: string | null; cameras?: Array<string>; from: string; to: string; }, OperationStatus];
+  evaluate_rule: [{ id: string; name: string; idempotency_key?: string | null; from: string; to: string; }, EvaluatedOut];
+  fetch_footage: [{ id: string; idempotency_key?: string | null; from: string; to: string; }, FetchOut];
+  get_fetch: [{ id: string; }, FetchOut];
   get_operation: [{ id: string; }, OperationOut | OperationStatus];
   cancel_operation: [{ id: string; }, OperationOut | OperationStatus];
   follow_operation: [{ id: string; }, OperationOut | OperationStatus];
@@ -278,7 +283,7 @@ export type Operations = {
   resume_machine: [{ name: string; }, null];
   remove_machine: [{ name: string; force?: boolean; }, null];
   list_model_catalogue: [{ }, CatalogueModelList];
-  add_model: [{ name: string; }, CatalogueModelOut];
+  add_model: [{ name: string; idempotency_key?: string | null; }, CatalogueModelOut];
   remove_model: [{ name: string; }, null];
   list_models: [{ }, ModelList];
   list_notification_rules: [{ }, NotificationRuleList];
@@ -290,6 +295,7 @@ export type Operations = {
   set_mode: [{ mode: "home" | "away"; }, PresenceMode];
   list_streams: [{ }, StreamList];
   list_letters: [{ name: string; limit?: number; }, LetterList];
+  resend_dead_letters: [{ name: string; idempotency_key?: string | null; }, OperationStatus];
   list_plate_lists: [{ }, PlateLists];
   get_plate_list: [{ id: string; }, PlateListDetails];
   put_plate_list: [{ id: string; name: string; entries?: Array<ListedPlate> | null; }, PlateListDetails];
@@ -318,7 +324,6 @@ export type Operations = {
   get_rule: [{ id: string; name: string; }, RuleOut];
   put_rule: [{ id: string; name: string; kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; title?: string; }, RuleOut];
   remove_rule: [{ id: string; name: string; }, null];
-  evaluate_rule: [{ id: string; name: string; from: string; to: string; }, EvaluatedOut];
   list_hits: [{ id: string; rule?: string; from?: string | null; to?: string | null; limit?: number; cursor?: string | null; }, HitList];
   count_hits: [{ id: string; from: string; to: string; rule?: string; }, CountList];
   create_alert: [{ timezone?: string; name: string; plan: Plan; user?: string; }, CreatedAlert];
@@ -338,8 +343,6 @@ export type Operations = {
   add_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; classes?: Array<string>; alerts?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
   change_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; classes?: Array<string>; alerts?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
   remove_output: [{ name: string; }, null];
-  fetch_footage: [{ id: string; from: string; to: string; }, FetchOut];
-  get_fetch: [{ id: string; }, FetchOut];
   get_streams: [{ id: string; }, CameraStreamsOut];
   get_timezone: [{ }, TimeZoneOut];
   set_timezone: [{ timezone: string; }, TimeZoneOut];
@@ -412,8 +415,8 @@ export const ROUTES = {
   remove_camera: ["DELETE", "/v1/cameras/{id}"],
   get_pipeline: ["GET", "/v1/cameras/{id}/pipeline"],
   restore_camera: ["POST", "/v1/cameras/{id}/restore"],
-  list_cases: ["GET", "/v1/cases"],
   keep_footage: ["POST", "/v1/cases"],
+  list_cases: ["GET", "/v1/cases"],
   remove_case: ["DELETE", "/v1/cases/{id}"],
   add_case_note: ["POST", "/v1/cases/{id}/notes"],
   get_kept_clip: ["GET", "/v1/cases/{id}/clips/{clip}"],
@@ -428,6 +431,7 @@ export const ROUTES = {
   list_events: ["GET", "/v1/events"],
   poll_events: ["GET", "/v1/events/poll"],
   get_event: ["GET", "/v1/events/{id}"],
+  get_export: ["GET", "/v1/operations/{id}/file"],
   get_footage: ["GET", "/v1/cameras/{id}/footage"],
   get_playlist: ["GET", "/v1/cameras/{id}/hls/index.m3u8"],
   get_snapshot: ["GET", "/v1/cameras/{id}/snapshot.jpg"],
@@ -447,6 +451,10 @@ export const ROUTES = {
   remove_layout: ["DELETE", "/v1/layouts/{id}"],
   put_plan: ["PUT", "/v1/layouts/{id}/plan"],
   get_plan: ["GET", "/v1/layouts/{id}/plan"],
+  analyse_windows: ["POST", "/v1/analysis/skipped"],
+  evaluate_rule: ["POST", "/v1/cameras/{id}/rules/{name}/evaluate"],
+  fetch_footage: ["POST", "/v1/cameras/{id}/fetch"],
+  get_fetch: ["GET", "/v1/fetches/{id}"],
   get_operation: ["GET", "/v1/operations/{id}"],
   cancel_operation: ["DELETE", "/v1/operations/{id}"],
   follow_operation: ["GET", "/v1/operations/{id}/stream"],
@@ -467,6 +475,7 @@ export const ROUTES = {
   set_mode: ["PUT", "/v1/mode"],
   list_streams: ["GET", "/v1/streams"],
   list_letters: ["GET", "/v1/streams/{name}/letters"],
+  resend_dead_letters: ["POST", "/v1/streams/{name}/letters/resend"],
   list_plate_lists: ["GET", "/v1/plate-lists"],
   get_plate_list: ["GET", "/v1/plate-lists/{id}"],
   put_plate_list: ["PUT", "/v1/plate-lists/{id}"],
@@ -495,7 +504,6 @@ export const ROUTES = {
   get_rule: ["GET", "/v1/cameras/{id}/rules/{name}"],
   put_rule: ["PUT", "/v1/cameras/{id}/rules/{name}"],
   remove_rule: ["DELETE", "/v1/cameras/{id}/rules/{name}"],
-  evaluate_rule: ["POST", "/v1/cameras/{id}/rules/{name}/evaluate"],
   list_hits: ["GET", "/v1/cameras/{id}/hits"],
   count_hits: ["GET", "/v1/cameras/{id}/counts"],
   create_alert: ["POST", "/v1/alerts"],
@@ -515,8 +523,6 @@ export const ROUTES = {
   add_output: ["POST", "/v1/outputs"],
   change_output: ["PUT", "/v1/outputs/{name}"],
   remove_output: ["DELETE", "/v1/outputs/{name}"],
-  fetch_footage: ["POST", "/v1/cameras/{id}/fetch"],
-  get_fetch: ["GET", "/v1/fetches/{id}"],
   get_streams: ["GET", "/v1/cameras/{id}/streams"],
   get_timezone: ["GET", "/v1/timezone"],
   set_timezone: ["PUT", "/v1/timezone"],
