@@ -55,6 +55,9 @@ class TypeWriter:
                 return self.write(self._schemas[name])
             self.named[name] = self.fields(self._schemas[name])
             return name
+        if "properties" in schema:
+            self.named[schema["title"]] = self.fields(schema)
+            return schema["title"]
         if "anyOf" in schema:
             return " | ".join(dict.fromkeys(map(self.write, schema["anyOf"])))
         if "enum" in schema or "const" in schema:
@@ -78,8 +81,9 @@ def _signatures(document: Json) -> Iterator[Signature]:
             content = success.get("content", {})
             if list(content) == ["text/event-stream"]:
                 continue
-            gives = content.get("application/json", {"schema": _FILE})["schema"]
             named = {each["name"]: each for each in found.get("parameters", ())}
+            forms = [each["schema"] for kind, each in content.items() if kind.endswith("json")]
+            gives = _FILE if not forms else forms[0] if "Prefer" in named else {"anyOf": forms}
             parameters = [each for name, each in named.items() if name not in ("tenant", "Prefer")]
             names = {e["name"]: e["name"].lower().replace("-", "_") for e in parameters}
             takes = _body(document, found)

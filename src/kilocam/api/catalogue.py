@@ -208,6 +208,7 @@ class Operation(Generic[In, Out]):
         stream: Like `call`, as server-sent events for slow operations: pairs of a name and JSON,
             with the answer last. It is cancelled if the client disconnects.
         begin: In place of `call` for `Prefer: respond-async`; see `LongCalls.starter`.
+        gives_status: Another type of output, the state of operations, with its own media type.
     """
 
     name: str
@@ -232,6 +233,7 @@ class Operation(Generic[In, Out]):
     subject: Callable[[Out], str] | None = None
     stream: Callable[[Caller, In], AsyncGenerator[tuple[str, str], None]] | None = None
     begin: Callable[[Caller, In], Awaitable[BaseModel]] | None = None
+    gives_status: type[BaseModel] | None = None
 
     def authorise(self, caller: Caller, given: Mapping[str, object]) -> Caller:
         """The caller with its role for this input; raises if it may not call the operation."""

@@ -13,14 +13,20 @@ from starlette.responses import JSONResponse, Response
 
 from kilocam.api.catalogue import Caller
 
-ACCEPTED: dict[int | str, dict[str, Any]] = {
-    202: {
-        "description": "The operation has begun; the body is its `OperationStatus`.",
-        "headers": {"Location": {"schema": {"type": "string"}}},
-    }
-}
-"""OpenAPI description. With a schema, generated clients would change the call's result type."""
 _RESPOND_ASYNC = re.compile(r"(^|,)\s*respond-async\s*($|[,;=])", re.IGNORECASE)
+
+
+class StatusResponse(JSONResponse):
+    """States of operations. The same paths keep their released answers as `application/json`."""
+
+    media_type = "application/vnd.kilocam.operation+json"
+
+
+def status_content(model: type[BaseModel]) -> dict[str, Any]:
+    """OpenAPI description of a `StatusResponse`."""
+    schema = model.model_json_schema(ref_template="#/components/schemas/{model}")
+    schema.pop("$defs", None)
+    return {StatusResponse.media_type: {"schema": schema}}
 
 
 class LongHeaders(BaseModel):
@@ -59,4 +65,4 @@ def accepted_response(request: Request, status: BaseModel) -> Response:
     """202 with the address of the operation."""
     body, tenant = status.model_dump(mode="json"), request.query_params.get("tenant")
     location = f"/v1/operations/{body['id']}" + (f"?tenant={tenant}" if tenant else "")
-    return JSONResponse(body, 202, {"Location": location, "Cache-Control": "no-store"})
+    return StatusResponse(body, 202, {"Location": location, "Cache-Control": "no-store"})

@@ -21,11 +21,13 @@ from kilocam.api.byte_ranges import choose_part, wait_for_body
 from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Operation, close_body
 from kilocam.api.catalogue import Body as ReadBody
 from kilocam.api.input_checks import REPEATABLE, check_storable_text, read_query
+from kilocam.api.long_calls import OperationStatus
 from kilocam.api.long_requests import (
-    ACCEPTED,
     LongHeaders,
+    StatusResponse,
     accepted_response,
     prefers_async,
+    status_content,
     with_key,
 )
 from kilocam.api.sse import (
@@ -56,6 +58,7 @@ def mount_operations(app: FastAPI, catalogue: Catalogue, identity: CallerAuthent
     register_url_convertor("text", _AnyText())
     for operation in catalogue:
         binary = operation.gives is BinaryAnswer
+        as_json = StatusResponse if operation.gives is OperationStatus else JSONResponse
         app.add_api_route(
             operation.path,
             _endpoint(operation, identity),
@@ -64,10 +67,21 @@ def mount_operations(app: FastAPI, catalogue: Catalogue, identity: CallerAuthent
             summary=operation.summary,
             status_code=operation.status,
             response_model=None if binary or operation.status == 204 else operation.gives,
-            response_class=Response if binary else JSONResponse,
-            responses=_other_content(operation) | (ACCEPTED if operation.begin else {}),
+            response_class=Response if binary else as_json,
+            responses=_other_responses(operation),
             openapi_extra=_other_body(operation),
         )
+
+
+def _other_responses(operation: _Op) -> dict[int | str, dict[str, Any]]:
+    """OpenAPI description of all answers beside the usual JSON."""
+    found = _other_content(operation)
+    if operation.gives_status:
+        content = found.get(operation.status, {}).get("content", {})
+        found[operation.status] = {"content": content | status_content(operation.gives_status)}
+    if operation.begin and operation.gives is not OperationStatus:
+        found[202] = {"content": status_content(OperationStatus)}
+    return found
 
 
 def _other_content(operation: _Op) -> dict[int | str, dict[str, Any]]:
@@ -223,6 +237,8 @@ def _answer(operation: _Op, result: object) -> object:
         return Response(status_code=204)
     if not isinstance(result, BaseModel):
         return result
+    if type(result) is operation.gives_status:
+        return StatusResponse(result.model_dump(mode="json"))
     return Response(
         result.model_dump_json(by_alias=True),
         status_code=operation.status,

@@ -67,6 +67,7 @@ from kilocam.client.schemas import (
     OperationList,
     OperationOut,
     OperationStatus,
+    OperationStatusList,
     OutputList,
     PasskeyHandleOut,
     PipelineOut,
@@ -233,7 +234,7 @@ class ClientOperations:
         """Start a back-fill; Location names its state."""
 
     @operation("GET", "/v1/operations")
-    def list_operations(self, *, kind: str = ...) -> OperationList:
+    def list_operations(self, *, kind: str = ...) -> OperationList | OperationStatusList:
         """List long operations with their state."""
 
     @operation("GET", "/v1/cameras/{id}/card")

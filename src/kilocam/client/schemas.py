@@ -303,6 +303,11 @@ OperationOut = TypedDict(
 )
 
 
+class OperationList(TypedDict):
+    items: list[OperationOut]
+    next_cursor: NotRequired[None]
+
+
 class OperationStatus(TypedDict):
     id: str
     kind: Literal[
@@ -330,8 +335,8 @@ class OperationStatus(TypedDict):
     updated: str
 
 
-class OperationList(TypedDict):
-    items: list[OperationOut | OperationStatus]
+class OperationStatusList(TypedDict):
+    items: list[OperationStatus]
     next_cursor: NotRequired[None]
 
 

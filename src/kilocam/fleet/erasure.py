@@ -113,7 +113,6 @@ class TenantErasure:
         tenant = run.input["tenant"]
         shards = sorted({run.input["shard"], *self._control.shard_names})  # settings may lack it
         done, failure = list(run.checkpoint.get("shards", ())), None
-        await run.save(NextStep({"shards": done}, is_final=True))
         for shard in [name for name in shards if name not in done]:
             first, last = len(done) / len(shards), (len(done) + 1) / len(shards)
             try:
@@ -137,4 +136,6 @@ class TenantErasure:
 
 def _order(tenant: str, shard: str, settle_s: float) -> NewOperation:
     given = {"tenant": tenant, "shard": shard}
-    return NewOperation(_KIND, given, tenant, delay_s=settle_s, key=f"erase/{tenant}")
+    return NewOperation(
+        _KIND, given, tenant, delay_s=settle_s, is_final=True, key=f"erase/{tenant}"
+    )

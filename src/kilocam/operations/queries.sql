@@ -1,8 +1,8 @@
 -- name: insert
 -- Returns nothing if the key was used before.
 insert into operation (tenant, kind, input, title, cameras, role, due, max_failures, actor, key,
-  fingerprint, trace)
-values ($1, $2, $3, $4, $5, $6, now() + $7 * interval '1 s', $8, $9, $10, $11, $12)
+  fingerprint, trace, is_final)
+values ($1, $2, $3, $4, $5, $6, now() + $7 * interval '1 s', $8, $9, $10, $11, $12, $13)
 on conflict (tenant, key) do nothing returning {{record}};
 
 -- name: count_open
@@ -38,7 +38,8 @@ select * from (
 -- name: cancel_unclaimed
 -- No worker has had it, so there is nothing to undo.
 update operation set state = 'cancelled', due = null, input = '{}', updated = now()
-where tenant = $1 and id = $2::text::uuid and state in ('queued', 'running') and attempt = 0;
+where tenant = $1 and id = $2::text::uuid and state in ('queued', 'running') and attempt = 0
+  and not is_final;
 
 -- name: cancel
 -- Its worker sees this when it renews the lease; a delay ends at once.

@@ -129,7 +129,7 @@ async def insert_operation(
     row = await transaction.fetchrow(
         SQL["insert"], tenant, new.kind, dict(new.input), new.title, list(new.cameras), new.role,
         new.delay_s, new.max_failures, dict(new.actor), new.key, new.fingerprint,
-        current_traceparent(),
+        current_traceparent(), new.is_final,
     )  # fmt: skip
     if row is None:
         [earlier] = await transaction.fetch(SQL["by_key"], tenant, new.key)

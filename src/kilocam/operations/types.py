@@ -31,6 +31,7 @@ class NewOperation:
         cameras, role: the permission that it needs; no cameras mean all.
         delay_s: the wait before its first step.
         max_failures: after so many failures in a row, it is undone.
+        is_final: as in `NextStep`, from the beginning.
         actor: who ordered it.
         key, fingerprint: an order with the same key gets this operation if the hashes are equal.
     """
@@ -42,6 +43,7 @@ class NewOperation:
     role: str = "admin"
     delay_s: float = 0
     max_failures: int = 10
+    is_final: bool = False
     actor: Mapping[str, str] = field(default_factory=dict)
     key: str | None = None
     fingerprint: str = ""

@@ -8,7 +8,7 @@ import hashlib
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import aclosing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import ParamSpec, TypeVar
 
@@ -82,7 +82,7 @@ class ClipStream:
     mime: str
     left_out: tuple[str, ...]
     chunks: AsyncGenerator[bytes, None]
-    progress: ClipProgress
+    progress: ClipProgress = field(default_factory=ClipProgress)
 
 
 class Playback:

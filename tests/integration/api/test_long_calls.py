@@ -100,4 +100,6 @@ async def test_steps_in_another_process_continue_the_trace(postgres, tmp_path, t
                 await api.stores.operations.worker.finish("default", id_)
         [request] = collector.named("POST /v1/cases")
         steps = collector.named("keep_footage step")
-    assert {(e.service, e.trace, e.parent) for e in steps} == {("kilocam-worker", TRACE, request.id)}
+    assert {(e.service, e.trace, e.parent) for e in steps} == {
+        ("kilocam-worker", TRACE, request.id)
+    }

@@ -20,7 +20,7 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.keys.key_exchange import KeyExchange
-from kilocam.operations import OperationStore, OperationWorker
+from kilocam.operations import OperationConflict, OperationStore, OperationWorker
 from kilocam.retention.rule_store import RetentionRuleReader, StorageDefaults
 
 pytestmark = pytest.mark.asyncio
@@ -101,10 +101,15 @@ async def test_only_the_name_and_camera_ids_stay_of_a_tenant(env: FleetFixture) 
     await env.fleet.remove_camera("other", "old", actor="test")
     before, erasure = await tables_with(env, "acme"), TenantErasure(env.control_database)
     for _ in range(2):
-        order = await erasure.erase("other", settle_s=0)
+        order = await erasure.erase("other", settle_s=3600)
     await env.control.rebuild()
     assert [camera.tenant for camera in (await env.control.assignments()).cameras] == ["acme"]
     assert await erasure.erased_tenants() == {"other": ["door", "old"]}
+    assert await OperationStore(env.database).due("home", [order.kind]) == []
+    with pytest.raises(OperationConflict):
+        await OperationStore(env.database).cancel(order.tenant, order.id)
+    async with env.control_database.all_tenants() as transaction:
+        await transaction.execute("update operation set due = now()")
     async with env.control_database.all_tenants() as transaction:  # as the control role does
         await transaction.execute("delete from outbox where tenant = '_system'")
     worker, deleted_files = OperationWorker(OperationStore(env.database)), []

@@ -17,6 +17,7 @@ from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US
 from kilocam.database import ADMIN, DatabaseError, MigrationPackage, SchemaLocation
 from kilocam.database.dump_export import export_dump
 from kilocam.database.dump_import import import_dump
+from kilocam.database.moves.tenant_rows import list_tables
 from kilocam.database.named_queries import load_queries
 from kilocam.events import PartitionMaintenance
 from kilocam.events.backfill.missing_windows import find_missing_windows
@@ -195,10 +196,9 @@ async def test_tenant_reaches_only_its_folded_windows_and_loses_them_by_erasure(
 
 async def test_erasure_reaches_folded_windows_after_all_others(env: EventsFixture):
     """Otherwise folding could move a tenant's windows into a table that erasure has passed."""
-    tables = await rows(
-        env, "default", load_queries("kilocam.fleet", "erasure.sql")["tenant_tables"]
-    )
-    is_folded = ["folded" in row["name"] for row in tables if ".window_state_" in row["name"]]
+    async with env.database.for_tenant("default") as transaction:
+        tables = await list_tables(transaction)
+    is_folded = ["folded" in row["name"] for row in tables if "window_state_" in row["name"]]
     assert is_folded == sorted(is_folded)
     assert set(is_folded) == {False, True}
 

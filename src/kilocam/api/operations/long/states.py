@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import AsyncGenerator
 from typing import Annotated
 
-from pydantic import Field, RootModel
+from pydantic import Field
 
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.long_calls import KINDS, LongCalls, OperationStatus, is_permitted, operation_status
@@ -35,14 +35,17 @@ class ListOperations(ApiModel):
     ] = ""
 
 
-class AnyOperation(RootModel[OperationOut | OperationStatus]):
-    """The state of a back-fill, or of an operation of another kind."""
-
-
 class OperationList(ApiModel):
+    """The newest 100 back-fills."""
+
+    items: list[OperationOut]
+    next_cursor: None = None
+
+
+class OperationStatusList(ApiModel):
     """The open and the newest operations, about 100."""
 
-    items: list[OperationOut | OperationStatus]
+    items: list[OperationStatus]
     next_cursor: None = None
 
 
@@ -59,35 +62,41 @@ class StateOperations:
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
         add, viewer, reach = catalogue.add, Role.VIEWER, Reach.PERMITTED
+        one: type[ApiModel] = OperationOut
+        many: type[ApiModel] = OperationList
         add(Operation(
             name="list_operations", summary="List long operations with their state.",
             method="GET", path="/v1/operations", needs=viewer, reach=reach,
-            takes=ListOperations, gives=OperationList, call=self.list,
+            takes=ListOperations, gives=many, gives_status=OperationStatusList,
+            call=self.list,
         ))  # fmt: skip
         add(Operation(
             name="get_operation", summary="Get the state of an operation.",
             method="GET", path="/v1/operations/{id}", needs=viewer, reach=reach,
-            takes=OneOperation, gives=AnyOperation, call=self.get,
+            takes=OneOperation, gives=one, gives_status=OperationStatus, call=self.get,
         ))  # fmt: skip
         add(Operation(
             name="follow_operation",
             summary="Follow the state of an operation until it ends (server-sent events).",
             method="GET", path="/v1/operations/{id}/stream", needs=viewer, reach=reach,
-            takes=OneOperation, gives=AnyOperation, call=self.get, stream=self.follow,
+            takes=OneOperation, gives=one, gives_status=OperationStatus, call=self.get,
+            stream=self.follow,
         ))  # fmt: skip
         add(Operation(
             name="cancel_operation",
             summary="Cancel an operation; its files are deleted, and events that it found stay.",
             method="DELETE", path="/v1/operations/{id}", needs=viewer, reach=reach,
-            takes=OneOperation, gives=AnyOperation, call=self.cancel,
+            takes=OneOperation, gives=one, gives_status=OperationStatus, call=self.cancel,
         ))  # fmt: skip
 
-    async def list(self, caller: Caller, given: ListOperations) -> OperationList:
+    async def list(self, caller: Caller, given: ListOperations) -> ApiModel:
         """With `kind`, all items have the same fields; without, those of a back-fill."""
         if not given.kind:
             caller.need(Role.VIEWER, "list_operations")
             found = await self._store.newest(caller.tenant, kind=_BACKFILL)
-            return OperationList(items=[(await self._describe(each)).root for each in found])
+            return OperationList(
+                items=[await self._backfills.describe(e.tenant, e.id) for e in found]
+            )
         if given.kind not in ("all", *KINDS):
             detail = f"kind {given.kind!r} does not exist: use all, {', '.join(KINDS)}"
             raise Problem(422, "invalid", detail)
@@ -97,13 +106,13 @@ class StateOperations:
         if _manages_tenants(caller):
             found += await self._store.newest(SYSTEM, kind=kind)
         found.sort(key=lambda each: -each.created_us)
-        return OperationList(items=[operation_status(e) for e in found if _sees(caller, e)])
+        return OperationStatusList(items=[operation_status(e) for e in found if _sees(caller, e)])
 
-    async def get(self, caller: Caller, given: OneOperation) -> AnyOperation:
+    async def get(self, caller: Caller, given: OneOperation) -> ApiModel:
         """The state of an operation."""
         return await self._describe(await self._find(caller, given.id))
 
-    async def cancel(self, caller: Caller, given: OneOperation) -> AnyOperation:
+    async def cancel(self, caller: Caller, given: OneOperation) -> ApiModel:
         """Cancel an operation; one that has ended stays unchanged."""
         record = await self._find(caller, given.id)
         if record.kind == _BACKFILL:
@@ -137,10 +146,10 @@ class StateOperations:
             raise missing_operation(id_)
         return record
 
-    async def _describe(self, record: OperationRecord) -> AnyOperation:
+    async def _describe(self, record: OperationRecord) -> ApiModel:
         if record.kind == _BACKFILL:
-            return AnyOperation(await self._backfills.describe(record.tenant, record.id))
-        return AnyOperation(operation_status(record))
+            return await self._backfills.describe(record.tenant, record.id)
+        return operation_status(record)
 
 
 def _manages_tenants(caller: Caller) -> bool:

@@ -32,8 +32,9 @@ export type AuditList = { items: Array<AuditEntryOut>; next_cursor: string | nul
 export type PlanOut = { stretches: number; windows: number; looks: number; core_seconds: number; wall_seconds: number; basis: string; };
 export type Came = { events: number; looked: number; unreadable: number; core_seconds: number; };
 export type OperationOut = { id: string; kind: "look_again"; state: string; progress: number; remaining_seconds: number | null; classes: Array<string>; cameras: Array<string>; from: string; to: string; plan: PlanOut; result: Came; error?: null; problem: Record<string, unknown> | null; created: string; updated: string; };
+export type OperationList = { items: Array<OperationOut>; next_cursor?: null; };
 export type OperationStatus = { id: string; kind: "look_again" | "keep_footage" | "export" | "fetch_footage" | "apply_rule" | "import_cameras" | "add_model" | "resend_dead_letters" | "analyse_windows" | "erase_tenant" | "move_tenant"; title: string; state: string; progress: number; cancellable: boolean; cameras: Array<string>; actor: string; result: Record<string, unknown>; problem: Record<string, unknown> | null; created: string; updated: string; };
-export type OperationList = { items: Array<OperationOut | OperationStatus>; next_cursor?: null; };
+export type OperationStatusList = { items: Array<OperationStatus>; next_cursor?: null; };
 export type CardFillOut = { start: string; end: string; cause: "not_connected" | "refused" | "timed_out" | "unauthorized" | "not_found" | "protocol_error" | "ended_by_camera" | "silent" | "stalled" | "recorder_stopped" | "recorder_died" | "recorder_frozen" | "disk_full" | "disk_failed" | "disk_slow" | "damaged" | "camera_removed" | "at_site" | "away" | "expired" | "unknown"; state: "open" | "waiting" | "filled" | "partly" | "failed"; seconds: number; filled_seconds: number; by_clock: boolean; problem: string; };
 export type CardOut = { state: "off" | "on" | "unavailable"; problem?: string; waiting?: number; fills?: Array<CardFillOut>; };
 export type ControlsOut = { pan_tilt: boolean; zoom: boolean; home: boolean; presets: boolean; talk: boolean; };
@@ -208,7 +209,7 @@ export type Operations = {
   export_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; }, Blob];
   plan_operation: [{ kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, PlanOut];
   begin_operation: [{ idempotency_key?: string | null; kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, OperationOut];
-  list_operations: [{ kind?: string; }, OperationList];
+  list_operations: [{ kind?: string; }, OperationList | OperationStatusList];
   get_card: [{ id: string; }, CardOut];
   get_controls: [{ id: string; }, ControlsOut];
   move_camera: [{ id: string; pan?: number; tilt?: number; zoom?: number; seconds?: number; }, null];
