@@ -96,8 +96,9 @@ class MaskAccess:
                     if self._cache.get(key) is not before.get(key):
                         continue  # a newer answer is cached
                     await self._store(key, hidden)
-                if not isinstance(found, IncompleteMasks):
+                if self._default and not isinstance(found, IncompleteMasks):
                     self._default = ()
+                    await self._write_file()
             except KilocamError as error:
                 _log.info("masks cannot be read now, the cached ones still apply: %s", error)
             with suppress(TimeoutError):
@@ -188,7 +189,11 @@ class MaskAccess:
         self._stored.pop(name, None)
         if hidden:
             self._stored[name] = hidden
-        if self._file is not None:
+        await self._write_file()
+
+    async def _write_file(self) -> None:
+        """A damaged file stays until all masks are known, or the next start would lack some."""
+        if self._file is not None and not self._default:
             async with self._write_lock:
                 try:
                     await asyncio.to_thread(write_atomic, self._file, json.dumps(self._stored))
