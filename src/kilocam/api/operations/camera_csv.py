@@ -7,6 +7,7 @@ that is repeated does not report its own cameras as unchanged.
 import json
 from collections import defaultdict
 from collections.abc import Container, Mapping, Sequence
+from contextlib import suppress
 from typing import Annotated, Literal, get_origin
 
 from pydantic import BaseModel, Field
@@ -30,6 +31,7 @@ from kilocam.fleet import (
     AddressCipher,
     Camera,
     CameraDetails,
+    DecryptionFailed,
     Fleet,
     FleetConflict,
     FleetNotFound,
@@ -49,7 +51,8 @@ _Cells = Mapping[str, str]
 _ROW_ERRORS = ConfigError, FleetConflict, FleetNotFound, InvalidFleetRequest, Problem
 _KIND = "import_cameras"
 _STEP_ROWS = 100
-_WITH_SECRETS = frozenset({"url", "detect_url", "onvif_url", "user", "password"})
+_UNQUOTED = frozenset({"url", "detect_url", "onvif_url", "user", "password", "groups", "labels"})
+"""Columns whose cells the report never shows."""
 _TEXTS = frozenset({"id", "name", "url", "user", "password", "groups", "labels"})
 
 
@@ -182,7 +185,8 @@ class CameraCsvOperations:
     async def _stop(self, run: OperationRun) -> None:
         """The rows that were applied stay."""
         if run.checkpoint:
-            await self._resume(run)
+            with suppress(DecryptionFailed):  # the key file was lost
+                await self._resume(run)
             await self._users.refresh(run.tenant)
 
     async def _resume(self, run: OperationRun) -> tuple[_ImportPlan, set[str]]:
@@ -292,7 +296,7 @@ def _read_file(data: bytes) -> CsvCameras:
     """The report quotes cells, so an address in the wrong column loses its password."""
     file = read_camera_csv(data)
     for cells in file.rows.values():
-        for name in cells.keys() - _WITH_SECRETS:
+        for name in cells.keys() - _UNQUOTED:
             if "://" in cells[name]:
                 cells[name] = redact_camera_url(cells[name])
     return file
