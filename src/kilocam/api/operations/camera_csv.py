@@ -52,7 +52,6 @@ _ROW_ERRORS = ConfigError, FleetConflict, FleetNotFound, InvalidFleetRequest, Pr
 _KIND = "import_cameras"
 _STEP_ROWS = 100
 _UNQUOTED = frozenset({"url", "detect_url", "onvif_url", "user", "password", "groups", "labels"})
-"""Columns whose cells the report never shows."""
 _TEXTS = frozenset({"id", "name", "url", "user", "password", "groups", "labels"})
 
 
