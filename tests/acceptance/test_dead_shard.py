@@ -50,10 +50,10 @@ def wait_for(it, path, is_wanted):
     wait_until(has_come, 120, str(path))
 
 
-def wait_for_event(it, tenant, from_us):
+def wait_for_event(it, tenant, from_us, to_us=2**62):
     def has_one(page):
         cars = [each for each in page["items"] if each["class"] in ("car", "truck")]
-        return any(from_us < parse_time(each["end"]) for each in cars)
+        return any(from_us < parse_time(each["end"]) < to_us for each in cars)
 
     wait_for(it, f"/v1/events?tenant={tenant}", has_one)
 
@@ -105,6 +105,7 @@ def live_through_outages(far):
             call(it, "/v1/cameras?tenant=shop", till).raise_for_status()
             wait_for_event(it, "shop", 0)
             far.freeze()
+            away_us = now_us()
             frozen = check_others_work(it, "while-frozen", 3)
             far.thaw()
             far.discard()
@@ -114,8 +115,10 @@ def live_through_outages(far):
             wait_for(it, "/v1/events", bool)
             it.wait_ready()
             dead = check_others_work(it, "after-restart", 4)
+            back_us = now_us()
             far.start()
-            wait_for_event(it, "shop", now_us())
+            wait_for_event(it, "shop", back_us)
+            wait_for_event(it, "shop", away_us, back_us)
             for span in (frozen, dead):
                 wait_until(lambda span=span: asyncio.run(has_windows(far, *span)), 120, "windows")
         finally:
