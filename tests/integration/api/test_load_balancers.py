@@ -100,8 +100,9 @@ async def shares(client: httpx.AsyncClient, backends: list[Backend]) -> list[int
 
 
 async def post(client: httpx.AsyncClient) -> int:
+    """It has no body: HAProxy never repeats a request whose body came after its headers."""
     try:
-        return (await client.post("/v1/session", json={})).status_code
+        return (await client.post("/v1/session")).status_code
     except httpx.RemoteProtocolError:  # HAProxy closes a connection that was used before
         return 502
 

@@ -18,6 +18,7 @@ from kilocam.record import FileOk, FormatError, list_names, log_files, verify_fi
 from kilocam.record.disk import Disk
 from kilocam.record.maintain.compaction import Compactor, remove_cameras
 from kilocam.record.maintain.retention import Retention
+from kilocam.record.maintain.rewrite import read_contents
 from kilocam.record.options import LogOptions
 
 S = 1_000_000
@@ -97,6 +98,7 @@ def test_expired_camera_is_removed_from_a_shared_file(log: Path) -> None:
     retention.release()
     assert footage(log, YARD) == stretch(YARD, pieces=4)
     assert [type(found) for found in verify_files(log_files([log]))] == [FileOk]
+    assert [list(read_contents(file)) for file in log_files([log])] == [[YARD]]
 
 
 def test_damaged_file_is_not_compacted(log: Path) -> None:

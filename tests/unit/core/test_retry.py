@@ -19,6 +19,7 @@ def test_waits_double_up_to_the_longest() -> None:
     waits = [made.next_s() for _ in range(2000)]
     for wait, full in zip(waits, [1, 2, 4, *[8] * 1997], strict=True):
         assert full / 2 <= wait <= full
+    assert max(waits[3:]) - min(waits[3:]) > 3, "no jitter"
 
 
 def test_success_starts_with_the_shortest_wait_again() -> None:

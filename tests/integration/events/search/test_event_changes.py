@@ -80,6 +80,7 @@ async def test_changes_wait_for_open_transactions(
         key = CameraKey("default", "yard")
         await env.windows.write(make_result(1, make_contribution(1, 1, key=key), key=key))
         assert await env.queries.changes_and_withdrawals("default", START) == ()
+        assert await env.queries.changes("default", START) == ()
     assert [type(each) for each in await env.queries.changes_and_withdrawals("default", START)] == [
         WithdrawnEvent,
         Event,
