@@ -153,14 +153,19 @@ def _search(
         if sure == _YES:
             return skip_to(at)
         if sure == _UNKNOWN:
-            # Leave some garbage in front, so that the caller's fast loop calls `resync` again.
-            back = at - 1
-            while back > max(pos, at - _MAX_KEPT_BYTES) and data[back] == 0x24:
-                back -= 1
-            return skip_to(back, need_more=True)
+            return skip_to(_last_garbage(data, pos, at - 1), need_more=True)
         at += 1
     # The last bytes may be the start of a method name, so the next call checks them again.
-    return skip_to(min(max(at, size - _LONGEST_METHOD), size - 1), need_more=True)
+    last = min(max(at, size - _LONGEST_METHOD), size - 1)
+    return skip_to(_last_garbage(data, pos, last), need_more=True)
+
+
+def _last_garbage(data: Bytes, first: int, last: int) -> int:
+    """A byte at which the next call goes on searching; `$`, CR or LF would end the search."""
+    first = max(first, last + 1 - _MAX_KEPT_BYTES)
+    while last > first and data[last] in b"$\r\n":
+        last -= 1
+    return last
 
 
 def _is_sure(data: Bytes, pos: int, channels: frozenset[int], max_frame: int) -> int:

@@ -1,6 +1,6 @@
 """Laws of the two machines on a fake wire: any split, any quirks, and garbage."""
 
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from kilocam.rtsp import (
@@ -291,6 +291,7 @@ def test_packets_between_garbage_are_found(
 
 
 @given(st.lists(st.one_of(clean, between, st.binary(max_size=50)), max_size=12), sizes, sizes)
+@example([bytes(28), b"\r\n", frame(9, b"\x80\0"), frame(0, b"\x80\0")], [1], [2])
 @settings(max_examples=200, deadline=None)
 def test_split_of_a_damaged_stream_does_not_matter(
     parts: list[bytes], lengths: list[int], others: list[int]
