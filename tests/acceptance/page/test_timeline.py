@@ -151,7 +151,10 @@ def test_handles_choose_the_clip_that_is_saved(phone, system, start_us):
     assert find_serious_faults(phone) == []
     with phone.expect_response(lambda answer: answer.request.method == "POST") as saved:
         button(phone, "Save").tap()
-    case = saved.value.json()
+    phone.wait_for_url("**/#/saved/*")
+    result = phone.request.get(system.url + saved.value.headers["location"]).json()["result"]
+    cases = phone.request.get(f"{system.url}/v1/cases").json()["items"]
+    [case] = [each for each in cases if each["id"] == result["id"]]
     expect(phone).to_have_url(re.compile(f"#/saved/{case['id']}"))
     assert phone.evaluate(f"fetch('/v1/cases/{case['id']}', {{method: 'DELETE'}}).then(a => a.ok)")
     sent = saved.value.request.post_data_json

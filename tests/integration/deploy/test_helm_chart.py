@@ -30,6 +30,7 @@ from kilocam.fleet import Keyring, KeyUse
 from kilocam.installation.installation import Installation
 
 MANUAL = (DEPLOY.parent / "docs/how-to/kubernetes.md").read_text()
+EXAMPLES = re.findall(r"```yaml\n(.*?)```", MANUAL, re.DOTALL)
 CUSTOM_KINDS = {"ScaledObject", "ServiceMonitor", "PrometheusRule"}
 """Kubernetes has no schemas for these."""
 EVERYTHING = {
@@ -56,7 +57,8 @@ EVERYTHING = {
 VALUES = {
     "defaults": {},
     "everything": EVERYTHING,
-    "manual": yaml.safe_load("".join(re.findall(r"```yaml\n(.*?)```", MANUAL, re.DOTALL))),
+    "manual": yaml.safe_load("".join(each for each in EXAMPLES if "shards:" not in each)),
+    "shards": yaml.safe_load("".join(each for each in EXAMPLES if "shards:" in each)),
 }
 LONG_RELEASE = "a.release-with-the-longest-name-that-helm-permits-53"
 every_set = pytest.mark.parametrize("values", VALUES)
@@ -74,6 +76,8 @@ def secrets(tmp_path):
         "kilocam": {
             "keys.json": (tmp_path / "keys.json").read_text(),
             "database-url": "postgresql://kilocam:secret@postgres/kilocam",
+            "east-url": "postgresql://kilocam:secret@east/kilocam",
+            "replica-url": "postgresql://replica/kilocam",
             "queue-url": "nats://kilocam:secret@nats:4222",
             "access-key": "id",
             "secret-key": "secret",
