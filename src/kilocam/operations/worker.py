@@ -108,7 +108,8 @@ class OperationWorker:
                 await delay.wait(error)
                 continue
             delay.succeeded()
-            for row in rows:
+            # Inherited ones take their places first, or each crash would add to the load.
+            for row in sorted(rows, key=lambda each: each["worker"] != self._name):
                 is_inherited = inherits and row["worker"] == self._name
                 if is_inherited or (row["due_s"] <= 0 and self._has_place(row)):
                     self._start(row["tenant"], row["kind"], row["id"], is_inherited=is_inherited)

@@ -197,3 +197,12 @@ async def test_busy_tenant_neither_holds_up_nor_shows_to_another(acme):
     async with in_background(worker.run()):
         assert (await acme.end(other.id, "other")).state == "succeeded"
     assert waiting.runs.qsize() <= MAX_RUNNING_ALIKE
+
+
+async def test_restart_begins_no_further_operations(acme):
+    inherited, waiting = {await acme.order() for _ in range(MAX_RUNNING_ALIKE)}, Waiting()
+    await acme.sql("update operation set worker = 'm/api-0', due = now() + interval '14 s'")
+    later = await acme.order()
+    async with in_background(acme.worker(waiting.step, name="m/api-0").run()):
+        assert {(await waiting.runs.get()).id for _ in inherited} == inherited
+        assert (await acme.store.get("acme", later)).state == "queued"
