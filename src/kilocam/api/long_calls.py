@@ -77,7 +77,13 @@ def operation_status(record: OperationRecord) -> OperationStatus:
     )  # fmt: skip
 
 
-def is_permitted(caller: Caller, record: OperationRecord) -> bool:
+def may_see(caller: Caller, record: OperationRecord) -> bool:
+    """Its actor and administrators see an operation and its result, while they are permitted."""
+    is_own = record.actor.get("subject") == caller.actor
+    return (is_own or caller.principal.role is Role.ADMIN) and _is_permitted(caller, record)
+
+
+def _is_permitted(caller: Caller, record: OperationRecord) -> bool:
     """Whether the caller has the operation's role for all of its cameras."""
     principal, role = caller.principal, Role(record.role)
     if not record.cameras:
@@ -128,7 +134,7 @@ class LongCalls:
                 tenant=run.tenant, principal=principal, address=actor["address"],
                 audit_log=self.audit_log,
             )  # fmt: skip
-            if is_permitted(caller, run.record):
+            if _is_permitted(caller, run.record):
                 return caller
         detail = f"{actor['subject']} began this operation, and no longer has the permission for it"
         raise Problem(403, "forbidden", f"{detail}: begin it again as somebody who has")
@@ -151,7 +157,7 @@ class LongCalls:
         # Before the checks: the first request may have changed what they look at.
         if caller.key:
             earlier = await self.store.find_repeated(caller.tenant, caller.key, caller.fingerprint)
-            if earlier and is_permitted(caller, earlier):
+            if earlier and _is_permitted(caller, earlier):
                 return earlier
         new, principal = await prepare(caller, given), caller.principal
         actor = {

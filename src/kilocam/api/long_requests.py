@@ -13,6 +13,13 @@ from starlette.responses import JSONResponse, Response
 
 from kilocam.api.catalogue import Caller
 
+IdempotencyKey = Annotated[
+    str | None,
+    Field(
+        alias="Idempotency-Key", min_length=1, max_length=200,
+        description="A second request with the same key returns the same operation.",
+    ),
+]  # fmt: skip
 _RESPOND_ASYNC = re.compile(r"(^|,)\s*respond-async\s*($|[,;=])", re.IGNORECASE)
 
 
@@ -36,13 +43,7 @@ class LongHeaders(BaseModel):
         list[str] | None,
         Field(alias="Prefer", description="`respond-async`: answer 202 at once with an operation."),
     ] = None
-    idempotency_key: Annotated[
-        str | None,
-        Field(
-            alias="Idempotency-Key", min_length=1, max_length=200,
-            description="A second request with the same key gets the same operation.",
-        ),
-    ] = None  # fmt: skip
+    idempotency_key: IdempotencyKey = None
 
 
 def prefers_async(prefer: list[str] | None) -> bool:

@@ -86,7 +86,6 @@ class ApiClient:
         query: Mapping[str, object] | None = None,
         body: Mapping[str, object] | None = None,
         wait_s: float = _TIMEOUT_S,
-        headers: Mapping[str, str] | None = None,
     ) -> Any:
         """Send a request; returns the JSON answer, or None if it is empty.
 
@@ -99,11 +98,7 @@ class ApiClient:
             url,
             method=method,
             data=None if body is None else json.dumps(body).encode(),
-            headers={
-                "Authorization": f"Bearer {self.token}",
-                "Content-Type": "application/json",
-                **(headers or {}),
-            },
+            headers={"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"},
         )
         try:
             with self._opener.open(request, timeout=wait_s) as answer:

@@ -1,7 +1,6 @@
 """Waits for an operation in a command, and shows its progress on standard error."""
 
 import time
-import uuid
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
@@ -19,29 +18,14 @@ _MAX_SILENCE_S = 120.0
 _Json = Mapping[str, Any]
 
 
-def run_operation(
-    client: ApiClient,
-    subject: str,
-    method: str,
-    path: str,
-    *,
-    query: _Json | None = None,
-    body: _Json | None = None,
-) -> _Json:
-    """Begin a long call of the API, and return its result; Ctrl-C cancels it.
-
-    Raises:
-        KilocamError: it was refused, has failed, or was cancelled.
-    """
-    headers = {"Prefer": "respond-async", "Idempotency-Key": str(uuid.uuid4())}
-    status = client.call(method, path, query=query, body=body, headers=headers)
-    return wait_for_operation(client, subject, status, (query or {}).get("tenant"))
-
-
 def wait_for_operation(
     client: ApiClient, subject: str, status: _Json, in_tenant: str | None
 ) -> _Json:
-    """The same for an operation that has begun."""
+    """Return the result of an operation of the API; Ctrl-C cancels it.
+
+    Raises:
+        KilocamError: it has failed, or was cancelled.
+    """
     place, tenant = f"/v1/operations/{status['id']}", {"tenant": in_tenant}
     try:
         with ProgressLine() as line:

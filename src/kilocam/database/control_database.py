@@ -77,8 +77,8 @@ class ControlDatabase(DatabaseLogin):
         view.shard_names = (shard,)
         return view
 
-    async def migrate(self, *shards: str) -> list[str]:
-        """Run missing migrations on `shards`, by default on all, then check isolation.
+    async def migrate(self) -> list[str]:
+        """Run missing migrations on every shard, then check isolation.
 
         Returns the names of the files. Call `bootstrap` for each shard first.
 
@@ -88,13 +88,13 @@ class ControlDatabase(DatabaseLogin):
             ConfigError: a database is that of another shard.
         """
         ran: list[str] = []
-        for shard in shards or self.shard_names:
+        for shard in self.shard_names:
             url, location = self._shards.url(shard), SchemaLocation(shard=shard)
             ran += await migrate(url, location, DATABASE_MIGRATIONS.migrations())
             await self._install_name_and_key(shard)
             for package in self._packages:
                 ran += await migrate(url, location, package.migrations())
-            await self.check_isolation(shard)
+            await self.only(shard).check_isolation()
         return ran
 
     async def schema_locations(self) -> list[SchemaLocation]:
@@ -217,13 +217,13 @@ class ControlDatabase(DatabaseLogin):
         async with self.all_tenants(location) as transaction:
             return str(await transaction.fetchval(_SQL["make_partition"], table, day))
 
-    async def check_isolation(self, *shards: str) -> None:
-        """Check every table that the app login can access, in `shards` or in all.
+    async def check_isolation(self) -> None:
+        """Check every table that the app login can access, in every shard.
 
         Raises:
             IsolationError: a table lacks the policies of `kilocam.secure()`.
         """
-        for shard in shards or self.shard_names:
+        for shard in self.shard_names:
             async with self.all_tenants(SchemaLocation(shard=shard)) as transaction:
                 exposed = await transaction.fetch(_SQL["exposed"])
             if exposed:

@@ -155,7 +155,7 @@ def missing_operation(id_: str) -> OperationNotFound:
 
 
 def _same_request(row: Row, fingerprint: str) -> OperationRecord:
-    if row["fingerprint"] not in ("", fingerprint):
+    if row["fingerprint"] != fingerprint:
         raise OperationRefused(
             f"this Idempotency-Key belongs to operation {row['id']}, whose request was another: "
             "use a new key for a new request"

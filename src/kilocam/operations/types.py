@@ -61,7 +61,6 @@ class OperationRecord:
     id: str
     kind: str
     title: str
-    fingerprint: str
     actor: Mapping[str, str]
     role: str
     cameras: Sequence[str]

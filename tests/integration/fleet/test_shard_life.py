@@ -60,7 +60,7 @@ async def test_move_needs_no_superuser_while_days_fold_and_expire(postgres, tmp_
         home.shards += (Shard(name="far", url=url),)
         await bootstrap(url, SECRETS, "far")
         async with moving_tenant(home) as it:
-            await it.control.migrate("far")
+            await it.control.only("far").migrate()
             await bootstrap(url, SECRETS, "far")  # as at the next start
             maintenance = PartitionMaintenance(it.control, pausing=False)
             place, _ = await it.control.schema_locations()

@@ -7,6 +7,7 @@ from pydantic import Field
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Operation
 from kilocam.api.input_checks import check_time_order
+from kilocam.api.long_requests import IdempotencyKey
 from kilocam.api.operations.events import refuse_unknown_cameras
 from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.rules import check_classes
@@ -43,13 +44,7 @@ class LookAgain(ApiModel):
 class BeginOperation(LookAgain):
     """A back-fill with a key that prevents doubled requests."""
 
-    key: Annotated[
-        str | None,
-        Field(
-            alias="Idempotency-Key", min_length=1, max_length=200,
-            description="A second request with the same key returns the same operation.",
-        ),
-    ] = None  # fmt: skip
+    key: IdempotencyKey = None
 
 
 class PlanOut(ApiModel):

@@ -13,7 +13,7 @@ from functools import partial
 from fastapi import FastAPI
 from starlette.requests import HTTPConnection, Request
 from starlette.responses import Response
-from starlette.websockets import WebSocket, WebSocketDisconnect
+from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
@@ -23,8 +23,7 @@ from kilocam.api.operations.events import FollowEvents, Restricted, event_filter
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.routes.websocket import (
     SEND_TIMEOUT_S,
-    close_socket,
-    close_with_problem,
+    closing_on_error,
     send_until_disconnect,
 )
 from kilocam.api.sse import (
@@ -36,7 +35,6 @@ from kilocam.api.sse import (
     format_keepalive,
     sse_response,
 )
-from kilocam.core import KilocamError
 from kilocam.events import (
     ChangeCursor,
     ChangeFeed,
@@ -98,19 +96,13 @@ class EventStreamRoutes:
     async def socket(self, socket: WebSocket) -> None:
         """Follow events (WebSocket)."""
         await socket.accept()
-        try:
+        async with closing_on_error(socket, self._translator, "events"):
             caller, wanted, after = await self._begin(socket, "events_socket")
             await send_until_disconnect(
                 socket,
                 _send_changes(socket, self._changes(caller, wanted, after)),
                 partial(self._identity.check_session, socket),
             )
-        except KilocamError as error:
-            await close_with_problem(socket, self._translator.problem(error))
-        except TimeoutError:
-            await close_socket(socket, 1008, "the client does not read the events")
-        except WebSocketDisconnect:
-            pass
 
     async def _begin(
         self, connection: HTTPConnection, operation: str

@@ -11,7 +11,7 @@ from contextlib import aclosing
 
 from fastapi import FastAPI
 from starlette.requests import HTTPConnection
-from starlette.websockets import WebSocket, WebSocketDisconnect
+from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
@@ -21,12 +21,12 @@ from kilocam.api.problems import Problem, ProblemTranslator
 from kilocam.api.routes.websocket import (
     SEND_TIMEOUT_S,
     close_socket,
-    close_with_problem,
+    closing_on_error,
     send_until_disconnect,
 )
 from kilocam.api.stream_choice import StreamRequest
 from kilocam.api.view_params import ViewParams
-from kilocam.core import CameraKey, KilocamError
+from kilocam.core import CameraKey
 from kilocam.fleet import Role
 from kilocam.playback import AccessCheck, LiveInit, LiveMessage, Playback, ViewOptions
 
@@ -69,14 +69,9 @@ class LiveWebSocket:
         await socket.accept()
         self._watching += 1
         try:
-            await self._serve(socket)
-            await close_socket(socket, 1000)
-        except KilocamError as error:
-            await close_with_problem(socket, self._translator.problem(error))
-        except TimeoutError:
-            await close_socket(socket, 1008, "the client does not read the pictures")
-        except WebSocketDisconnect:
-            pass
+            async with closing_on_error(socket, self._translator, "pictures"):
+                await self._serve(socket)
+                await close_socket(socket, 1000)
         finally:
             self._watching -= 1
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from fastapi import FastAPI
-from starlette.websockets import WebSocket, WebSocketDisconnect
+from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.catalogue import Caller, Catalogue
@@ -14,10 +14,9 @@ from kilocam.api.problems import ProblemTranslator
 from kilocam.api.routes.websocket import (
     SEND_TIMEOUT_S,
     close_socket,
-    close_with_problem,
+    closing_on_error,
     send_until_disconnect,
 )
-from kilocam.core import KilocamError
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,18 +34,12 @@ class OperationSocket:
     async def socket(self, socket: WebSocket) -> None:
         """Follow the state of an operation until it ends (WebSocket)."""
         await socket.accept()
-        try:
+        async with closing_on_error(socket, self.translator, "states"):
             sending = self._send(socket, await self.identity.caller(socket))
             await send_until_disconnect(
                 socket, sending, partial(self.identity.check_session, socket)
             )
             await close_socket(socket, 1000, "the operation has ended")
-        except KilocamError as error:
-            await close_with_problem(socket, self.translator.problem(error))
-        except TimeoutError:
-            await close_socket(socket, 1008, "the client does not read the states")
-        except WebSocketDisconnect:
-            pass
 
     async def _send(self, socket: WebSocket, caller: Caller) -> None:
         [(follow, stream)] = [

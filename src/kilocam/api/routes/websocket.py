@@ -4,13 +4,14 @@ A problem is sent as its JSON object, then the socket closes with 4000 + its sta
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Coroutine
-from contextlib import suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+from contextlib import asynccontextmanager, suppress
 from typing import Any
 
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
-from kilocam.api.problems import Problem
+from kilocam.api.problems import Problem, ProblemTranslator
+from kilocam.core import KilocamError
 
 RECHECK_S = 3.0
 """Interval of the access checks: pictures stop so soon after the user signs out."""
@@ -18,6 +19,21 @@ SEND_TIMEOUT_S = 20.0
 """A client that reads nothing for so long has disconnected."""
 _REASON_BYTES = 120
 """A close frame holds 123 bytes of reason (RFC 6455 section 5.5)."""
+
+
+@asynccontextmanager
+async def closing_on_error(
+    socket: WebSocket, translator: ProblemTranslator, sent: str
+) -> AsyncIterator[None]:
+    """Close with the problem of an error, or because the client does not read the `sent` things."""
+    try:
+        yield
+    except KilocamError as error:
+        await close_with_problem(socket, translator.problem(error))
+    except TimeoutError:
+        await close_socket(socket, 1008, f"the client does not read the {sent}")
+    except WebSocketDisconnect:
+        pass
 
 
 async def send_until_disconnect(

@@ -6,7 +6,7 @@ from typing import Any
 
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, In, Operation, Reach
-from kilocam.api.long_calls import LongCalls, OperationStatus, Prepare, is_permitted
+from kilocam.api.long_calls import LongCalls, OperationStatus, Prepare, may_see
 from kilocam.api.operations.files.stored_files import (
     check_case,
     download_headers,
@@ -102,8 +102,7 @@ class ExportOperations:
     async def download(self, caller: Caller, given: OneExport) -> BinaryAnswer:
         """The file, for its author or an administrator, while they may see what it shows."""
         record = await self._long.store.get(caller.tenant, given.id)
-        is_own = record.actor.get("subject") == caller.actor or caller.principal.role is Role.ADMIN
-        if record.kind != EXPORT or not is_own or not is_permitted(caller, record):
+        if record.kind != EXPORT or not may_see(caller, record):
             raise missing_operation(given.id)
         if not (result := record.result) or parse_time(result["expires"]) < now_us():
             remedy = "wait for its end" if record.is_open else "export it again"

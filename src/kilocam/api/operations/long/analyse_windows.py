@@ -1,5 +1,6 @@
 """Orders the analysis of footage that live analysis has left out; an analyst does the work."""
 
+from functools import partial
 from typing import Annotated
 
 from pydantic import Field
@@ -14,6 +15,7 @@ from kilocam.core import SITE_SCHEME, now_us, url_scheme
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US
 from kilocam.fleet import Camera, Fleet, Role
+from kilocam.fleet.pagination import read_all_pages
 from kilocam.operations import NewOperation
 
 _MAX_DAYS = 31
@@ -51,12 +53,8 @@ class SkippedWindowOperations:
         if not 0 < to_us - given.start <= _MAX_DAYS * DAY_US:
             detail = f"'from' has to be in the past, and at most {_MAX_DAYS} days before 'to'"
             raise Problem(422, "invalid", detail)
-        found: dict[str, bool] = {}
-        cursor: str | None = ""
-        while cursor is not None:
-            page = await self._fleet.cameras(caller.tenant, cursor=cursor, only=named or None)
-            found |= {each.id: _is_analysed_here(each) for each in page.items}
-            cursor = page.next_cursor
+        pages = partial(self._fleet.cameras, caller.tenant, only=named or None)
+        found = {each.id: _is_analysed_here(each) for each in await read_all_pages(pages)}
         refuse_unknown_cameras(caller.tenant, [each for each in named if each not in found])
         if other := next((each for each in named if not found[each]), None):
             detail = f"camera {other!r} gets its events from its site or its own detector"

@@ -7,16 +7,16 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
-from kilocam.api.long_calls import KINDS, LongCalls, OperationStatus, is_permitted, operation_status
+from kilocam.api.long_calls import KINDS, LongCalls, OperationStatus, may_see, operation_status
 from kilocam.api.operations.backfill import BackfillOperations, OperationOut
 from kilocam.api.problems import Problem
 from kilocam.api.sse import KEEPALIVE_S, ListenerLimit
 from kilocam.core.types.api_model import ApiModel
+from kilocam.events.backfill.requests import BACKFILL_KIND
 from kilocam.fleet import SYSTEM, Role
 from kilocam.operations import OperationNotFound, OperationRecord
 from kilocam.operations.store import missing_operation
 
-_BACKFILL = "look_again"
 _MAX_FOLLOWERS = 50
 """Each of them queries the database twice a second."""
 
@@ -93,7 +93,7 @@ class StateOperations:
         """With `kind`, all items have the same fields; without, those of a back-fill."""
         if not given.kind:
             caller.need(Role.VIEWER, "list_operations")
-            found = await self._store.newest(caller.tenant, kind=_BACKFILL)
+            found = await self._store.newest(caller.tenant, kind=BACKFILL_KIND)
             return OperationList(
                 items=[await self._backfills.describe(e.tenant, e.id) for e in found]
             )
@@ -115,7 +115,7 @@ class StateOperations:
     async def cancel(self, caller: Caller, given: OneOperation) -> ApiModel:
         """Cancel an operation; one that has ended stays unchanged."""
         record = await self._find(caller, given.id)
-        if record.kind == _BACKFILL:
+        if record.kind == BACKFILL_KIND:
             caller.need(Role.OPERATOR, "cancel_operation")
         record = await self._store.cancel(record.tenant, record.id)
         self._worker.wake()
@@ -147,7 +147,7 @@ class StateOperations:
         return record
 
     async def _describe(self, record: OperationRecord) -> ApiModel:
-        if record.kind == _BACKFILL:
+        if record.kind == BACKFILL_KIND:
             return await self._backfills.describe(record.tenant, record.id)
         return operation_status(record)
 
@@ -158,7 +158,6 @@ def _manages_tenants(caller: Caller) -> bool:
 
 
 def _sees(caller: Caller, record: OperationRecord) -> bool:
-    if record.kind == _BACKFILL:
+    if record.kind == BACKFILL_KIND:
         return caller.principal.cameras is None
-    is_own = record.actor.get("subject") == caller.actor
-    return (is_own or caller.principal.role is Role.ADMIN) and is_permitted(caller, record)
+    return may_see(caller, record)
