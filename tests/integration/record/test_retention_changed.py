@@ -4,6 +4,7 @@ import errno
 import os
 import threading
 from collections.abc import Callable
+from itertools import islice
 from pathlib import Path
 
 import pytest
@@ -14,12 +15,13 @@ from tests.integration.record.test_disk_failures import eventually
 from tests.integration.record.test_log_writer import footage, record
 
 from kilocam.core import CameraKey
-from kilocam.record import FileOk, FormatError, list_names, log_files, verify_files
+from kilocam.record import Archive, FileOk, FormatError, list_names, log_files, verify_files
 from kilocam.record.disk import Disk
 from kilocam.record.maintain.compaction import Compactor, remove_cameras
 from kilocam.record.maintain.retention import Retention
 from kilocam.record.maintain.rewrite import read_contents
 from kilocam.record.options import LogOptions
+from kilocam.record.read.file_cache import FileCache
 
 S = 1_000_000
 DAY = 86_400 * S
@@ -99,6 +101,32 @@ def test_expired_camera_is_removed_from_a_shared_file(log: Path) -> None:
     assert footage(log, YARD) == stretch(YARD, pieces=4)
     assert [type(found) for found in verify_files(log_files([log]))] == [FileOk]
     assert [list(read_contents(file)) for file in log_files([log])] == [[YARD]]
+
+
+def test_read_follows_files_that_are_replaced_meanwhile(tmp_path: Path, open_log: OpenLog) -> None:
+    for first in (0, 2):
+        writer = open_log()
+        for key in (GATE, YARD):
+            record(writer, stretch(key, pieces=4)[first : first + 2])
+        writer.close()
+    archive = Archive([log := tmp_path / "log"])
+    reading, found = archive.read(archive.marks(YARD, START_US, START_US + DAY)), []
+    for name in sorted(list_names(log), key=lambda each: each.first_us):
+        remove_cameras(log, name, {GATE}, Disk(), FakeClock(START_US))
+        found += [piece for _, piece in islice(reading, 2)]
+    assert found == stretch(YARD, pieces=4)
+
+
+def test_file_that_is_replaced_after_the_listing_is_found(log: Path, monkeypatch) -> None:
+    contents, names = FileCache.contents, list(list_names(log))
+
+    def after_compaction(*given):
+        if names:
+            remove_cameras(log, names.pop(), {GATE}, Disk(), FakeClock(START_US))
+        return contents(*given)
+
+    monkeypatch.setattr(FileCache, "contents", after_compaction)
+    assert len(Archive([log]).marks(YARD, START_US, START_US + DAY)) == 4
 
 
 def test_damaged_file_is_not_compacted(log: Path) -> None:

@@ -9,6 +9,7 @@ from kilocam.record.format import RecordKind
 from kilocam.record.index import JITTER_TOLERANCE_US, IndexEntry
 from kilocam.record.read.coverage import footage_spans
 from kilocam.record.read.file_cache import FileCache
+from kilocam.record.read.file_listing import FileIdentity
 from kilocam.record.read.merge import PieceRef
 from kilocam.record.read.sources import CameraEntries, RecordSource, SourceEntries
 
@@ -79,12 +80,13 @@ class CopyFinder:
         self._searched = Span(start_us=0, end_us=0)
         self._copies: dict[tuple[int, int], list[tuple[CameraEntries, IndexEntry]]] = {}
         self._away: list[Gap] = []
+        self._failed: set[FileIdentity] = set()
 
     def of(self, mark: PieceRef) -> list[tuple[CameraEntries, IndexEntry]]:
-        """The other places of a piece, the nearest first."""
-        if not self._finder.sources:
-            return []
-        if not self._searched.start_us <= mark.entry.wall_us < self._searched.end_us:
+        """The other places of a piece, the nearest first; its file may have been replaced."""
+        is_searched = self._searched.start_us <= mark.entry.wall_us < self._searched.end_us
+        if not is_searched or mark.holding.identity not in self._failed:
+            self._failed.add(mark.holding.identity)
             self._search(mark.holding.key, mark.entry.wall_us)
         return [
             (file, entry)

@@ -80,12 +80,19 @@ class FileCache:
         timeline of a day with 10,000 files needs no entries of these files.
         """
         listing = self.current_listing(from_us)
-        for log_file in listing.sealed(from_us, to_us):
-            found = self._sealed_entries(log_file, key, outline=outline)
-            if found is not None:
+        sealed, may_be_replaced = listing.sealed(from_us, to_us), False
+        for log_file in sealed:
+            if found := self._sealed_entries(log_file, key, outline=outline):
                 yield found
+            else:
+                may_be_replaced = True
         if listing.active:
             yield from self.active_entries(listing.active, key, from_us, to_us)
+        # A rewrite (P11) gives the footage of a file another name.
+        if may_be_replaced and (now := self.current_listing(from_us)) is not listing:
+            seen = {each.name.identity for each in (*sealed, *listing.active)}
+            new = (each for each in now.sealed(from_us, to_us) if each.name.identity not in seen)
+            yield from filter(None, (self._sealed_entries(f, key, outline=outline) for f in new))
 
     def nearby_entries(self, camera_file: CameraEntries) -> Iterator[CameraEntries]:
         """Entries of the same camera in neighbouring files, the nearest first."""
