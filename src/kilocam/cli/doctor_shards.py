@@ -25,7 +25,8 @@ async def examine_shards(installation: Installation) -> list[CheckResult]:
             text += f", {'open' if state.is_open else 'closed'} for new tenants"
             if state.name == HOME and is_home_off:
                 problem, text = "", "not checked: the embedded database runs only with Kilocam"
-            found.append(_result(f"shard {state.name}", problem, text))
+            problem = problem.removeprefix("database ").removeprefix(f"shard {state.name!r}")
+            found.append(_result(f"shard {state.name}", problem.lstrip(": "), text))
         with suppress(DatabaseError):  # home has its line
             found += [_result("directory", e) for e in (await control.misplaced_tenants()).values()]
     for shard in (each for each in installation.shards if each.read_url):

@@ -114,7 +114,8 @@ async def test_backup_never_lacks_a_shard_silently(old, tmp_path):
     dead = await other_settings(old, "missing")
     assert "--without-shard far" in (await dead.run("backup", tmp_path)).output
     assert not any(tmp_path.iterdir())
-    assert (await problems(dead)).startswith("shard far")
+    assert (found := await problems(dead)).startswith("shard far")
+    assert "shard 'far'" not in found
 
 
 async def test_doctor_and_metrics_show_a_full_shard(old):
