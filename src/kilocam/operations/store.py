@@ -3,7 +3,7 @@
 import asyncio
 import uuid
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+from contextlib import AbstractContextManager, asynccontextmanager
 from dataclasses import fields
 
 from kilocam.core.tracing import current_traceparent
@@ -45,7 +45,7 @@ class OperationStore:
     @asynccontextmanager
     async def transaction(self, tenant: str) -> AsyncIterator[Transaction]:
         """A transaction of the tenant that raises this package's errors."""
-        with map_database_errors(OperationNotFound, OperationRefused, OperationsUnavailable):
+        with map_operation_errors():
             async with self.database.for_tenant(tenant) as transaction:
                 yield transaction
 
@@ -145,6 +145,11 @@ def read_record(row: Row) -> OperationRecord:
     """The record in a row."""
     values = {each.name: row[each.name] for each in fields(OperationRecord)}
     return OperationRecord(**values | {"state": OperationState(row["state"])})
+
+
+def map_operation_errors() -> AbstractContextManager[None]:
+    """Convert database errors to errors of this package."""
+    return map_database_errors(OperationNotFound, OperationRefused, OperationsUnavailable)
 
 
 def missing_operation(id_: str) -> OperationNotFound:

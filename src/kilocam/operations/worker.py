@@ -3,16 +3,16 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Coroutine
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.retry import RetryDelay
 from kilocam.core.tracing import continued_span
-from kilocam.database import Row
+from kilocam.database import SYSTEM, Row
 from kilocam.operations.errors import OperationFailed, OperationInterrupted, OperationNotFound
 from kilocam.operations.run import OperationRun
-from kilocam.operations.store import POLL_S, SQL, OperationStore
+from kilocam.operations.store import POLL_S, SQL, OperationStore, map_operation_errors
 from kilocam.operations.types import LEASE_S, Finished, NextStep, OperationRecord, Values
 
 IDLE_S = LEASE_S
@@ -155,7 +155,9 @@ class OperationWorker:
     async def _attempt(self, kind: OperationKind, claimed: Row) -> None:
         run = OperationRun(self._store, claimed)
         try:
-            await _first_to_end(_perform(kind, run, claimed), run.keep_lease())
+            # A tenant reads the text of the error; only the installation's owner may see addresses.
+            with nullcontext() if run.tenant == SYSTEM else map_operation_errors():
+                await _first_to_end(_perform(kind, run, claimed), run.keep_lease())
         except OperationInterrupted:
             await run.release()
         except Exception as error:  # noqa: BLE001 - the edge of a task; stored and logged

@@ -8,6 +8,7 @@ from tests.fakes.trace_collector import trace_collector
 from tests.fakes.whole_api import SPAN, ok, whole_api
 from tests.integration.roles.test_tracing import CALLER, TRACE, process
 
+from kilocam.database import TenantUnavailable
 from kilocam.fleet import SYSTEM
 from kilocam.operations import NewOperation
 
@@ -78,6 +79,21 @@ async def test_only_its_actor_and_administrators_see_an_operation(api):
         for method in ("GET", "DELETE"):
             assert (await client.request(method, f"/v1/operations/{hidden}")).status_code == 404
     assert ok(await ben.delete(f"/v1/operations/{id_}"))["state"] == "cancelled"
+
+
+async def test_owner_cancels_a_move_while_the_default_tenant_is_unavailable(api, monkeypatch):
+    store = api.stores.operations.store
+    move = await store.create(SYSTEM, NewOperation("move_tenant"))
+    keep, for_tenant = await begin(api.admin()), store.database.for_tenant
+
+    def without_default(tenant, **given):
+        if tenant == "default":
+            raise TenantUnavailable("its shard is dead")
+        return for_tenant(tenant, **given)
+
+    monkeypatch.setattr(store.database, "for_tenant", without_default)
+    assert ok(await api.owner().delete(f"/v1/operations/{move.id}"))["state"] == "cancelled"
+    assert (await api.owner().get(f"/v1/operations/{keep}")).status_code == 503
 
 
 async def test_operation_fails_when_its_actor_loses_the_permission(api):

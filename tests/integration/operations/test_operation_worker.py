@@ -8,6 +8,7 @@ import pytest_asyncio
 from bench.harness.postgres import Installation
 
 from kilocam.core.background import in_background
+from kilocam.database import DatabaseUnavailable
 from kilocam.operations import (
     Finished,
     NewOperation,
@@ -153,6 +154,15 @@ async def test_failures_are_tried_again_and_the_last_one_is_undone(acme):
     ]  # fmt: skip
     assert "password" not in ends[0].error["detail"]
     assert ends[1].error["detail"] == "no footage"
+
+
+async def test_tenant_does_not_learn_the_address_of_a_database(acme):
+    async def step(run):
+        raise DatabaseUnavailable("db.example:5432 does not answer")
+
+    end = await acme.worker(step).finish("acme", await acme.order(max_failures=1))
+    assert end.error["status"] == 503
+    assert "db.example" not in end.error["detail"]
 
 
 async def test_operation_that_keeps_ending_its_worker_fails(acme):

@@ -65,7 +65,7 @@ SENTENCES = {
     "plan_operation": translatable("{who} estimated a new analysis of footage."),
     "analyse_windows": translatable("{who} started a new analysis of footage."),
     "begin_operation": translatable("{who} started a new analysis of footage."),
-    "cancel_operation": translatable("{who} cancelled a new analysis of footage."),
+    "cancel_operation": translatable("{who} cancelled an operation."),
     "keep_footage": translatable("{who} saved footage into the case “{name}”."),
     "add_case_note": translatable("{who} added a note to the case “{name}”."),
     "remove_case": translatable("{who} deleted the case “{name}”."),

@@ -14,7 +14,7 @@ from kilocam.api.sse import KEEPALIVE_S, ListenerLimit
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.backfill.requests import BACKFILL_KIND
 from kilocam.fleet import SYSTEM, Role
-from kilocam.operations import OperationNotFound, OperationRecord
+from kilocam.operations import OperationNotFound, OperationRecord, OperationsUnavailable
 from kilocam.operations.store import missing_operation
 
 _MAX_FOLLOWERS = 50
@@ -138,10 +138,13 @@ class StateOperations:
     async def _find(self, caller: Caller, id_: str) -> OperationRecord:
         try:
             record = await self._store.get(caller.tenant, id_)
-        except OperationNotFound:
+        except (OperationNotFound, OperationsUnavailable) as error:
             if not _manages_tenants(caller):
                 raise
-            record = await self._store.get(SYSTEM, id_)
+            try:  # a move can be cancelled while the shard of the caller's tenant is dead
+                record = await self._store.get(SYSTEM, id_)
+            except OperationNotFound:
+                raise error from None
         if not _sees(caller, record):
             raise missing_operation(id_)
         return record
