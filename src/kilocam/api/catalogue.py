@@ -16,9 +16,9 @@ from collections.abc import (
 )
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
-from typing import Generic, TypeVar
+from typing import Annotated, Generic, TypeVar
 
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 from pydantic_core import to_json
 
 from kilocam.api.byte_ranges import SizedBody
@@ -53,6 +53,8 @@ _AUDITED_VALUES = frozenset({
     "preset", "plates", "routes", "title", "timezone", "reviewed", "seen", "max_bytes",
 })  # fmt: skip
 """Fields whose values the audit log shows. Others may be secret, so it only names them."""
+_AUDITED_AT_REGIONS = frozenset({"query", "question"})
+"""A plate or a name in them may be one that must stay in its region."""
 
 
 class Reach(Enum):
@@ -84,6 +86,11 @@ class Caller:
     key: str | None = None
     """From the `Idempotency-Key` of a long call; `fingerprint` is the hash of its request."""
     fingerprint: str = ""
+    is_forwarded: bool = False
+    """It is signed in at the central server, and comes through this site's tunnel."""
+    asked_regions: set[str] = field(default_factory=set, compare=False)
+    silent_regions: set[str] = field(default_factory=set, compare=False)
+    """Those of the asked regions that have not answered; the request does not ask them again."""
 
     @property
     def actor(self) -> str:
@@ -153,6 +160,15 @@ class Caller:
 
 class Nothing(ApiModel):
     """No input, or no output."""
+
+
+class RegionalAnswer(ApiModel):
+    """An answer to which regions contribute."""
+
+    silent_regions: Annotated[
+        Sequence[str],
+        Field(description="Regions that did not answer. What happened there is unknown."),
+    ] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -247,6 +263,8 @@ class Operation(Generic[In, Out]):
         result = await self.call(caller, given)
         subject = self.subject(result) if self.subject else ""
         self.audit(caller, given, getattr(result, "name", ""), subject)
+        if caller.silent_regions and isinstance(result, RegionalAnswer):
+            return result.model_copy(update={"silent_regions": sorted(caller.silent_regions)})
         return result
 
     def audit(self, caller: Caller, given: In, title: str = "", subject: str = "") -> None:
@@ -262,10 +280,11 @@ class Operation(Generic[In, Out]):
         if title and title != values.get("id"):
             values["name"] = title
         parts = [f"subject={to_json(subject).decode()}"] if subject else []
+        shown = _AUDITED_VALUES - _AUDITED_AT_REGIONS if caller.asked_regions else _AUDITED_VALUES
         for name, value in values.items():
             if name in {"start", "end"} and isinstance(value, int):
                 parts.append(f"{name}={format_time(value)}")
-            elif name in _AUDITED_VALUES:
+            elif name in shown:
                 parts.append(f"{name}={to_json(value).decode()}")
             elif name == "password":
                 parts += ["password=true"] if value else []
