@@ -57,6 +57,7 @@ class CameraLookup:
         seen: which of a tenant's cameras have events, also removed ones.
         views: the masks that apply to callers.
         streams: chooses between main and sub stream; without it only main streams are shown.
+        stored_classes: which of some classes stored events may have.
     """
 
     def __init__(
@@ -68,7 +69,9 @@ class CameraLookup:
         views: MaskAccess | None = None,
         *,
         streams: StreamChooser | None = None,
+        stored_classes: Callable[[Caller, Sequence[str]], Awaitable[Collection[str]]] | None = None,
     ) -> None:
+        self._stored_classes = stored_classes
         self._streams = streams
         self._views = views or MaskAccess(fleet.rules.masks)
         self._recorded = recorded
@@ -99,6 +102,12 @@ class CameraLookup:
             seen = await self._seen(tenant, names)
             names = [name for name in names if name not in seen]
         return tuple(names)
+
+    async def find_unknown_classes(self, caller: Caller, labels: Sequence[str]) -> list[str]:
+        """Those of `labels` that no event has; other systems name their classes freely."""
+        find = self._stored_classes
+        stored = await find(caller, labels) if find and labels else ()
+        return [each for each in labels if each not in stored]
 
     async def _in_fleet(self, key: CameraKey) -> bool:
         try:

@@ -185,8 +185,9 @@ class EventOperations:
         """A page of events."""
         check_time_order(given.start, given.end)
         cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))
+        wanted = await event_filter(self._cameras, caller, given)
         wanted = replace(
-            event_filter(given), from_us=given.start, to_us=given.end, text=given.text,
+            wanted, from_us=given.start, to_us=given.end, text=given.text,
             zones=split_names(given.zone), cameras=cameras,
         )  # fmt: skip
         if given.plate or given.plate_list:
@@ -227,7 +228,7 @@ class EventOperations:
         else:
             after = await self._feed.latest_cursor(caller.tenant)
         events = await self._feed.next(caller.tenant, after, given.wait)
-        wanted = event_filter(given)
+        wanted = await event_filter(self._cameras, caller, given)
         visible = await self._cameras.redact_events(
             caller, [each for each in events if matches_filter(wanted, each)]
         )
@@ -279,18 +280,27 @@ def refuse_unknown_cameras(tenant: str, cameras: Sequence[str]) -> None:
         )
 
 
-def event_filter(wanted: Restricted) -> EventFilter:
+async def event_filter(known: CameraLookup, caller: Caller, wanted: Restricted) -> EventFilter:
     """The filter for cameras and classes; raises 422 for an unknown class."""
     labels = split_names(wanted.label)
-    check_labels("class", labels)
+    await check_labels(known, caller, "class", labels)
     return EventFilter(cameras=split_names(wanted.camera), labels=labels)
 
 
-def check_labels(field: str, labels: Sequence[str]) -> None:
+def is_own_class(label: str) -> bool:
+    """Whether Kilocam knows a class or group by itself, without events from outside."""
+    return label in _EXTRA_CLASSES or not explain_unknown_class(label)
+
+
+async def check_labels(
+    known: CameraLookup, caller: Caller, field: str, labels: Sequence[str]
+) -> None:
     """Raise 422 for unknown classes: an empty answer would say that nothing was detected."""
-    for each in labels:
-        if each not in _EXTRA_CLASSES and (why := explain_unknown_class(each)):
-            raise Problem(422, "invalid", f"{field}: {why}, {', '.join(sorted(_EXTRA_CLASSES))}")
+    for each in await known.find_unknown_classes(
+        caller, [e for e in labels if not is_own_class(e)]
+    ):
+        others = f"{', '.join(sorted(_EXTRA_CLASSES))}, and those of stored events from outside"
+        raise Problem(422, "invalid", f"{field}: {explain_unknown_class(each)}, {others}")
 
 
 def split_names(text: str) -> tuple[str, ...]:

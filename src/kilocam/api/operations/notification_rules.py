@@ -238,6 +238,9 @@ class NotificationRuleOperations:
         if given.services or given.user not in ("", caller.principal.user):
             caller.need(Role.ADMIN, "a rule with services or for another user")
         searches = await self._cameras.visible_searches(caller, targets.searches)
+        # The events of a class from outside may all have expired.
+        added = [each for each in given.classes if before is new or each not in before.classes]
+        await check_labels(self._cameras, caller, "classes", added)
         _check_conditions(caller, given, {each.name for each in searches})
         lists = await self._documents.list(caller.tenant, PlateList, list(given.plate_lists))
         _check_plates(given, {each.id for each in lists})
@@ -269,6 +272,7 @@ class NotificationRuleOperations:
             raise InvalidField("rule.trigger", "not all faults are stored: choose event or search")
         targets = await self._targets(caller.tenant)
         searches = await self._cameras.visible_searches(caller, targets.searches)
+        await check_labels(self._cameras, caller, "classes", rule.classes)
         _check_conditions(caller, rule, {each.name for each in searches})
         user = caller.principal
         zones = [each for each in targets.zones_of(rule, user) if each.name in rule.zones]
@@ -335,7 +339,6 @@ class NotificationRuleOperations:
 
 
 def _check_conditions(caller: Caller, given: RuleConditions, searches: set[str]) -> None:
-    check_labels("classes", given.classes)
     for camera in given.cameras:
         caller.for_camera(camera)
     if given.trigger == "search" and given.search not in searches:

@@ -113,9 +113,8 @@ class EventStreamRoutes:
         pairs = connection.query_params.multi_items()
         query = read_query(pairs, FollowEvents.model_fields)
         check_storable_text(query)
-        wanted = event_filter(
-            Restricted(camera=query.get("camera", ""), label=query.get("class", ""))
-        )
+        given = Restricted(camera=query.get("camera", ""), label=query.get("class", ""))
+        wanted = await event_filter(self._cameras, caller, given)
         await permitted_cameras(self._cameras, caller, wanted.cameras)
         cursor = connection.headers.get("last-event-id") or query.get("after")
         after = (

@@ -85,7 +85,7 @@ class ChartOperations:
         """The heat map, without the areas that are masked for the caller."""
         day, zone = self._day(caller, given)
         _, view = await self._cameras.view(caller, given.id)
-        scope = _scope(caller, given, (given.id,))
+        scope = await _scope(self._cameras, caller, given, (given.id,))
         await self._check_rule(scope)
         with self._count_request(caller.tenant):
             found = await self._charts.heat_map(scope, day, zone, view.hidden)
@@ -108,7 +108,7 @@ class ChartOperations:
         is_whole = caller.principal.cameras is None and not is_narrowed
         with self._count_request(caller.tenant):
             cameras = await self._choose_cameras(caller, given)
-            scope = _scope(caller, given, cameras, is_whole_tenant=is_whole)
+            scope = await _scope(self._cameras, caller, given, cameras, is_whole_tenant=is_whole)
             return await self._charts.hours(
                 scope, day, zone, with_usual=given.usual,
                 rule_changed_us=await self._check_rule(scope),
@@ -153,11 +153,16 @@ class ChartOperations:
             self._requests -= Counter([tenant])
 
 
-def _scope(
-    caller: Caller, given: ChartFilter, cameras: tuple[str, ...], *, is_whole_tenant: bool = False
+async def _scope(
+    known: CameraLookup,
+    caller: Caller,
+    given: ChartFilter,
+    cameras: tuple[str, ...],
+    *,
+    is_whole_tenant: bool = False,
 ) -> ChartScope:
     labels = split_names(given.label)
-    check_labels("class", labels)
+    await check_labels(known, caller, "class", labels)
     if refused := _NOT_COUNTED.intersection(labels):
         raise InvalidField("class", f"charts do not count {min(refused)!r}: search for it instead")
     if given.zone_name and given.line:

@@ -171,7 +171,7 @@ class TimelineOperations:
         self, caller: Caller, given: TimelineCameras
     ) -> tuple[EventFilter, list[str]]:
         """The filter, and those of its cameras whose masks apply to the caller."""
-        wanted = event_filter(given)
+        wanted = await event_filter(self._cameras, caller, given)
         if not 1 <= len(wanted.cameras) <= _MAX_CAMERAS:
             raise Problem(422, "invalid", f"camera: name 1 to {_MAX_CAMERAS} cameras")
         cameras = await permitted_cameras(self._cameras, caller, wanted.cameras)

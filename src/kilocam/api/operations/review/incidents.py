@@ -216,7 +216,7 @@ class IncidentOperations:
         return list(cards.values()), quieter
 
     async def _scope(self, caller: Caller, given: IncidentFilter) -> _Scope:
-        tenant, wanted = caller.tenant, event_filter(given)
+        tenant, wanted = caller.tenant, await event_filter(self._cameras, caller, given)
         if refused := {CYCLIST, *LEFT_OUT}.intersection(wanted.labels):
             raise InvalidField("class", f"{min(refused)!r} makes no incidents: use the search")
         zone = ZoneInfo(given.timezone) if given.timezone else self._users.zone(tenant)

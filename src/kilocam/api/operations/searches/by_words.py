@@ -227,7 +227,7 @@ class SearchOperations:
         """The best matches, or all matches in order of time."""
         check_time_order(given.start, given.end)
         cameras = await permitted_cameras(self._cameras, caller, given.cameras)
-        check_labels("classes", given.classes)
+        await check_labels(self._cameras, caller, "classes", given.classes)
         wanted = EventFilter(
             cameras=cameras, labels=given.classes, from_us=given.start, to_us=given.end
         )

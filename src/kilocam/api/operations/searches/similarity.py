@@ -301,7 +301,8 @@ class SimilarityOperations:
     async def like_picture(self, caller: Caller, given: LikePicture) -> SimilarList:
         """The most similar events."""
         check_time_order(given.start, given.end)
-        wanted = replace(event_filter(given), from_us=given.start, to_us=given.end)
+        wanted = await event_filter(self._cameras, caller, given)
+        wanted = replace(wanted, from_us=given.start, to_us=given.end)
         wanted = replace(
             wanted, cameras=await permitted_cameras(self._cameras, caller, wanted.cameras)
         )
