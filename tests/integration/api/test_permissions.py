@@ -64,6 +64,8 @@ TABLE = [
     (PEOPLE, None, "undo_mark mark_events_seen list_seen_events"),
     (GATE_OPERATORS, OPERATORS, "get_kept_picture"),
     ({"admin"}, None, "export_audit_entries"),
+    (OPERATORS, None, "mute_camera unmute_camera"),
+    (PEOPLE, None, "list_muted_cameras"),
     (PEOPLE, None, "preview_notification_rule"),
     (PEOPLE, None, "get_timezone get_privacy list_zones"),
     (VIEWERS, None, "show_digest list_models plan_operation list_operations"),

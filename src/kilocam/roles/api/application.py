@@ -30,6 +30,7 @@ from kilocam.api.operations.machines import MachineOperations
 from kilocam.api.operations.model_catalogue import ModelCatalogueOperations
 from kilocam.api.operations.notification_rules import NotificationRuleOperations
 from kilocam.api.operations.plate_lists import PlateListOperations
+from kilocam.api.operations.settings.muted_cameras import MutedCameraOperations
 from kilocam.api.operations.settings.outputs import OutputSettingOperations
 from kilocam.api.operations.users import UserOperations
 from kilocam.api.problems import ProblemTranslator
@@ -173,6 +174,7 @@ async def build_application(
         CameraCardOperations(stores.fleet, server.devices),
         MachineOperations(MachineAdmin(installation, documents)),
         ModelCatalogueOperations(model_manager, stores.operations),
+        MutedCameraOperations(stores.fleet),
         OutputSettingOperations(
             stores.fleet, installation.keyring, installation.data,
             OutputStatusReader(stores.database, installation.settings.stream), networks,

@@ -86,6 +86,8 @@ SENTENCES = {
     "acknowledge_notifications": translatable("{who} marked messages as seen."),
     "add_push_device": translatable("{who} registered a device for messages."),
     "set_mode": translatable("{who} switched the mode of alerts."),
+    "mute_camera": translatable("{who} switched the alerts of {subject} off."),
+    "unmute_camera": translatable("{who} switched the alerts of {subject} on."),
     "put_layout": translatable("{who} saved the layout “{name}”."),
     "remove_layout": translatable("{who} removed a layout."),
     "put_plan": translatable("{who} uploaded a site plan."),
