@@ -50,7 +50,7 @@ _AUDITED_VALUES = frozenset({
     "id", "name", "role", "grants", "enabled", "cameras", "groups", "keep", "clip", "link",
     "expires_in", "query", "question", "mode", "masked", "dry_run", "version", "classes",
     "camera", "group", "keep_events", "keep_key_frames", "before_event", "after_event", "network",
-    "preset", "plates", "routes", "title", "timezone", "reviewed", "seen", "max_bytes",
+    "preset", "plates", "routes", "title", "timezone", "reviewed", "seen", "max_bytes", "site",
 })  # fmt: skip
 """Fields whose values the audit log shows. Others may be secret, so it only names them."""
 _AUDITED_AT_REGIONS = frozenset({"query", "question"})
@@ -305,6 +305,13 @@ class Catalogue:
         if operation.name in self._operations:
             raise ValueError(f"operation {operation.name} is in the catalogue already")
         self._operations[operation.name] = operation  # type: ignore[assignment]  # erased
+
+    def replace(self, operation: Operation[In, Out]) -> None:
+        """Put an operation in the place of the one with its name, before the routes are made."""
+        self._operations[operation.name] = operation  # type: ignore[assignment]  # erased
+
+    def __getitem__(self, name: str) -> Operation[BaseModel, object]:
+        return self._operations[name]
 
     def __iter__(self) -> Iterator[Operation[BaseModel, object]]:
         return iter(self._operations.values())
