@@ -204,6 +204,9 @@ class Startup:
             [_onvif(installation, config)] if "recorder" in self._roles else [],
             _analysts(installation, config) if "analyst" in self._roles else [],
             _api_processes(installation, config, self._address) if "api" in self._roles else [],
+            [replace(_role("restream-0", "restream", config), limits=ChildTimeouts())]
+            if "api" in self._roles and installation.settings.rtsp.is_on
+            else [],
             [_streams("store-0", "store", config)]
             if "recorder" in self._roles and installation.settings.storage.cold
             else [],
@@ -306,7 +309,7 @@ _MODULES = {
     "streams": "outputs",
     **{
         role: f"{role}.main"
-        for role in ("analyst", "api", "control", "machine", "onvif", "recorder")
+        for role in ("analyst", "api", "control", "machine", "onvif", "recorder", "restream")
     },
 }
 """The entry module of a role in `kilocam.roles`, unless it has the name of the role."""

@@ -139,8 +139,8 @@ class TokenStore:
         finally:  # also if the result of the commit is unknown, or it was revoked before
             self.drop_from_cache(tenant, token)
 
-    async def find_token(self, bearer: str) -> Token:
-        """Check a token.
+    async def find_token(self, bearer: str, *, max_age_us: int = _CACHE_US) -> Token:
+        """Check a token; the database is asked if the last check is older than `max_age_us`.
 
         Raises:
             Unauthenticated: it is malformed, unknown, expired or revoked.
@@ -149,7 +149,7 @@ class TokenStore:
         digest = hash_secret(bearer)
         now = self._clock.monotonic_us()
         cached = self._cache.get(digest)
-        if cached is None or now - cached.checked_us > _CACHE_US:
+        if cached is None or now - cached.checked_us > min(max_age_us, _OFFLINE_CACHE_US):
             try:
                 cached = _CachedToken(await self._look_up(bearer), now)
                 if (cached.token.tenant, cached.token.id) not in self._revoked:

@@ -71,16 +71,18 @@ from kilocam.rtsp.rtp import (
     signed_step,
 )
 from kilocam.rtsp.sdp import Sdp, SdpMedia, build_sdp, parse_sdp
-from kilocam.rtsp.server import (
+from kilocam.rtsp.server import RtspServer
+from kilocam.rtsp.server_quirks import ServerQuirk
+from kilocam.rtsp.server_relay import ChannelMap, RelayedMedia, map_channels
+from kilocam.rtsp.server_types import (
+    AccessRequested,
     Description,
     PlayRequested,
     RtpInfo,
-    RtspServer,
     ServedTrack,
     ServerTransports,
     TornDown,
 )
-from kilocam.rtsp.server_quirks import ServerQuirk
 from kilocam.rtsp.session_request import LIVE_MEDIA, SessionRequest
 from kilocam.rtsp.srtp import SrtpCipher
 from kilocam.rtsp.url import CameraUrl, Credentials, parse_url
@@ -93,11 +95,13 @@ __all__ = [
     "RTCP",
     "SYNC_PERIOD_US",
     "SYNC_WINDOW_US",
+    "AccessRequested",
     "AccessUnit",
     "AccessUnitReader",
     "Authenticator",
     "AvSync",
     "CameraUrl",
+    "ChannelMap",
     "Credentials",
     "Demultiplexer",
     "Depacketizer",
@@ -116,6 +120,7 @@ __all__ = [
     "RawDepacketizer",
     "ReceptionReport",
     "Redirected",
+    "RelayedMedia",
     "RemoteProtocolError",
     "ReorderBuffer",
     "Resync",
@@ -155,6 +160,7 @@ __all__ = [
     "has_decoding_order_numbers",
     "has_rtcp_bye",
     "is_key_start",
+    "map_channels",
     "measure_av_sync",
     "outlives_connection",
     "packet_filter_for",

@@ -208,11 +208,22 @@ def _auth_result(right: bool, *, stale: bool) -> AuthResult:
     return AuthResult.STALE if stale else AuthResult.RIGHT
 
 
-def _basic_is_right(text: str, credentials: Credentials) -> bool:
+def basic_password(header: str) -> str:
+    """The password in an Authorization header (RFC 7617); empty if it is not valid Basic."""
+    scheme, _, rest = header.strip().partition(" ")
+    pair = _basic_pair(rest) if scheme.lower() == "basic" else b""
+    return pair.partition(b":")[2].decode(errors="replace")
+
+
+def _basic_pair(text: str) -> bytes:
     try:
-        pair = base64.b64decode(text.strip(), validate=True)
+        return base64.b64decode(text.strip(), validate=True)
     except (binascii.Error, ValueError):
-        return False
+        return b""
+
+
+def _basic_is_right(text: str, credentials: Credentials) -> bool:
+    pair = _basic_pair(text)
     return hmac.compare_digest(pair, _bytes(f"{credentials.user}:{credentials.password}"))
 
 

@@ -7,13 +7,12 @@ Tests can switch on the deviations of faulty cameras (`ServerQuirk`).
 """
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
 
+from kilocam.rtsp.auth import basic_password
 from kilocam.rtsp.errors import LocalProtocolError, RemoteProtocolError
 from kilocam.rtsp.messages import (
     DEFAULT_LIMITS,
     NEED_DATA,
-    NO_HEADERS,
     REASONS,
     Headers,
     MessageLimits,
@@ -32,6 +31,16 @@ from kilocam.rtsp.server_quirks import (
     sdp_with_quirks,
     transport_with_quirks,
 )
+from kilocam.rtsp.server_types import (
+    AccessRequested,
+    Description,
+    PlayRequested,
+    RtpInfo,
+    ServedTrack,
+    ServerEvent,
+    ServerTransports,
+    TornDown,
+)
 from kilocam.rtsp.states import SERVER_TRANSITIONS, ServerState
 from kilocam.rtsp.transport import parse_channels, parse_ports, parse_session
 from kilocam.rtsp.url import Credentials, join_control
@@ -39,64 +48,10 @@ from kilocam.rtsp.url import Credentials, join_control
 _PUBLIC = "OPTIONS, DESCRIBE, SETUP, PLAY, TEARDOWN, GET_PARAMETER, SET_PARAMETER"
 _KNOWN = frozenset(_PUBLIC.split(", "))
 _KEEP_ALIVES = frozenset({"OPTIONS", "GET_PARAMETER", "SET_PARAMETER"})
+_NAMES_STREAM = ("DESCRIBE", "SETUP")
 _LAST_CHANNEL = 254
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Description:
-    """The stream at a path: its SDP and the control names of its media, in order."""
-
-    sdp: bytes
-    controls: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ServedTrack:
-    """A medium that the client set up; `index` is its place in `Description.controls`."""
-
-    index: int
-    rtp_channel: int
-    rtcp_channel: int
-    client_ports: tuple[int, int] | None = None
-    """The client's ports if it asked for UDP; the channels only name them then."""
-    key_header: str = field(default="", repr=False)
-    """The KeyMgmt header of the SETUP."""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ServerTransports:
-    """How a server can send its packets."""
-
-    interleaved: bool = True
-    udp_ports: tuple[int, int] | None = None
-    """The server's ports for RTP and RTCP; None without UDP."""
-    accepts_key: Callable[[str], bool] | None = None
-    """Checks the KeyMgmt header of each SETUP, which is empty if missing."""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class PlayRequested:
-    """The client sent PLAY: answer with `play()` or `refuse()`."""
-
-    path: str
-    tracks: tuple[ServedTrack, ...]
-    headers: Headers = field(default=NO_HEADERS, compare=False)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class TornDown:
-    """The client ended the session: stop sending packets."""
-
-    path: str
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class RtpInfo:
-    """Sequence number and timestamp of the first packet of a medium (RFC 2326 section 12.33)."""
-
-    index: int
-    seq: int
-    rtptime: int
+_MAX_REASON = 250
+"""ffmpeg and MediaMTX read 255 bytes of a reason phrase."""
 
 
 class RtspServer:
@@ -107,6 +62,7 @@ class RtspServer:
         session_id: the session's ID; hard to guess.
         nonce: for Digest; hard to guess.
         credentials: required from clients; None to allow all.
+        asks_access: let the caller decide on each DESCRIBE and SETUP; see `AccessRequested`.
         realm: realm of the challenges.
         digest: use Digest authentication, otherwise Basic.
         session_timeout_s: timeout in the Session header.
@@ -124,6 +80,7 @@ class RtspServer:
         session_id: str,
         nonce: str,
         credentials: Credentials | None = None,
+        asks_access: bool = False,
         realm: str = "Kilocam",
         digest: bool = True,
         session_timeout_s: int = 60,
@@ -136,6 +93,7 @@ class RtspServer:
         self.required: frozenset[str] = frozenset()
         """Option tags of the current request; `resolve` may depend on them."""
         self._features = features
+        self._asks_access = asks_access
         self._transports = transports or ServerTransports()
         self._on_frame = on_frame
         self._resolve = resolve
@@ -153,7 +111,7 @@ class RtspServer:
         self._url = ""
         self._tracks: dict[int, ServedTrack] = {}
         self._pending: Request | None = None
-        self._event: PlayRequested | TornDown | None = None
+        self._event: ServerEvent | None = None
         self._setups = 0
 
     # -- interface
@@ -171,8 +129,8 @@ class RtspServer:
             )
         self._reader.receive_data(data)
 
-    def next_event(self) -> PlayRequested | TornDown | type_of_need_data:
-        """The client's next event; NEED_DATA also while a `PlayRequested` waits for its answer.
+    def next_event(self) -> ServerEvent | type_of_need_data:
+        """The client's next event; NEED_DATA also while a request waits for its answer.
 
         Raises:
             RemoteProtocolError: the client did not send RTSP; `data_to_send` returns a 400 for it.
@@ -202,7 +160,7 @@ class RtspServer:
 
     def play(self, info: Sequence[RtpInfo] = (), *, played_range: str = "npt=0.000-") -> None:
         """Accept the pending `PlayRequested`; packets may follow."""
-        request = self._take_pending()
+        request = self._take_pending("PLAY")
         self._state = SERVER_TRANSITIONS[self._state, "PLAY"]
         fields = [("Session", self._session()), ("Range", played_range)]
         if text := self._rtp_info(info):
@@ -212,9 +170,15 @@ class RtspServer:
             call = Headers((("CSeq", "1"), ("Session", self._session_id)))
             self._out += encode(Request(method="OPTIONS", url=self._url, headers=call))
 
-    def refuse(self, status: int) -> None:
-        """Refuse the pending `PlayRequested`."""
-        self._answer(self._take_pending(), status)
+    def admit(self) -> None:
+        """Accept the pending `AccessRequested`; `resolve` is called next."""
+        self._dispatch(self._take_pending(*_NAMES_STREAM))
+
+    def refuse(self, status: int, reason: str = "") -> None:
+        """Refuse the pending request. `reason` goes into the status line, which players show."""
+        fields = self._authenticator.challenges() if status == 401 else []
+        shown = "".join(c if " " <= c <= "~" else "?" for c in reason[:_MAX_REASON])
+        self._answer(self._take_pending("PLAY", *_NAMES_STREAM), status, *fields, reason=shown)
 
     # -- requests
 
@@ -228,12 +192,19 @@ class RtspServer:
             self._answer(request, status)
         elif self._is_silent(request):
             return
+        elif self._asks_access and request.method in _NAMES_STREAM:
+            self._pending = request
+            self._event = AccessRequested(
+                path=_path(request.url),
+                query=request.url.partition("?")[2].partition("/")[0],
+                password=basic_password(request.headers.get("Authorization") or ""),
+            )
         else:
             self._dispatch(request)
 
     def _refusal_status(self, request: Request) -> int:
         """Status of a refusal that applies before the method is handled; 0 for none."""
-        if request.headers.cseq is None:
+        if request.headers.cseq is None or not request.url.isprintable():
             return 400
         if request.version != "1.0":
             return 505
@@ -428,7 +399,12 @@ class RtspServer:
         return ",".join(parts) + (";" if wrong and parts else "")
 
     def _answer(
-        self, request: Request, status: int, *fields: tuple[str, str], body: bytes = b""
+        self,
+        request: Request,
+        status: int,
+        *fields: tuple[str, str],
+        body: bytes = b"",
+        reason: str = "",
     ) -> None:
         cseq = request.headers.cseq
         numbered = () if cseq is None else (("CSeq", str(cseq)),)
@@ -438,15 +414,15 @@ class RtspServer:
             fields = (*fields, ("Content-Length", str(len(body))))
         response = Response(
             status=status,
-            reason=REASONS.get(status, "Error"),
+            reason=reason or REASONS.get(status, "Error"),
             headers=Headers((*numbered, ("Server", "Kilocam"), *fields)),
             body=body,
         )
         self._out += encode_with_quirks(response, self._quirks)
 
-    def _take_pending(self) -> Request:
-        if self._pending is None:
-            raise LocalProtocolError("no PlayRequested waits for an answer")
+    def _take_pending(self, *methods: str) -> Request:
+        if self._pending is None or self._pending.method not in methods:
+            raise LocalProtocolError("no PlayRequested or AccessRequested waits for this answer")
         request, self._pending = self._pending, None
         return request
 
@@ -456,7 +432,8 @@ class RtspServer:
         assert len(channels) == len(set(channels))
         assert all(0 <= c < 256 for c in channels)
         assert bool(self._tracks) == (self._state is not ServerState.INIT)
-        assert self._pending is None or self._state is ServerState.READY
+        if self._pending is not None and self._pending.method not in _NAMES_STREAM:
+            assert self._state is ServerState.READY
 
 
 def _is_interleaved(offer: str) -> bool:

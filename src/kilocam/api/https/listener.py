@@ -92,7 +92,7 @@ class HttpsListener:
         return self._choice.read_text() if self._choice.exists() else ""
 
     async def _apply(self, listen: str) -> None:
-        wanted = await asyncio.to_thread(self._prepare, listen) if listen else None
+        wanted = await asyncio.to_thread(self.prepare, listen) if listen else None
         if wanted != self.port:
             self._close()
             if wanted and self._protocol:
@@ -115,7 +115,8 @@ class HttpsListener:
             self._server.close()
         self._server = self.port = None
 
-    def _prepare(self, listen: str) -> HttpsPort:
+    def prepare(self, listen: str) -> HttpsPort:
+        """Load or make the certificate for an address. Blocks; raises ConfigError or OSError."""
         bound, number = split_address(listen)
         public = urlsplit(self.settings.public_url)
         is_any = ip_address(bound).is_unspecified

@@ -23,6 +23,7 @@ from kilocam.core.settings.machine import BusSettings, DatabaseSettings, Machine
 from kilocam.core.settings.monitoring import LogSettings, MetricsSettings, TracingSettings
 from kilocam.core.settings.notifications import MailSettings, PushSettings
 from kilocam.core.settings.outputs import StreamSettings
+from kilocam.core.settings.rtsp import RtspSettings
 from kilocam.core.settings.security import OidcSettings, SecuritySettings
 from kilocam.core.settings.site import EdgeSettings, SiteSettings
 from kilocam.core.settings.storage import StorageSettings
@@ -37,6 +38,7 @@ class Settings(BaseSettings):
 
     site: SiteSettings = SiteSettings()
     http: HttpSettings = HttpSettings()
+    rtsp: RtspSettings = RtspSettings()
     log: LogSettings = LogSettings()
     metrics: MetricsSettings = MetricsSettings()
     tracing: TracingSettings = TracingSettings()

@@ -1,0 +1,1 @@
+"""The process `restream-0`: gives live streams to RTSP clients (`docs/design/restream.md`)."""
