@@ -178,7 +178,8 @@ def _typescript(schemas: Json, signatures: list[Signature]) -> str:
     lines += [f"export type {name} = {record(fields)};" for name, fields in types.named.items()]
     lines += ["", "export type Operations = {", *calls, "};", "", "export const ROUTES = {"]
     lines += [f"  {each.name}: {json.dumps([each.method, each.path])}," for each in signatures]
-    return "\n".join([*lines, "} as const;", ""])
+    paths = [each.path for each in signatures if "region" in each.takes["properties"]]
+    return "\n".join([*lines, "} as const;", f"export const REGION_PATHS = {json.dumps(paths)};\n"])
 
 
 def _command_option(name: str, field: FieldInfo) -> str:

@@ -40,7 +40,7 @@ from kilocam.api.operations.sites import SITE_PROBLEMS
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem, ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
-from kilocam.api.rest import mount_operations
+from kilocam.api.rest import NarrowToRegion, mount_operations
 from kilocam.api.routes.live_websocket import LiveWebSocket
 from kilocam.api.routes.sign_in import mount_sign_in
 from kilocam.api.routes.whep import mount_whep
@@ -140,6 +140,7 @@ class ApiServices:
         zone_of: Gives the time zone of a tenant.
         users, audit_log: Named users, and the log of all callers' actions.
         peers, drain: The other API servers, and whether this one wants new requests.
+        narrow: Applies `?region=`.
     """
 
     catalogue: Catalogue
@@ -156,6 +157,7 @@ class ApiServices:
     audit_log: AuditLog | None = None
     peers: ApiPeers = field(default_factory=ApiPeers)
     drain: Drain = field(default_factory=Drain)
+    narrow: NarrowToRegion | None = None
 
     @property
     def identity(self) -> CallerAuthenticator:
@@ -193,7 +195,7 @@ def make_app(services: ApiServices) -> FastAPI:
     mount_sign_in(
         app, services.tokens, services.sessions, identity, services.limit, zone_of=services.zone_of
     )
-    mount_operations(app, services.catalogue, identity)
+    mount_operations(app, services.catalogue, identity, services.narrow)
     McpEndpoint(services.catalogue, identity, translator).mount(app)
     _mount_hls_segments(app, services.playback, services.limit)
     LiveWebSocket(services.playback, services.cameras, identity, translator).mount(app)

@@ -44,7 +44,13 @@ LIVE_OPERATIONS = frozenset({
     "get_streams", "get_still", "list_active_cameras",
 })  # fmt: skip
 """All that a wall screen may do."""
-_NO_CAMERA = "-"
+REGION_OPERATIONS = frozenset({
+    "list_events", "poll_events", "search", "search_by_picture", "ask",
+    "list_incidents", "count_incidents", "list_incident_days",
+    "get_review_notes", "mark_seen", "count_by_hour", "export_counts", "list_active_cameras",
+})  # fmt: skip
+"""REST narrows these to one site with `?region=`."""
+NO_CAMERA = "-"
 """No valid id, so a filter with it finds nothing."""
 _AUDITED_VALUES = frozenset({
     "id", "name", "role", "grants", "enabled", "cameras", "groups", "keep", "clip", "link",
@@ -144,7 +150,7 @@ class Caller:
         permitted = self.principal.cameras
         if permitted is None:
             return tuple(cameras)
-        return tuple(sorted(permitted.intersection(cameras or permitted))) or (_NO_CAMERA,)
+        return tuple(sorted(permitted.intersection(cameras or permitted))) or (NO_CAMERA,)
 
     def audit(
         self, action: str, camera: str = "", detail: str = "", *, repeats: bool = False

@@ -18,7 +18,14 @@ from typing_extensions import override
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.byte_ranges import choose_part, wait_for_body
-from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Operation, close_body
+from kilocam.api.catalogue import (
+    REGION_OPERATIONS,
+    BinaryAnswer,
+    Caller,
+    Catalogue,
+    Operation,
+    close_body,
+)
 from kilocam.api.catalogue import Body as ReadBody
 from kilocam.api.input_checks import REPEATABLE, check_storable_text, read_query
 from kilocam.api.long_calls import OperationStatus
@@ -42,6 +49,12 @@ from kilocam.core import KilocamError
 _Op = Operation[BaseModel, object]
 _AccessCheck = Callable[[], Awaitable[None]]
 """Raises when the caller's access has ended."""
+NarrowToRegion = Callable[[Caller, str], Awaitable[Caller]]
+_REGION = FieldInfo(
+    annotation=str,
+    default="",
+    description="Only the cameras of this site or region; `_central`: those recorded here.",
+)
 _log = logging.getLogger(__name__)
 _GONE = 499
 """Only for the log: the client disconnected before the answer."""
@@ -53,7 +66,12 @@ class _AnyText(PathConvertor):
     regex = "(?s:.*)"
 
 
-def mount_operations(app: FastAPI, catalogue: Catalogue, identity: CallerAuthenticator) -> None:
+def mount_operations(
+    app: FastAPI,
+    catalogue: Catalogue,
+    identity: CallerAuthenticator,
+    narrow: NarrowToRegion | None = None,
+) -> None:
     """Add a route for each operation; `identity` authenticates the callers."""
     register_url_convertor("text", _AnyText())
     for operation in catalogue:
@@ -61,7 +79,7 @@ def mount_operations(app: FastAPI, catalogue: Catalogue, identity: CallerAuthent
         as_json = StatusResponse if operation.gives is OperationStatus else JSONResponse
         app.add_api_route(
             operation.path,
-            _endpoint(operation, identity),
+            _endpoint(operation, identity, narrow if operation.name in REGION_OPERATIONS else None),
             methods=[operation.method],
             operation_id=operation.name,
             summary=operation.summary,
@@ -104,20 +122,24 @@ def _other_body(operation: _Op) -> dict[str, Any] | None:
     return {"requestBody": {"required": True, "content": dict.fromkeys(operation.accepts, file)}}
 
 
-def _endpoint(operation: _Op, identity: CallerAuthenticator) -> Callable[..., Awaitable[Any]]:
+def _endpoint(
+    operation: _Op, identity: CallerAuthenticator, narrow: NarrowToRegion | None
+) -> Callable[..., Awaitable[Any]]:
     fields = operation.takes.model_fields
     named = {name for _, name, _, _ in string.Formatter().parse(operation.path) if name}
     in_path = {n: f for n, f in fields.items() if (f.alias or n) in named}
     beside = {*in_path, *operation.in_header, *(["body"] if operation.accepts else [])}
     others = {n: f for n, f in fields.items() if n not in beside}
     has_body = operation.method not in {"GET", "DELETE"} and not operation.accepts
-    queried = {} if has_body else others
+    queried = ({} if has_body else others) | ({"region": _REGION} if narrow else {})
 
     async def endpoint(**given: Any) -> Any:
         caller: Caller = given.pop("caller")
         request: Request = given.pop("request")
         caller = operation.authorise(caller, given)
         given |= _repeatable_values(request, queried, file=operation.gives is BinaryAnswer)
+        if narrow and (region := given.pop("region")):
+            caller = await narrow(caller, region)
         prefer, key = given.pop("prefer", None), given.pop("idempotency_key", None)
         taken = _input(operation, request, given)
         try:
@@ -128,8 +150,9 @@ def _endpoint(operation: _Op, identity: CallerAuthenticator) -> Callable[..., Aw
                 begun = await operation.begin(caller, taken)
                 operation.audit(caller, taken, getattr(begun, "title", ""))
                 return accepted_response(request, begun)
-            return await _respond(
-                operation, caller, taken, request, partial(identity.check_session, request)
+            check_access = partial(identity.check_session, request)
+            return _name_silent(
+                await _respond(operation, caller, taken, request, check_access), caller
             )
         except ClientDisconnected:
             return Response(status_code=_GONE)
@@ -184,6 +207,13 @@ async def _respond(
     else:
         result = await run_until_disconnect(request, operation.run(caller, taken))
     return _answer(operation, result)
+
+
+def _name_silent(response: object, caller: Caller) -> object:
+    """Files cannot name silent regions in a field, so a header does."""
+    if caller.silent_regions and isinstance(response, Response):
+        response.headers["Kilocam-Silent-Regions"] = ",".join(sorted(caller.silent_regions))
+    return response
 
 
 def _repeatable_values(
