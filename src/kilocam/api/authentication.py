@@ -21,6 +21,8 @@ from kilocam.core import check_id
 from kilocam.fleet import SYSTEM, AuditLog, FleetUnavailable, Principal, TokenStore, Unauthenticated
 
 SESSION_COOKIE = "kilocam_session"
+FORWARDED_PRINCIPAL = "kilocam.forwarded"
+"""A key of the ASGI scope, which only a site's socket for the tunnel sets."""
 _SAFE_METHODS = frozenset({"GET", "HEAD"})
 
 
@@ -75,10 +77,13 @@ class CallerAuthenticator:
             principal=principal,
             address=request.client.host[:100] if request.client else "",
             audit_log=self._audit_log,
+            is_forwarded=FORWARDED_PRINCIPAL in request.scope,
         )
 
     async def _principal(self, request: HTTPConnection) -> tuple[Principal, int | None]:
         """The principal, and when its token or session expires."""
+        if forwarded := request.scope.get(FORWARDED_PRINCIPAL):
+            return forwarded, None
         if bearer := _bearer(request):
             token = await self._tokens.find_token(bearer)
             return token.principal, token.expires_us

@@ -4,8 +4,9 @@ import asyncio
 import json
 import logging
 import time
-from collections.abc import Awaitable, Callable, Mapping
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -27,6 +28,7 @@ _FIRST_TIMEOUT_S = 5.0
 _RETRY_S = 5.0
 _READ_ALL_S = 60.0
 _MAX_CACHED = 20_000
+_added_masks = ContextVar[Mapping[CameraKey, Redactions]]("added_masks")
 _log = logging.getLogger(__name__)
 
 
@@ -38,6 +40,21 @@ class _CachedMasks:
 
 class IncompleteMasks(dict[CameraKey, Redactions]):
     """The masks of all tenants but those whose shard is away."""
+
+
+@contextmanager
+def adding_masks(masks: Mapping[CameraKey, Redactions]) -> Iterator[None]:
+    """At a site: let the masks of the central server count as its own during one request."""
+    token = _added_masks.set(masks)
+    try:
+        yield
+    finally:
+        _added_masks.reset(token)
+
+
+def added_masks() -> Mapping[CameraKey, Redactions]:
+    """The masks of the surrounding `adding_masks`."""
+    return _added_masks.get({})
 
 
 def sees_unmasked(caller: Caller) -> bool:
@@ -128,7 +145,18 @@ class MaskAccess:
         if sees_unmasked(caller):
             return []
         owned = f"{caller.tenant}/"
-        return [name.removeprefix(owned) for name in self._stored if name.startswith(owned)]
+        names = dict.fromkeys([*self._stored, *map(str, added_masks())])
+        return [name.removeprefix(owned) for name in names if name.startswith(owned)]
+
+    def known_masks(
+        self, tenant: str, cameras: Iterable[str], prefix: str
+    ) -> dict[str, Redactions]:
+        """The masks of cameras whose ids have a prefix, also of removed ones, from memory."""
+        return dict.fromkeys(cameras, self._default) | {
+            name.partition("/")[2]: hidden
+            for name, hidden in self._stored.items()
+            if name.startswith(f"{tenant}/{prefix}")
+        }
 
     async def check_view(self, caller: Caller, key: CameraKey, view: ViewOptions) -> None:
         """Raise if the caller's masks are no longer those of `view`; long answers check this."""
@@ -144,7 +172,8 @@ class MaskAccess:
         cached = self._cache.get(key)
         if cached is None or time.monotonic() >= cached.until_s:
             await self._refresh(key, cached, _REFRESH_TIMEOUT_S if cached else first_s)
-        return self._cache[key].hidden
+        own = self._cache[key].hidden
+        return own + tuple(each for each in added_masks().get(key, ()) if each not in own)
 
     async def refresh(self, key: CameraKey) -> None:
         """Apply a change of a camera's masks, on all API servers."""

@@ -1,6 +1,12 @@
 """The functions that a tenant's administrator can switch off, because they identify people."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+
 from kilocam.fleet.documents import Document, DocumentStore
+
+_switched_off = ContextVar[frozenset[str]]("switched_off", default=frozenset())
 
 
 class PrivacySwitches(Document):
@@ -15,6 +21,20 @@ class PrivacySwitches(Document):
     """A person or vehicle is looked for on other cameras."""
 
 
+SWITCH_NAMES = frozenset(PrivacySwitches.model_fields) - {"id"}
+
+
 async def load_privacy_switches(documents: DocumentStore, tenant: str) -> PrivacySwitches:
     """The switches of a tenant, from the database."""
-    return await documents.get_or(tenant, PrivacySwitches())
+    stored = await documents.get_or(tenant, PrivacySwitches())
+    return stored.model_copy(update=dict.fromkeys(_switched_off.get() & SWITCH_NAMES, False))
+
+
+@contextmanager
+def switching_off(names: frozenset[str]) -> Iterator[None]:
+    """At a site: what the central server has switched off is off during one of its requests."""
+    token = _switched_off.set(names)
+    try:
+        yield
+    finally:
+        _switched_off.reset(token)

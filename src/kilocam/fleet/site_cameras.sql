@@ -16,3 +16,16 @@ where tenant = $1 and camera = $2 and start = $3 and ends = $4 and ended is null
 -- End a request that is still open.
 update footage_order set ended = now(), problem = 'the fetch was cancelled'
 where tenant = $1 and id = $2::text::uuid and ended is null;
+
+-- name: site_cameras
+-- The cameras of each site. An id must match its address, as it does if the site has reported it.
+select split_part(url, '/', 3) as site, array_agg(id) as cameras from camera
+where tenant = $1 and starts_with(url, $2)
+  and id = split_part(url, '/', 3) || '-' || split_part(url, '/', 4)
+group by 1;
+
+-- name: site_terms
+-- What sites have reported about themselves. A site whose tokens are all revoked is retired.
+select id, data from document
+where tenant = $1 and kind = $2
+  and id in (select name from token where tenant = $1 and role = 'site' and revoked is null);

@@ -31,6 +31,8 @@ from kilocam.events import (
 from kilocam.events.plates.disclosure import LoadPlates
 from kilocam.events.public_event import site_event_body
 from kilocam.fleet import CameraRuleStore, DocumentStore
+from kilocam.fleet.camera_names import load_camera_names
+from kilocam.fleet.event_sourcing import tenant_transaction
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.installation.archives import open_archive, watch_machines
 from kilocam.installation.camera_status_reader import CameraStatusReader
@@ -41,6 +43,8 @@ from kilocam.outputs.sources import EventChangeSource
 from kilocam.record import Archive, coverage_records
 from kilocam.retention.rule_file import RetentionRuleFile
 from kilocam.sites.central_client import CentralClient
+from kilocam.sites.residency import Residency, SendableEventSource
+from kilocam.sites.tunnel_dialler import TunnelDialler
 from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput, FootageUpload, SiteSync
 from kilocam.supervisor.role_process import RoleProcess
 
@@ -119,6 +123,10 @@ class LocalSiteStatus:
         self._keep_us = RetentionRuleFile(installation.data, installation.settings).default_keep_us
         self._database = database
         self._rules = CameraRuleStore(database)
+        self._has_tunnel = installation.settings.edge.has_tunnel
+        self._stored_ids: set[str] = set()
+        """With a tunnel, cameras that are switched off stay within the central server's reach."""
+        self.residency = Residency(DocumentStore(database), self._tenant)
         self._archive = archive
         self._progress_file = installation.data.root / "told-centre.json"
         """Time up to which the central server knows what was recorded and analysed."""
@@ -132,6 +140,11 @@ class LocalSiteStatus:
         masks: Mapping[str, Sequence[Mapping[str, object]]] | None = None
         with suppress(KilocamError):  # without the database the central server keeps the old masks
             masks = await self._rules.mask_rules_by_camera(self._tenant)
+            if self._has_tunnel:
+                async with tenant_transaction(self._database, self._tenant) as transaction:
+                    names = await load_camera_names(transaction, self._tenant)
+                self._stored_ids = {each.id for each in names}
+                found = {id_: each for id_, each in found.items() if id_ in self._stored_ids}
         present: list[Mapping[str, object]] = [
             {
                 "id": camera, "state": each.state, "since_us": each.since_us,
@@ -141,22 +154,29 @@ class LocalSiteStatus:
             }
             for camera, each in sorted(found.items())
         ]  # fmt: skip
+        present += [
+            {"id": camera, "hides": None if masks is None else masks.get(camera, [])}
+            for camera in sorted(self._stored_ids - found.keys())
+        ]
         if not present:  # a recorder that has just started reports no cameras yet
             return []
-        removed = sorted((masks or {}).keys() - found.keys())
+        removed = sorted((masks or {}).keys() - found.keys() - self._stored_ids)
         return present + [
             {"id": camera, "state": "removed", "hides": (masks or {})[camera]} for camera in removed
         ]
 
     async def account(self, central: CentralClient, file: Path) -> None:
         """Send what was recorded and analysed since the last call."""
+        first_us = await self.residency.sends_from_us()
         if self._upload is None:
             from_us = await asyncio.to_thread(self._read_progress)
             to_us = now_us() - _NEWEST_US
+            if to_us <= first_us:
+                return
             # Always the whole hour, so that the central server has one file for it, not sixty.
             hour_us = (from_us - _LATE_US) // HOUR_US * HOUR_US
             upload = FootageUpload(file, str(uuid5(self._machine, str(hour_us))))
-            await asyncio.to_thread(upload.write, self._coverage(hour_us, to_us))
+            await asyncio.to_thread(upload.write, self._coverage(max(hour_us, first_us), to_us))
             self._upload = upload, from_us, to_us
         upload, from_us, to_us = self._upload
         try:
@@ -166,6 +186,7 @@ class LocalSiteStatus:
             raise
         # Windows are analysed up to an hour late.
         hours = await hourly_window_counts(self._database, self._tenant, from_us - HOUR_US)
+        hours = [hour for hour in hours if hour.hour_us >= first_us]
         counts = [{name: getattr(hour, name) for name in hour.__slots__} for hour in hours]
         for first in range(0, len(counts), _HOURS_AT_ONCE):
             await central.post("/v1/site/hours", {"hours": counts[first : first + _HOURS_AT_ONCE]})
@@ -186,11 +207,9 @@ class LocalSiteStatus:
 
 
 async def main(child: RoleProcess) -> None:
-    """Send events and footage until the process must stop."""
+    """Report to the central server, and answer it, until the process must stop."""
     installation = Installation.from_json(child.config)
-    settings, clock = installation.settings.edge, SystemClock()
-    rng = random.Random()  # noqa: S311 - jitter for retries
-    folder = installation.data.footage_transfers
+    settings, folder = installation.settings.edge, installation.data.footage_transfers
     await asyncio.to_thread(partial(folder.mkdir, mode=0o700, exist_ok=True))
     archive = open_archive(installation)
 
@@ -199,40 +218,52 @@ async def main(child: RoleProcess) -> None:
 
     async with (
         TenantDatabase(installation.shards, installation.database_secrets) as database,
-        CentralClient(settings, clock) as central,
+        CentralClient(settings, SystemClock()) as central,
     ):
         machine = await asyncio.to_thread(_machine, folder / "machine")
         status = LocalSiteStatus(installation, database, archive, machine)
-        sync = SiteSync(central, status, records, folder, machine)
-        queries = EventQueries(database)
-        footage = CentralFootageOutput(
-            central, records, folder / "event", whole=_labels(settings), pictures=settings.pictures,
-            free=sync.may_upload,
-        )  # fmt: skip
-        plates = PlateDirectory(DocumentStore(database))
-        events = Delivery(
-            "centre", SiteEventSource(queries, settings.tenant, plates.load),
-            OutputCursorStore(database, settings.tenant, "centre.events"),
-            CentralEventOutput(central, sync.masks_are_reported), begins="all",
-            clock=clock, rng=rng, sleep=central.wait,
-        )  # fmt: skip
-        pictures = Delivery(
-            "centre.footage",
-            FinishedEventSource(EventChangeSource(queries, settings.tenant), clock),
-            OutputCursorStore(database, settings.tenant, "centre.footage"),
-            footage,
-            begins="now",
-            clock=clock,
-            rng=rng,
-            sleep=central.wait,
-            hangs_s=None,
-        )
-        await child.until_stopped(
-            sync.run(),
-            events.run(),
-            pictures.run(),
-            _report(child, central, sync, events, pictures),
-        )
+        sync = SiteSync(central, status, records, folder, machine, settings=settings)
+        deliveries: Sequence[Delivery] = ()
+        if settings.events == "send":
+            footage = CentralFootageOutput(
+                central, records, folder / "event", whole=_labels(settings),
+                pictures=settings.pictures, free=sync.may_upload,
+            )  # fmt: skip
+            events = CentralEventOutput(central, sync.masks_are_reported)
+            deliveries = _deliveries(database, status.residency, central, events, footage)
+            work = [each.run() for each in deliveries]
+        else:
+            work = [status.residency.hold()]
+        tunnel = None
+        if settings.has_tunnel:
+            socket = installation.data.tunnel_socket
+            tunnel = TunnelDialler(settings, socket, central.limiter, sync.masks_are_reported.wait)
+            work.append(tunnel.run())
+        report = _report(child, central, sync, deliveries, tunnel)
+        await child.until_stopped(sync.run(), report, *work)
+
+
+def _deliveries(
+    database: TenantDatabase, residency: Residency, central: CentralClient,
+    events: CentralEventOutput, footage: CentralFootageOutput,
+) -> Sequence[Delivery]:  # fmt: skip
+    """The delivery of events, and that of their pictures and footage."""
+    tenant, queries, clock = residency.tenant, EventQueries(database), SystemClock()
+    rng = random.Random()  # noqa: S311 - jitter for retries
+    changed = SiteEventSource(queries, tenant, PlateDirectory(DocumentStore(database)).load)
+    finished = FinishedEventSource(EventChangeSource(queries, tenant), clock)
+    return (
+        Delivery(
+            "centre", SendableEventSource(changed, residency),
+            OutputCursorStore(database, tenant, "centre.events"), events,
+            begins="all", clock=clock, rng=rng, sleep=central.wait,
+        ),
+        Delivery(
+            "centre.footage", SendableEventSource(finished, residency),
+            OutputCursorStore(database, tenant, "centre.footage"), footage,
+            begins="now", clock=clock, rng=rng, sleep=central.wait, hangs_s=None,
+        ),
+    )  # fmt: skip
 
 
 def _machine(file: Path) -> str:
@@ -250,14 +281,21 @@ def _labels(settings: EdgeSettings) -> frozenset[str]:
 
 
 async def _report(
-    child: RoleProcess, central: CentralClient, sync: SiteSync, events: Delivery, pictures: Delivery
-) -> None:
+    child: RoleProcess, central: CentralClient, sync: SiteSync, deliveries: Sequence[Delivery],
+    tunnel: TunnelDialler | None,
+) -> None:  # fmt: skip
     """Report the state; the role stays ready while the central server is unreachable."""
+    good = "the central server is up to date" if deliveries else "events stay here"
+    if tunnel:
+        good += "; the tunnel is open"
     while True:
-        problem = sync.problem or events.problem or pictures.problem
+        problems = [sync.problem, *(each.problem for each in deliveries), tunnel and tunnel.problem]
+        state = next((f"waiting: {problem}" for problem in problems if problem), good)
         behind_s = 0.0
-        if events.behind_since_us is not None:
-            behind_s = max(0.0, (now_us() - events.behind_since_us) / 1e6)
-        state = f"waiting: {problem}" if problem else "the central server is up to date"
-        child.report(state, ready=True, behind_s=round(behind_s, 1), sent=central.sent)
+        if deliveries and (since_us := deliveries[0].behind_since_us) is not None:
+            behind_s = max(0.0, (now_us() - since_us) / 1e6)
+        child.report(
+            state, ready=True, behind_s=round(behind_s, 1), sent=central.sent,
+            tunnels=tunnel.count if tunnel else 0,
+        )  # fmt: skip
         await asyncio.sleep(1.0)

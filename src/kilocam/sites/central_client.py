@@ -9,8 +9,8 @@ import asyncio
 import gzip
 import json
 from collections.abc import Mapping
-from contextlib import asynccontextmanager, suppress
-from typing import TYPE_CHECKING, Any, Self
+from contextlib import suppress
+from typing import Any, Self
 from urllib.parse import urlsplit
 from uuid import uuid4
 
@@ -18,12 +18,9 @@ import httpx2
 
 from kilocam.core import Clock, parse_retry_after
 from kilocam.core.settings import EdgeSettings
-from kilocam.core.token_bucket import TokenBucket
 from kilocam.outputs.errors import OutputRefused, OutputUnavailable, RemoteDiskFull
 from kilocam.outputs.webhook import ANSWER_S, PERMANENT_STATUSES, map_http_errors, open_client
-
-if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+from kilocam.sites.bandwidth import MIN_PART_BYTES, PART_S, BandwidthLimiter
 
 _OVERHEAD = 600
 """Bytes of a request without its body: headers, TLS, acknowledgements."""
@@ -33,45 +30,6 @@ _REMEDIES = {
     403: _MADE,
     404: "; edge.centre must be its address without a path, and its release not older than ours",
 }
-_LARGEST, _SMALLEST = 256 << 10, 4 << 10
-_PART_S = 0.5
-"""Sending a part of an upload takes about this long; events wait no longer for it."""
-
-
-class BandwidthLimiter:
-    """Limits the bandwidth, and lets urgent requests go first."""
-
-    def __init__(self, rate_bps: int, clock: Clock) -> None:
-        # Ten seconds may contain one additional part, so the rate is reduced by that share.
-        self._bytes_per_us = rate_bps / 8e6 * (1 - _PART_S / 10)
-        self._bucket = TokenBucket(self._bytes_per_us, 0, clock)
-        self.largest = _LARGEST
-        """Maximum size in bytes of a part."""
-        if rate_bps:
-            self.largest = max(_SMALLEST, min(_LARGEST, int(rate_bps / 8 * _PART_S)))
-        self._urgent = 0
-        self._quiet = asyncio.Event()
-        self._quiet.set()
-        self._turn = asyncio.Lock()
-
-    @asynccontextmanager
-    async def wait_for_turn(self, size: int, *, urgent: bool) -> "AsyncIterator[None]":
-        """Wait until `size` bytes may be sent; send them inside the context."""
-        self._urgent += urgent
-        if self._urgent:
-            self._quiet.clear()
-        try:
-            while not urgent and self._urgent:
-                await self._quiet.wait()
-            async with self._turn:
-                if self._bytes_per_us:
-                    await asyncio.sleep(-self._bucket.left / self._bytes_per_us / 1e6)
-                    self._bucket.spend(size)
-                yield
-        finally:
-            self._urgent -= urgent
-            if not self._urgent:
-                self._quiet.set()
 
 
 class CentralClient:
@@ -88,10 +46,13 @@ class CentralClient:
         self._reached = asyncio.Event()
         self._run = str(uuid4())
         self._turn = 0
-        self.sent = 0
-        """Approximate number of bytes sent."""
-        self.part = _SMALLEST
+        self.part = MIN_PART_BYTES
         """Size of the next part of an upload: what can be sent in half a second."""
+
+    @property
+    def sent(self) -> int:
+        """Approximate number of bytes sent, with those of the tunnel."""
+        return self.limiter.sent
 
     async def __aenter__(self) -> Self:
         """Create the client; nothing is connected yet."""
@@ -132,10 +93,10 @@ class CentralClient:
         """Upload a part of a file; returns how many bytes the server has. Raises as `post`."""
         path = f"/v1/site/parcels/{name}?at={at}&size={size}"
         headers = {"Content-Type": "application/octet-stream"}
-        self.part = max(_SMALLEST, self.part // 2)  # grows again after a success
+        self.part = max(MIN_PART_BYTES, self.part // 2)  # grows again after a success
         answer = await self._request("PUT", path, part, headers, urgent=False)
-        grown = 2 if self._took_s < _PART_S else 1
-        self.part = min(self.limiter.largest, max(_SMALLEST, len(part) * grown))
+        grown = 2 if self._took_s < PART_S else 1
+        self.part = min(self.limiter.largest, max(MIN_PART_BYTES, len(part) * grown))
         return int(answer["have"])
 
     async def _request(
@@ -143,7 +104,6 @@ class CentralClient:
     ) -> Any:
         size = len(body) + _OVERHEAD
         async with self.limiter.wait_for_turn(size, urgent=urgent):
-            self.sent += size
             begun_us = self._clock.monotonic_us()
             try:
                 async with map_http_errors(self._shown, ANSWER_S):
@@ -173,6 +133,8 @@ class CentralClient:
         if status == 409:  # a late request of an earlier process was taken for newer
             self._run = str(uuid4())
         text = f"{self._shown} answered with status {status}: {detail}{_REMEDIES.get(status, '')}"
+        if status == 422 and "allow" in detail and answer.url.path.endswith("/report"):
+            text += "; if its release is older than ours, upgrade it or remove edge.allow"
         if status in PERMANENT_STATUSES:  # not 404: the server may be older, or not Kilocam
             raise OutputRefused(text)
         if status == 507:

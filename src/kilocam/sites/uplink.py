@@ -14,6 +14,7 @@ from uuid import uuid4
 
 from kilocam.core import KilocamError, RetryDelay, now_us
 from kilocam.core.cache import Cache
+from kilocam.core.settings import EdgeSettings
 from kilocam.outputs.errors import OutputRefused, RemoteDiskFull
 from kilocam.outputs.interfaces import OutgoingEvent
 from kilocam.record import MAX_CLOCK_AHEAD_US, FootageLocked
@@ -239,7 +240,10 @@ class SiteSync:
         records: ReadRecords,
         folder: Path,
         machine: str,
+        *,
+        settings: EdgeSettings | None = None,
     ) -> None:
+        self._settings = settings or EdgeSettings()
         self._central = central
         self._status_source = status_source
         self._records = records
@@ -255,7 +259,8 @@ class SiteSync:
         """Run without end."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._repeat("reporting cameras", self._report, REPORT_S))
-            group.create_task(self._repeat("reporting footage", self._account, ACCOUNT_S))
+            if self._settings.events == "send":
+                group.create_task(self._repeat("reporting footage", self._account, ACCOUNT_S))
             group.create_task(self._repeat("sending footage", self._fetch_requested_footage, 0.0))
 
     async def _repeat(
@@ -285,6 +290,8 @@ class SiteSync:
             "machine": self._machine,
             "cameras": await self._status_source.cameras(),
             "orders": progress,
+            # Not the defaults: an older central server refuses fields that it does not know.
+            **self._settings.model_dump(include={"allow", "events"}, exclude_defaults=True),
         }
         # The central server would show areas whose masks it does not know yet.
         self.masks_are_reported.clear()
@@ -324,6 +331,9 @@ class SiteSync:
         await self._report()  # a user is waiting
 
     async def _send_footage(self, request: _FootageRequest) -> None:
+        if self._settings.events == "stay":
+            request.problem = 'footage stays at the site (edge.events = "stay"): play it instead'
+            return
         upload = request.upload
         if not upload.size:
             records = self._records(request.camera, request.start_us, request.end_us)

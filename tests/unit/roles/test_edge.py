@@ -3,6 +3,7 @@
 import asyncio
 from pathlib import Path
 from typing import cast
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -44,6 +45,7 @@ def test_refused_upload_with_wrong_times_is_made_again(tmp_path: Path) -> None:
     log, home = Log(), Installation(DataDir(tmp_path), Settings())
     machine = "5bd3a3a4-42a1-4d51-9d5c-3b1d3ba11e6c"
     site = LocalSiteStatus(home, cast("TenantDatabase", None), cast("Archive", log), machine)
+    site.residency.sends_from_us = AsyncMock(return_value=0)
     for tries in (1, 2):
         with pytest.raises(OutputRefused):
             asyncio.run(site.account(cast("CentralClient", Refusing()), tmp_path / "account"))

@@ -11,6 +11,7 @@ from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
 from kilocam.core import CameraKey
 from kilocam.core.types.reported_status import ReportedCameraStatus
+from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -50,8 +51,15 @@ class SiteSharing:
     """Applies messages of sites on all servers; `forget_masks` empties the cache of a tenant."""
 
     def __init__(
-        self, states: _SiteStates, forget_masks: Callable[[str | None], None], peers: ApiPeers
+        self,
+        states: _SiteStates,
+        forget_masks: Callable[[str | None], None],
+        peers: ApiPeers,
+        directory: SiteDirectory | None = None,
     ) -> None:
+        self._directory = directory
+        if directory:
+            self._changes = peers.topic("sites", str, directory.reload)
         self._states = states
         self._forget_masks = forget_masks
         self._masks: dict[tuple[str, str], str] = {}
@@ -76,6 +84,11 @@ class SiteSharing:
         statuses = _SiteStatuses(tenant, site, dict(cameras))
         await self._take_statuses(statuses)
         await self._statuses.ask(statuses)
+
+    async def update_site(self, site: LinkedSite) -> None:
+        """Store what a site allows, and where its events are."""
+        if self._directory and await self._directory.store(site):
+            await self._changes.announce(site.tenant)
 
     def _apply(self, message: SiteTurn) -> None:
         self._states.check_turn(message.tenant, message.site, message)

@@ -20,6 +20,7 @@ from kilocam.api.operations.site_sharing import SiteSharing, SiteTurn, hash_mask
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, format_time, now_us
+from kilocam.core.settings.site import SiteAllowance, SiteEventMode
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
 from kilocam.core.types.event_attributes import attributes_of
@@ -27,6 +28,7 @@ from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.events.public_event import SiteEventIn
 from kilocam.fleet import Role, SiteCameras
+from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.site_cameras import SiteCameraNames
 from kilocam.record import MAX_CLOCK_AHEAD_US, FormatError
 
@@ -92,6 +94,8 @@ class SiteReport(SiteMessage):
     cameras: Annotated[list[SiteCameraIn], Field(max_length=2000)]
     # A site gets 100 orders at most, but one of an earlier release also reports cancelled ones.
     orders: Annotated[tuple[OrderProgress, ...], Field(max_length=2000)] = ()
+    allow: Annotated[SiteAllowance, Field(description="The site's `edge.allow`.")] = "none"
+    events: Annotated[SiteEventMode, Field(description="The site's `edge.events`.")] = "send"
 
 
 class SiteOrderOut(ApiModel):
@@ -247,11 +251,12 @@ class SiteOperations:
         keep_us: int | Callable[[], Awaitable[int]],
         *,
         peers: ApiPeers | None = None,
+        directory: SiteDirectory | None = None,
     ) -> None:
         self._sites = sites
         self._events = event_store
         self._receiver = receiver
-        self._sharing = SiteSharing(states, sites.forget_masks, peers or ApiPeers())
+        self._sharing = SiteSharing(states, sites.forget_masks, peers or ApiPeers(), directory)
         self._keep_us = keep_us
         """Retention of events on this server."""
         self._write_lock = asyncio.Lock()
@@ -300,8 +305,13 @@ class SiteOperations:
                     tenant, local_ids[camera.id], camera.hides, actor=caller.actor
                 )
         await self._sharing.update_cameras(tenant, site, {
-            local_ids[camera.id]: _reported_status(camera) for camera in present
+            local_ids[camera.id]: _reported_status(camera)
+            for camera in present if camera.state != "unknown"
         })  # fmt: skip
+        await self._sharing.update_site(LinkedSite(
+            tenant=tenant, name=site, allow=given.allow, events=given.events,
+            cameras=frozenset(local_ids.values()),
+        ))  # fmt: skip
         for order in given.orders:
             await self._sites.update_request(
                 tenant, site, str(order.id), order.come, order.size,

@@ -1,7 +1,7 @@
 """The sections `site` and `edge`."""
 
 from datetime import tzinfo
-from typing import Annotated, Self
+from typing import Annotated, Literal, Self
 from urllib.parse import urlsplit
 
 from pydantic import (
@@ -16,6 +16,9 @@ from kilocam.core.languages import ENGLISH, parse_language
 from kilocam.core.settings.fields import KEY_FORM, Section, checked_id
 from kilocam.core.types.camera_url import is_loopback
 from kilocam.core.units import find_timezone
+
+SiteAllowance = Literal["none", "view", "operate", "admin"]
+SiteEventMode = Literal["send", "stay"]
 
 
 def _zone(value: object) -> object:
@@ -66,6 +69,12 @@ class EdgeSettings(Section):
     """Token from the central server: `kilocam token create --role site --name SITE`."""
     tenant: Annotated[str, checked_id("tenant")] = "default"
     """Tenant whose cameras the central server shows."""
+    allow: SiteAllowance = "none"
+    """What users of the central server may do here at most. `view`: watch and search, with masks.
+    `operate`: also see behind masks, move cameras and talk. `admin`: also set up cameras."""
+    events: SiteEventMode = "send"
+    """`stay` makes this site a region: it sends no events, pictures or footage to be stored. The
+    central server asks for them each time, which needs `allow`."""
     rate: Annotated[int, Field(ge=0, le=10_000_000)] = 0
     """Limit for what is sent, in kbit/s: 64 or more. `0`: no limit."""
     pictures: bool = True
@@ -74,10 +83,19 @@ class EdgeSettings(Section):
     """Classes or groups whose events are sent with their footage, 2 minutes at most. Default:
     none."""
 
+    @property
+    def has_tunnel(self) -> bool:
+        """Whether the central server can send requests to this site."""
+        return bool(self.centre) and self.allow != "none"
+
     @model_validator(mode="after")
     def _can_speak(self) -> Self:
         if bool(self.centre) != bool(self.token):
             raise ValueError("centre and token belong together: write both or neither")
+        if self.events == "stay" and self.allow == "none":
+            raise ValueError('with events = "stay" the central server has to ask: set allow, too')
+        if self.events == "stay" and self.footage:
+            raise ValueError('with events = "stay" no footage is sent: remove footage')
         if 0 < self.rate < 64:
             raise ValueError("rate is below 64 kbit/s, which is too little: raise it")
         return self

@@ -1,0 +1,1 @@
+"""Requests of a central server to its sites and regions: both ends."""

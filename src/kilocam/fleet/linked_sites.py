@@ -1,0 +1,130 @@
+"""The sites of each tenant: their cameras, what they allow, and where their events are."""
+
+import asyncio
+import time
+from collections import defaultdict
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import ClassVar
+
+from kilocam.core import SITE_SCHEME, KilocamError
+from kilocam.core.cache import Cache
+from kilocam.core.settings.site import SiteAllowance, SiteEventMode
+from kilocam.database import TenantDatabase
+from kilocam.database.named_queries import load_queries
+from kilocam.fleet.documents import Document, DocumentStore
+from kilocam.fleet.errors import FleetNotFound
+from kilocam.fleet.event_sourcing import tenant_transaction
+
+_SQL = load_queries("kilocam.fleet", "site_cameras.sql")
+_FRESH_S = 5.0
+_WAIT_S = 1.0
+"""For a reading of the database, counted from its start: live view works without it."""
+_MAX_TENANTS = 10_000
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LinkedSite:
+    """A site as it reported last. Once its tokens are revoked, it has the defaults."""
+
+    tenant: str
+    name: str
+    allow: SiteAllowance = "none"
+    events: SiteEventMode = "send"
+    cameras: frozenset[str] = frozenset()
+    """Their ids on this server."""
+
+
+class _SiteTerms(Document):
+    KIND: ClassVar[str] = "site"
+    MAX_COUNT: ClassVar[int] = 100_000
+
+    allow: SiteAllowance = "none"
+    events: SiteEventMode = "send"
+
+
+@dataclass(slots=True)
+class _Reading:
+    task: asyncio.Task[Sequence[LinkedSite]]
+    begun_s: float
+    earlier: Sequence[LinkedSite] | None
+
+    @property
+    def sites(self) -> Sequence[LinkedSite] | None:
+        task = self.task
+        has_result = task.done() and not task.cancelled() and task.exception() is None
+        return task.result() if has_result else self.earlier
+
+
+class SiteDirectory:
+    """Caches the sites. The last answer holds while the database is away."""
+
+    def __init__(self, database: TenantDatabase) -> None:
+        self._database = database
+        self.documents = DocumentStore(database)
+        self._readings = Cache[str, _Reading](_MAX_TENANTS)
+
+    async def sites(self, tenant: str) -> Sequence[LinkedSite]:
+        """All sites by name; raises `FleetUnavailable` if they have never been read."""
+        reading = await self._current(tenant)
+        if reading.sites is not None:
+            return reading.sites
+        return await asyncio.shield((self._begin(tenant) if reading.task.done() else reading).task)
+
+    async def site_of(self, tenant: str, camera: str) -> LinkedSite | None:
+        """The site of a camera, as far as it is known."""
+        if "-" not in camera:
+            return None
+        sites = (await self._current(tenant)).sites or ()
+        return next((site for site in sites if camera in site.cameras), None)
+
+    async def store(self, site: LinkedSite) -> bool:
+        """Store what a site has reported; whether anything is new."""
+        default = LinkedSite(tenant=site.tenant, name=site.name)
+        known = next((e for e in await self.sites(site.tenant) if e.name == site.name), default)
+        if (known.allow, known.events) != (site.allow, site.events):
+            terms = _SiteTerms(id=site.name, allow=site.allow, events=site.events)
+            await self.documents.put(site.tenant, terms)
+        elif not site.cameras or site.cameras == known.cameras:
+            return False
+        await self.reload(site.tenant)
+        return True
+
+    async def reload(self, tenant: str) -> None:
+        """Read a tenant's sites now."""
+        with suppress(KilocamError):
+            await asyncio.shield(self._begin(tenant).task)
+
+    async def _current(self, tenant: str) -> _Reading:
+        reading = self._readings.get(tenant)
+        if not reading or (reading.task.done() and time.monotonic() > reading.begun_s + _FRESH_S):
+            reading = self._begin(tenant)
+        if not reading.task.done() and reading.earlier != ():  # without sites nobody waits
+            await asyncio.wait({reading.task}, timeout=reading.begun_s + _WAIT_S - time.monotonic())
+        return reading
+
+    def _begin(self, tenant: str) -> _Reading:
+        before = self._readings.get(tenant)
+        task = asyncio.create_task(self._read(tenant))
+        task.add_done_callback(lambda done: done.cancelled() or done.exception())
+        reading = _Reading(task, time.monotonic(), before.sites if before else None)
+        self._readings.put(tenant, reading)
+        return reading
+
+    async def _read(self, tenant: str) -> Sequence[LinkedSite]:
+        try:
+            async with tenant_transaction(self._database, tenant) as transaction:
+                rows = await transaction.fetch(_SQL["site_cameras"], tenant, f"{SITE_SCHEME}://")
+                stored = await transaction.fetch(_SQL["site_terms"], tenant, _SiteTerms.KIND)
+        except FleetNotFound:
+            return ()
+        cameras = {row["site"]: frozenset(row["cameras"]) for row in rows}
+        terms = defaultdict(_SiteTerms, {row["id"]: _SiteTerms(**row["data"]) for row in stored})
+        return tuple(
+            LinkedSite(
+                tenant=tenant, name=name, allow=terms[name].allow, events=terms[name].events,
+                cameras=cameras.get(name, frozenset()),
+            )
+            for name in sorted(cameras.keys() | terms.keys())
+        )  # fmt: skip
