@@ -190,6 +190,11 @@ class DataDir:
         """The Unix socket at which the first API process shares its vision-language model."""
         return self._socket("vision")
 
+    @property
+    def tunnel_socket(self) -> Path:
+        """The Unix socket at which a site's first API process serves the central server."""
+        return self._socket("tunnel")
+
     def _socket(self, name: str) -> Path:
         """The kernel limits the length of this path. A longer one goes through a descriptor."""
         socket = self.run / f"{name}.sock"

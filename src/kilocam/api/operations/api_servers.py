@@ -90,6 +90,10 @@ class ApiServerOperations:
             self._group.state = self._state().model_dump_json().encode()
             await asyncio.sleep(0.5)
 
+    def process_count(self) -> int:
+        """This API process, and the others that take new requests."""
+        return 1 + sum(not other.draining for other in self._others())
+
     def _others(self) -> Iterator[_ProcessState]:
         for state in self._group.others().values() if self._group else ():
             with suppress(ValidationError):  # its first heartbeat is still on the way

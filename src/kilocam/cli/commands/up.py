@@ -62,6 +62,8 @@ def up(*, config: Path | None, data: Path, http: str | None, roles: str, name: s
     if settings.log.format == "json":
         use_json_log()
     chosen = parse_roles(roles, is_site=bool(settings.edge.centre))
+    if "edge" in chosen and settings.edge.has_tunnel:
+        chosen = (*chosen, "api")  # it answers the central server
     check_settings(settings)
     address = listen_address(http or settings.http.listen)
     if "api" in chosen:

@@ -42,6 +42,7 @@ from kilocam.api.routes.operation_socket import OperationSocket
 from kilocam.api.routes.share_links import ShareLinkRoutes
 from kilocam.api.routes.talk_websocket import TalkWebSocket
 from kilocam.api.routes.user_sign_in import UserSignInRoutes
+from kilocam.api.sites.tunnel_route import TunnelRoute
 from kilocam.core.metrics import Metrics
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import VISION_MODEL
@@ -200,6 +201,7 @@ async def build_application(
     AlertStreamRoute(stores.searches, stores.cameras, stores.feed, identity).mount(app)
     TalkWebSocket(controls, identity, ProblemTranslator(PROBLEMS), peers).mount(app)
     OperationSocket(catalogue, identity, ProblemTranslator(PROBLEMS)).mount(app)
+    TunnelRoute(stores.site_links, identity, servers.process_count).mount(app)
     sign_in.mount(app)
     ShareLinkRoutes(
         documents=documents, files=clips, sessions=stores.sessions, identity=identity,

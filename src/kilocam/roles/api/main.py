@@ -13,6 +13,7 @@ from kilocam.api.access_log import log_only_warnings_on_terminal
 from kilocam.api.app import WebApp
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.mask_access import IncompleteMasks
+from kilocam.api.sites.tunnel_socket import serve_tunnel_socket
 from kilocam.bus import Bus
 from kilocam.core import CameraKey, ConfigError, now_us
 from kilocam.core.errors import skip_partial_outage
@@ -115,6 +116,8 @@ async def main(child: RoleProcess) -> None:
         if is_first:  # it has the machine's vision model
             work.append(application.alerts.run())
             work.append(report_stray_clips(installation.data.evidence, stores.fleet.documents))
+            edge, path = installation.settings.edge, installation.data.tunnel_socket
+            await stack.enter_async_context(serve_tunnel_socket(application.app, edge, path))
         if shared:
             stack.push_async_callback(shared.leave)
             work += shared.attach(installation, stores, application)
@@ -208,7 +211,8 @@ async def _serve(
 ) -> None:
     config = server.config
     child.has_clients = lambda: bool(
-        server.server_state.connections or stores.playback.webrtc_count
+        len(server.server_state.connections) > stores.site_links.idle_count
+        or stores.playback.webrtc_count
     )
     serving = asyncio.create_task(server.serve(sockets))
     listening = asyncio.create_task(server.listening.wait())

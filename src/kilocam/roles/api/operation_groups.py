@@ -200,6 +200,7 @@ async def event_operations(
             stores.statuses,
             partial(load_default_keep_us, fleet.documents, settings.storage),
             peers=server.peers,
+            directory=stores.site_links.directory,
         ),
         FetchOperations(stores.operations, SiteCameras(database, fleet)),
         SkippedWindowOperations(stores.operations, fleet),

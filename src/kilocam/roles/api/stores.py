@@ -16,6 +16,7 @@ from kilocam.api.long_calls import LongCalls
 from kilocam.api.mask_access import MaskAccess
 from kilocam.api.operations.sites import SiteCameraStatuses
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.sites.links import SiteLinks
 from kilocam.api.stream_choice import StreamChooser
 from kilocam.database import TenantDatabase
 from kilocam.events import (
@@ -25,6 +26,7 @@ from kilocam.events import (
     SavedSearchStore,
 )
 from kilocam.fleet import AuditLog, Fleet, Keyring, KeyUse, load_zone_names
+from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.installation.archive_footage import ArchiveFootage
 from kilocam.installation.archives import open_archive, open_live_footage, watch_machines
 from kilocam.installation.camera_status_reader import CameraStatusReader
@@ -78,6 +80,7 @@ class ApiStores:
     users: UserDirectory
     audit_log: AuditLog
     operations: LongCalls
+    site_links: SiteLinks
 
 
 async def open_stores(
@@ -119,6 +122,7 @@ async def open_stores(
     worker = OperationWorker(
         operations, f"{installation.machine_name}/{process}", lambda e: errors.problem(e).body()
     )
+    site_links = SiteLinks(SiteDirectory(database), masks)
     return ApiStores(
         database=database,
         fleet=fleet,
@@ -140,6 +144,7 @@ async def open_stores(
         users=users,
         audit_log=audit_log,
         operations=LongCalls(operations, worker, users, fleet.tokens, audit_log),
+        site_links=site_links,
     )
 
 
