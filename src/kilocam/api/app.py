@@ -44,6 +44,7 @@ from kilocam.api.rest import NarrowToRegion, mount_operations
 from kilocam.api.routes.live_websocket import LiveWebSocket
 from kilocam.api.routes.sign_in import mount_sign_in
 from kilocam.api.routes.whep import mount_whep
+from kilocam.api.sites.regions import CALL_PATH
 from kilocam.api.text_limits import RequestTextLimits
 from kilocam.core import CameraKey, KilocamError
 from kilocam.core.metrics import Metrics, collect_metrics
@@ -184,6 +185,7 @@ def make_app(services: ApiServices) -> FastAPI:
     identity = services.identity
     install_error_handlers(app, translator)
     large = {each.path: each.body_bytes for each in services.catalogue if each.accepts}
+    large[CALL_PATH + "search_picture"] = 12 << 20  # the same picture, in Base64
     app.add_middleware(BodyLimitMiddleware, others=large)
     app.add_middleware(GzipRequestMiddleware)
     app.add_middleware(HeadRequestMiddleware)

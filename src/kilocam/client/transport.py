@@ -103,7 +103,8 @@ class RemoteMethod(Generic[_P, _R]):
         request = {"method": self.method, "url": self.path.format(**in_path), "headers": headers}
         file = values.pop("body", None)
         if file is None and self.method not in ("GET", "DELETE"):
-            return request | {"json": values}
+            region = {"region": values.pop("region")} if "region" in values else {}
+            return request | {"json": values, "params": region}
         return request | {
             "content": file,
             "params": {n: v for n, v in values.items() if v is not None},

@@ -14,6 +14,7 @@ from kilocam.api.catalogue import Caller
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.operations.access.https import HttpsOperations
+from kilocam.api.operations.access.site_list import SiteListOperations
 from kilocam.api.operations.account import AccountOperations
 from kilocam.api.operations.api_servers import ApiServerOperations
 from kilocam.api.operations.audit.entries import AuditOperations
@@ -42,6 +43,8 @@ from kilocam.api.routes.operation_socket import OperationSocket
 from kilocam.api.routes.share_links import ShareLinkRoutes
 from kilocam.api.routes.talk_websocket import TalkWebSocket
 from kilocam.api.routes.user_sign_in import UserSignInRoutes
+from kilocam.api.sites.region_choice import narrow_to_region
+from kilocam.api.sites.region_route import mount_region_calls
 from kilocam.api.sites.tunnel_route import TunnelRoute
 from kilocam.core.metrics import Metrics
 from kilocam.core.types.geometry import Box
@@ -191,6 +194,7 @@ async def build_application(
         InboxOperations(notifications.sender),
         PlateListOperations(documents, stores.cameras.plates),
         servers,
+        SiteListOperations(stores.site_links),
     )  # fmt: skip
     for operations in subjects:
         operations.register(catalogue)
@@ -203,6 +207,7 @@ async def build_application(
     OperationSocket(catalogue, identity, ProblemTranslator(PROBLEMS)).mount(app)
     TunnelRoute(stores.site_links, identity, servers.process_count).mount(app)
     sign_in.mount(app)
+    mount_region_calls(app, stores.regions, identity, ProblemTranslator(PROBLEMS))
     ShareLinkRoutes(
         documents=documents, files=clips, sessions=stores.sessions, identity=identity,
         authors=authors, guesses=sign_in.guesses, zone_of=stores.users.zone, exporter=exporter,
@@ -231,6 +236,7 @@ def _services(installation: Installation, stores: ApiStores, metrics: Metrics) -
         zone_of=stores.users.zone,
         users=stores.users,
         audit_log=stores.audit_log,
+        narrow=partial(narrow_to_region, stores.site_links, stores.fleet),
     )
 
 

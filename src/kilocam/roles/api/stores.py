@@ -17,6 +17,7 @@ from kilocam.api.mask_access import MaskAccess
 from kilocam.api.operations.sites import SiteCameraStatuses
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.sites.links import SiteLinks
+from kilocam.api.sites.regions import Regions
 from kilocam.api.stream_choice import StreamChooser
 from kilocam.database import TenantDatabase
 from kilocam.events import (
@@ -81,6 +82,7 @@ class ApiStores:
     audit_log: AuditLog
     operations: LongCalls
     site_links: SiteLinks
+    regions: Regions
 
 
 async def open_stores(
@@ -145,6 +147,7 @@ async def open_stores(
         audit_log=audit_log,
         operations=LongCalls(operations, worker, users, fleet.tokens, audit_log),
         site_links=site_links,
+        regions=Regions(site_links),
     )
 
 
