@@ -202,8 +202,11 @@ async def _respond(
         if isinstance(result, BinaryAnswer):
             return await binary_response(request, result, check_access)
     elif wants_sse(request):
-        operation.audit(caller, taken)
-        return await operation_sse_response(request, operation.stream(caller, taken), check_access)
+        events = operation.stream(caller, taken)
+        try:
+            return await operation_sse_response(request, events, check_access)
+        finally:  # only now it is known whether regions are asked
+            operation.audit(caller, taken)
     else:
         result = await run_until_disconnect(request, operation.run(caller, taken))
     return _answer(operation, result)

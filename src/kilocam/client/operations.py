@@ -58,6 +58,7 @@ from kilocam.client.schemas import (
     ListedPlate,
     MachineList,
     ModelList,
+    MutedCameraList,
     NewShareLinkOut,
     NewTokenOut,
     NotificationList,
@@ -99,6 +100,7 @@ from kilocam.client.schemas import (
     SeenEvents,
     SeenMark,
     SimilarList,
+    SiteList,
     StorageOut,
     StreamList,
     SubStreamOut,
@@ -128,6 +130,10 @@ class ClientOperations:
     @operation("POST", "/v1/session/links")
     def create_link(self) -> LinkOut:
         """Create a link that signs a browser in, once."""
+
+    @operation("GET", "/v1/sites")
+    def list_sites(self) -> SiteList:
+        """List the sites and regions whose cameras you see."""
 
     @operation("GET", "/v1/account")
     def get_account(self) -> UserOut:
@@ -179,6 +185,7 @@ class ClientOperations:
     def ask(
         self,
         *,
+        region: str = ...,
         timezone: str = ...,
         question: str = ...,
         plan: Plan | None = ...,
@@ -508,6 +515,7 @@ class ClientOperations:
         camera: str = ...,
         group: str = ...,
         usual: bool = ...,
+        region: str = ...,
     ) -> HourlyCountsOut:
         """Count a day's events by hour, beside a usual day."""
 
@@ -523,6 +531,7 @@ class ClientOperations:
         camera: str = ...,
         group: str = ...,
         usual: bool = ...,
+        region: str = ...,
     ) -> bytes:
         """Get a day's counts by hour as CSV."""
 
@@ -557,12 +566,19 @@ class ClientOperations:
         plate_list: str = ...,
         limit: int = ...,
         cursor: str | None = ...,
+        region: str = ...,
     ) -> EventList:
         """List events, newest first."""
 
     @operation("GET", "/v1/events/poll")
     def poll_events(
-        self, *, camera: str = ..., class_: str = ..., after: str = ..., wait: float = ...
+        self,
+        *,
+        camera: str = ...,
+        class_: str = ...,
+        after: str = ...,
+        wait: float = ...,
+        region: str = ...,
     ) -> Changes:
         """Get events that changed since a cursor; waits for new ones (long polling)."""
 
@@ -678,7 +694,7 @@ class ClientOperations:
         """Get the last key frame of a camera, also of an offline one."""
 
     @operation("GET", "/v1/active-cameras")
-    def list_active_cameras(self) -> ActiveCameraList:
+    def list_active_cameras(self, *, region: str = ...) -> ActiveCameraList:
         """List the cameras in which an object moves now."""
 
     @operation("GET", "/v1/notifications")
@@ -991,6 +1007,7 @@ class ClientOperations:
         unseen: bool = ...,
         limit: int = ...,
         cursor: str | None = ...,
+        region: str = ...,
     ) -> IncidentList:
         """List incidents: events that belong together."""
 
@@ -1008,6 +1025,7 @@ class ClientOperations:
         as_of: str = ...,
         unseen: bool = ...,
         since: str = ...,
+        region: str = ...,
     ) -> IncidentCount:
         """Count incidents, up to 99."""
 
@@ -1024,6 +1042,7 @@ class ClientOperations:
         timezone: str = ...,
         as_of: str = ...,
         unseen: bool = ...,
+        region: str = ...,
     ) -> IncidentDays:
         """List the days that have incidents."""
 
@@ -1059,6 +1078,7 @@ class ClientOperations:
         timezone: str = ...,
         as_of: str = ...,
         unseen: bool = ...,
+        region: str = ...,
     ) -> ReviewNotes:
         """Get unusual incidents of one or two days, and what was not analysed."""
 
@@ -1066,6 +1086,7 @@ class ClientOperations:
     def mark_seen(
         self,
         *,
+        region: str = ...,
         camera: str = ...,
         class_: str = ...,
         group: str = ...,
@@ -1157,6 +1178,7 @@ class ClientOperations:
     def search(
         self,
         *,
+        region: str = ...,
         timezone: str = ...,
         query: str,
         from_: str | None = ...,
@@ -1218,6 +1240,7 @@ class ClientOperations:
         to: str | None = ...,
         box: str = ...,
         limit: int = ...,
+        region: str = ...,
         body: bytes,
     ) -> SimilarList:
         """List events whose objects look similar to a picture."""
@@ -1264,6 +1287,18 @@ class ClientOperations:
         max_bytes: int | None = ...,
     ) -> DefaultLossOut:
         """Get how much stored footage another default or size limit would delete."""
+
+    @operation("GET", "/v1/muted-cameras")
+    def list_muted_cameras(self) -> MutedCameraList:
+        """List the cameras whose notifications are off."""
+
+    @operation("PUT", "/v1/muted-cameras/{id}")
+    def mute_camera(self, *, id: str) -> None:
+        """Switch a camera's notifications off, for all users."""
+
+    @operation("DELETE", "/v1/muted-cameras/{id}")
+    def unmute_camera(self, *, id: str) -> None:
+        """Switch a camera's notifications on again."""
 
     @operation("GET", "/v1/outputs")
     def list_outputs(self) -> OutputList:

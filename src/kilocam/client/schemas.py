@@ -18,6 +18,18 @@ class LinkOut(TypedDict):
     expires: str
 
 
+class SiteOut(TypedDict):
+    name: str
+    allow: str
+    events: str
+    connected: bool
+    cameras: list[str]
+
+
+class SiteList(TypedDict):
+    items: list[SiteOut]
+
+
 class Grant(TypedDict):
     role: NotRequired[Literal["operator", "viewer"]]
     groups: NotRequired[list[str]]
@@ -1620,6 +1632,11 @@ class DefaultLossOut(TypedDict):
     is_upper_bound: bool
     text: str
     over_limit_bytes: int
+
+
+class MutedCameraList(TypedDict):
+    items: list[str]
+    next_cursor: NotRequired[None]
 
 
 class OutputOut(TypedDict):

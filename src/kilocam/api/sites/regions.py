@@ -76,7 +76,8 @@ class Regions:
             return ()
         regions = [s for s in await self._links.sites(caller.tenant) if s.events == "stay"]
         if regions and (wanted := caller.narrow(tuple(cameras))):
-            return [site for site in regions if not site.cameras.isdisjoint(wanted)]
+            regions = [site for site in regions if not site.cameras.isdisjoint(wanted)]
+        caller.asked_regions.update(site.name for site in regions)
         return regions
 
     async def of_camera(self, caller: Caller, camera: str) -> LinkedSite | None:

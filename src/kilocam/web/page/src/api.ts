@@ -3,6 +3,8 @@ import { isDataSaverOn } from "./ui/DataSaver";
 import { chosenStream } from "./player/streamChoice";
 import { AskOut, CameraOut, CameraStateOut, Operations, ROUTES, SavedOut, StepOut } from "./operations";
 import { shownZone } from "./format";
+import { inRegion } from "./regions/chosenRegion";
+import { noteSilent } from "./regions/silentRegions";
 import { language, t } from "./i18n";
 
 /** Its settings are missing while the database is away. */
@@ -36,12 +38,13 @@ export class ApiError extends Error {
 async function request(path: string, options: RequestInit): Promise<Response> {
   let answer: Response;
   try {
-    answer = await fetch(path, { credentials: "same-origin", ...options });
+    answer = await fetch(inRegion(path), { credentials: "same-origin", ...options });
   } catch (error) {
     const aborted = error instanceof DOMException && error.name !== "TimeoutError";
     if (aborted) throw error; // by ourselves
     throw new ApiError(0, t("the server does not answer; trying again"));
   }
+  noteSilent(answer.headers.get("kilocam-silent-regions")?.split(",") ?? [], path.split("?")[0]);
   if (!answer.ok) {
     const problem = await answer.json().catch(() => ({}));
     throw new ApiError(answer.status, problem.detail ?? answer.statusText, problem.errors);

@@ -4,7 +4,7 @@ import "./ui/forms.css";
 import "./ui/controls.css";
 import "./shell/shell.css";
 import { render } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { api } from "./api";
 import { CameraGrid } from "./live/CameraGrid";
 import { Overlays } from "./ui/Dialog";
@@ -15,6 +15,8 @@ import { LiveVideo } from "./live/LiveView";
 import { ModelOffer } from "./settings/ModelOffer";
 import { SessionOut } from "./operations";
 import { renewPush } from "./notifications/push";
+import { RegionSwitch, SilentRegionsBanner } from "./regions/RegionSwitch";
+import { chosenRegion, isRegional } from "./regions/chosenRegion";
 import { Route, useRoute } from "./route";
 import { SharedContext, useShared } from "./session";
 import { SharedCase } from "./evidence/SharedCase";
@@ -30,6 +32,7 @@ import { useSearch } from "./shell/useSearch";
 import { viewOf } from "./shell/views";
 
 const RENEW_MS = 60_000;
+const SITES_MS = 15_000;
 const INBOX_MS = 5000;
 
 function App() {
@@ -49,8 +52,14 @@ async function loadSession(): Promise<SessionOut> {
 function WithSession({ route }: { route: Route }) {
   const [fleet, reloadCameras] = useCameras();
   const { data: session, trouble } = useLoad(loadSession, [!fleet.cameras, fleet.signedOut], RENEW_MS);
+  const mayList = !!session && !session.live_only && !fleet.signedOut;
+  const { data: sites } = useLoad(
+    async () => (mayList ? (await api("list_sites", {})).items : undefined),
+    [mayList, fleet.cameras?.length],
+    (found) => (found?.length === 0 ? RENEW_MS : SITES_MS),
+  );
   return (
-    <SharedContext.Provider value={{ session: session!, cameras: fleet.cameras ?? [], reloadCameras }}>
+    <SharedContext.Provider value={{ session: session!, cameras: fleet.cameras ?? [], sites, reloadCameras }}>
       {fleet.signedOut ? (
         <SignInForm refused={route.place === "link-refused"} />
       ) : session ? (
@@ -68,6 +77,7 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
   const { place, id } = route;
   const { silentSince } = fleet;
   const [wanted, want] = useSearch(route);
+  const [region, setRegion] = useState(chosenRegion);
   useVisitRecord(session);
   const isPerson = !!session.user && !session.live_only;
   const inbox = useLoad(
@@ -97,7 +107,10 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
       {!session.live_only && (
         <>
           <Navigation place={place} />
-          <TopBar {...{ place, wanted, want, isFirst }} unseen={inbox.data?.filter((each) => !each.acknowledged).length} />
+          <TopBar {...{ place, wanted, want, isFirst }} unseen={inbox.data?.filter((each) => !each.acknowledged).length}>
+            {isRegional(place) && <RegionSwitch {...{ region, setRegion }} />}
+          </TopBar>
+          <SilentRegionsBanner view={[place, id, region, wanted.words].join()} />
         </>
       )}
       {fleet.trouble && (
@@ -107,7 +120,7 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
       )}
       {place === "" && !!fleet.cameras?.length && <ModelOffer />}
       {isFirst === false && <TimeZoneWarning />}
-      <main data-role={place === "camera" && session.operated.includes(id) ? "operator" : session.role}>
+      <main key={region} data-role={place === "camera" && session.operated.includes(id) ? "operator" : session.role}>
         {!session.live_only && <ReviewTabs place={place} />}
         {content() ||
           (fleet.cameras ? (

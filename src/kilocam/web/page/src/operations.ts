@@ -3,6 +3,8 @@ export type SessionOut = { tenant: string; role: string; subject: string; name: 
 export type SignedIn = { signed_in: boolean; };
 export type HttpsOut = { url: string; fingerprint: string; listen: string; problem: string; may_change: boolean; is_in_settings: boolean; };
 export type LinkOut = { link: string; expires: string; };
+export type SiteOut = { name: string; allow: string; events: string; connected: boolean; cameras: Array<string>; };
+export type SiteList = { items: Array<SiteOut>; };
 export type Grant = { role?: "operator" | "viewer"; groups?: Array<string>; cameras?: Array<string>; };
 export type PasskeyOut = { id: string; name: string; };
 export type UserOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; };
@@ -171,6 +173,7 @@ export type SightingOut = { plate?: string; known_plates?: Array<KnownPlateOut>;
 export type RouteOut = { items: Array<SightingOut>; next_cursor?: null; from: string; to: string; progress: ProgressOut; problem?: string; };
 export type DefaultRetentionOut = { rule: RetentionDurations; max_bytes: number; in_settings: Array<string>; machines_with_limit: Array<string>; may_change: boolean; };
 export type DefaultLossOut = { cameras: number; deleted_s: number; thinned_s: number; about_bytes: number; is_upper_bound: boolean; text: string; over_limit_bytes: number; };
+export type MutedCameraList = { items: Array<string>; next_cursor?: null; };
 export type OutputOut = { name: string; in_settings: boolean; status: StreamOut | null; kind?: "webhook" | "mqtt" | "kafka" | "parquet" | null; target?: string; user?: string; classes?: Array<string>; alerts?: boolean; every?: string | null; };
 export type OutputList = { items: Array<OutputOut>; next_cursor?: null; kinds: Array<string>; };
 export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
@@ -193,6 +196,7 @@ export type Operations = {
   set_https: [{ listen: string; }, HttpsOut];
   get_certificate: [{ }, Blob];
   create_link: [{ }, LinkOut];
+  list_sites: [{ }, SiteList];
   get_account: [{ }, UserOut];
   change_password: [{ current_password: string; password: string; }, null];
   set_code_key: [{ current_password: string; key: string; code?: string; }, UserOut];
@@ -204,7 +208,7 @@ export type Operations = {
   list_api_servers: [{ }, ApiServerList];
   drain_api_server: [{ name: string; }, null];
   resume_api_server: [{ name: string; }, null];
-  ask: [{ timezone?: string; question?: string; plan?: Plan | null; previous?: Plan | null; language?: string; last_visit?: string | null; }, AskOut];
+  ask: [{ region?: string; timezone?: string; question?: string; plan?: Plan | null; previous?: Plan | null; language?: string; last_visit?: string | null; }, AskOut];
   list_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; merged?: boolean; cursor?: string | null; limit?: number; }, AuditList];
   export_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; }, Blob];
   plan_operation: [{ kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, PlanOut];
@@ -245,12 +249,12 @@ export type Operations = {
   export_case: [{ id: string; language?: string; idempotency_key?: string | null; }, Blob];
   share_case: [{ id: string; name: string; expires_in?: string; password?: string; }, NewShareLinkOut];
   revoke_share_link: [{ id: string; link: string; }, CaseOut];
-  count_by_hour: [{ timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; camera?: string; group?: string; usual?: boolean; }, HourlyCountsOut];
-  export_counts: [{ timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; camera?: string; group?: string; usual?: boolean; }, Blob];
+  count_by_hour: [{ timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; camera?: string; group?: string; usual?: boolean; region?: string; }, HourlyCountsOut];
+  export_counts: [{ timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; camera?: string; group?: string; usual?: boolean; region?: string; }, Blob];
   get_heat_map: [{ id: string; timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; }, HeatMapOut];
   show_digest: [{ day?: string | null; }, DigestOut];
-  list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; plate?: string; plate_list?: string; limit?: number; cursor?: string | null; }, EventList];
-  poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; }, Changes];
+  list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; plate?: string; plate_list?: string; limit?: number; cursor?: string | null; region?: string; }, EventList];
+  poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; region?: string; }, Changes];
   get_event: [{ id: string; }, OneEventOut];
   get_export: [{ id: string; }, Blob];
   get_footage: [{ id: string; from: string; to: string; }, FootageOut];
@@ -260,7 +264,7 @@ export type Operations = {
   get_timelapse: [{ id: string; from: string; to: string; flat?: string; seconds?: number; idempotency_key?: string | null; }, Blob];
   get_health: [{ brief?: boolean; }, HealthOut];
   get_still: [{ id: string; width?: number; }, Blob];
-  list_active_cameras: [{ }, ActiveCameraList];
+  list_active_cameras: [{ region?: string; }, ActiveCameraList];
   list_notifications: [{ cursor?: string | null; limit?: number; }, NotificationList];
   acknowledge_notifications: [{ ids: Array<number>; }, null];
   get_push_key: [{ }, PushKeyOut];
@@ -312,12 +316,12 @@ export type Operations = {
   change_retention_rule: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; }, RetentionRuleOut];
   preview_retention: [{ changes: Array<PlannedChange>; }, FootageLossOut];
   get_crop: [{ id: string; at: string; part?: string; }, Blob];
-  list_incidents: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; limit?: number; cursor?: string | null; }, IncidentList];
-  count_incidents: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; since?: string; }, IncidentCount];
-  list_incident_days: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; }, IncidentDays];
+  list_incidents: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; limit?: number; cursor?: string | null; region?: string; }, IncidentList];
+  count_incidents: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; since?: string; region?: string; }, IncidentCount];
+  list_incident_days: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; region?: string; }, IncidentDays];
   list_incident_events: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; incident: string; seen?: boolean; limit?: number; cursor?: string | null; }, EventList];
-  get_review_notes: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; }, ReviewNotes];
-  mark_seen: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; incidents?: Array<string> | null; seen?: boolean; }, SeenMark];
+  get_review_notes: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; region?: string; }, ReviewNotes];
+  mark_seen: [{ region?: string; camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; incidents?: Array<string> | null; seen?: boolean; }, SeenMark];
   undo_mark: [{ id: string; }, null];
   mark_events_seen: [{ events: Array<string>; seen?: boolean; }, SeenMark];
   list_seen_events: [{ events: string; }, SeenEvents];
@@ -329,17 +333,20 @@ export type Operations = {
   count_hits: [{ id: string; from: string; to: string; rule?: string; }, CountList];
   create_alert: [{ timezone?: string; name: string; plan: Plan; user?: string; }, CreatedAlert];
   list_alerts: [{ after?: number | null; limit?: number; }, AlertList];
-  search: [{ timezone?: string; query: string; from?: string | null; to?: string | null; cameras?: Array<string>; classes?: Array<string>; limit?: number; facets?: boolean; order?: "" | "best" | "time"; cursor?: string | null; wait?: number; }, ResultList];
+  search: [{ region?: string; timezone?: string; query: string; from?: string | null; to?: string | null; cameras?: Array<string>; classes?: Array<string>; limit?: number; facets?: boolean; order?: "" | "best" | "time"; cursor?: string | null; wait?: number; }, ResultList];
   list_searches: [{ }, SavedList];
   save_search: [{ name: string; query: string; }, SavedOut];
   remove_search: [{ name: string; }, null];
   list_similar_events: [{ id: string; camera?: string; from?: string | null; to?: string | null; limit?: number; wait?: number; }, SimilarList];
   get_route: [{ id: string; camera?: string; from?: string | null; to?: string | null; wait?: number; }, RouteOut];
-  search_by_picture: [{ camera?: string; class?: string; from?: string | null; to?: string | null; box?: string; limit?: number; body: Blob; }, SimilarList];
+  search_by_picture: [{ camera?: string; class?: string; from?: string | null; to?: string | null; box?: string; limit?: number; region?: string; body: Blob; }, SimilarList];
   get_default_retention: [{ }, DefaultRetentionOut];
   change_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, DefaultRetentionOut];
   forecast_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, RetentionOut];
   preview_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, DefaultLossOut];
+  list_muted_cameras: [{ }, MutedCameraList];
+  mute_camera: [{ id: string; }, null];
+  unmute_camera: [{ id: string; }, null];
   list_outputs: [{ }, OutputList];
   add_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; classes?: Array<string>; alerts?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
   change_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; classes?: Array<string>; alerts?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
@@ -373,6 +380,7 @@ export const ROUTES = {
   set_https: ["PUT", "/v1/https"],
   get_certificate: ["GET", "/v1/https/kilocam.crt"],
   create_link: ["POST", "/v1/session/links"],
+  list_sites: ["GET", "/v1/sites"],
   get_account: ["GET", "/v1/account"],
   change_password: ["PUT", "/v1/account/password"],
   set_code_key: ["PUT", "/v1/account/codes"],
@@ -520,6 +528,9 @@ export const ROUTES = {
   change_default_retention: ["PATCH", "/v1/retention/default"],
   forecast_default_retention: ["GET", "/v1/retention/default/forecast"],
   preview_default_retention: ["POST", "/v1/retention/default/preview"],
+  list_muted_cameras: ["GET", "/v1/muted-cameras"],
+  mute_camera: ["PUT", "/v1/muted-cameras/{id}"],
+  unmute_camera: ["DELETE", "/v1/muted-cameras/{id}"],
   list_outputs: ["GET", "/v1/outputs"],
   add_output: ["POST", "/v1/outputs"],
   change_output: ["PUT", "/v1/outputs/{name}"],
@@ -544,3 +555,4 @@ export const ROUTES = {
   get_shared_clip: ["GET", "/v1/shared/{link}/clips/{clip}"],
   export_shared_case: ["GET", "/v1/shared/{link}/export"],
 } as const;
+export const REGION_PATHS = ["/v1/ask", "/v1/charts/hours", "/v1/charts/hours.csv", "/v1/events", "/v1/events/poll", "/v1/active-cameras", "/v1/incidents", "/v1/incidents/count", "/v1/incidents/days", "/v1/incidents/notes", "/v1/incidents/marks", "/v1/search", "/v1/search/picture"];

@@ -3,9 +3,10 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import { Camera } from "./api";
-import { SessionOut } from "./operations";
+import { camerasOfRegion } from "./regions/chosenRegion";
+import { SessionOut, SiteOut } from "./operations";
 
-export type Shared = { session: SessionOut; cameras: Camera[]; reloadCameras: () => void };
+export type Shared = { session: SessionOut; cameras: Camera[]; sites?: SiteOut[]; reloadCameras: () => void };
 export const SharedContext = createContext<Shared>(null!);
 export const useShared = (): Shared => useContext(SharedContext);
 
@@ -14,6 +15,12 @@ export const isOperator = ({ role }: SessionOut): boolean => role !== "viewer";
 export const ownsInstallation = ({ tenant }: SessionOut): boolean => ["_system", "default"].includes(tenant);
 export const operates = (session: SessionOut, camera: string): boolean =>
   isOperator(session) || session.operated.includes(camera);
+
+/** The cameras of the region that the top bar shows. */
+export function useRegionCameras(): Camera[] {
+  const { cameras, sites = [] } = useShared();
+  return camerasOfRegion(cameras, sites);
+}
 
 export const groupsOf = (cameras: Camera[]): string[] =>
   [...new Set(cameras.flatMap((camera) => camera.groups))].sort();

@@ -10,7 +10,8 @@ import { IconButton } from "../ui/IconButton";
 import { RuleOut } from "../operations";
 import { className } from "../ui/classes";
 import { formatDay } from "../format";
-import { groupsOf, useCameraName, useShared } from "../session";
+import { groupsOf, useCameraName, useRegionCameras } from "../session";
+import { inRegion } from "../regions/chosenRegion";
 import { setQuery } from "../route";
 import { titleZone } from "../rules/useZoneTitle";
 import { useLoad } from "../ui/useLoad";
@@ -19,7 +20,7 @@ import { t } from "../i18n";
 const CLASSES = "person vehicle car truck bus motorcycle bicycle animal dog cat bag".split(" ");
 
 export function ChartsPage({ query }: { query: URLSearchParams }) {
-  const { cameras } = useShared();
+  const cameras = useRegionCameras();
   const [chosen, setChosen] = useState(() => readFilters(query));
   const choose = (change: Partial<Filters>) => {
     setChosen({ ...chosen, ...change });
@@ -40,7 +41,7 @@ export function ChartsPage({ query }: { query: URLSearchParams }) {
         <IconButton
           icon={Download}
           label="CSV"
-          href={urlOf("export_counts", toRequest(filters))}
+          href={inRegion(urlOf("export_counts", toRequest(filters)))}
           download
           showLabel
         />
@@ -61,7 +62,7 @@ export function ChartsPage({ query }: { query: URLSearchParams }) {
 type Choosing = { filters: Filters; choose: (change: Partial<Filters>) => void };
 
 function FilterChoices({ filters, rules, choose }: Choosing & { rules: RuleOut[] }) {
-  const { cameras } = useShared();
+  const cameras = useRegionCameras();
   const { camera, group } = filters;
   const inGroup =
     new Set(cameras.filter(({ groups }) => !group || groups.includes(group)).map(({ id }) => id));

@@ -1,11 +1,11 @@
 // What an empty search offers: sentences with the user's own cameras.
 import { Search } from "lucide-preact";
 import { EmptyState } from "../ui/EmptyState";
-import { useShared } from "../session";
+import { useRegionCameras } from "../session";
 import { t } from "../i18n";
 
 export function SearchExamples() {
-  const { cameras } = useShared();
+  const cameras = useRegionCameras();
   const [first, second = first] = cameras.map(({ name }) => name);
   const examples = [
     first && t("person in red at {0}", first),

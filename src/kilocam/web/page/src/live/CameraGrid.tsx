@@ -14,7 +14,7 @@ import { WallFilters, WallMenu } from "./WallBar";
 import { capacityOf } from "./arrangement";
 import { faultsFirst, hasFault, matches } from "./cameraState";
 import { isDataSaverOn } from "../ui/DataSaver";
-import { isOperator, useShared } from "../session";
+import { isOperator, useRegionCameras, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { useRoom } from "./useRoom";
 import { t } from "../i18n";
@@ -33,7 +33,8 @@ export function CameraGrid({ silentSince }: Given) {
 }
 
 function Wall({ silentSince }: Given) {
-  const { cameras, session } = useShared();
+  const { session } = useShared();
+  const cameras = useRegionCameras();
   const [choice, choose] = useWallChoice();
   const [saves, setSaves] = useState(isDataSaverOn);
   const layouts = useLoad(async () => (await api("list_layouts", {})).items, [], 60_000);

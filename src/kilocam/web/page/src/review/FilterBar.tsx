@@ -9,7 +9,7 @@ import { api } from "../api";
 import { className } from "../ui/classes";
 import { closeDialog, openDialog } from "../ui/Dialog";
 import { formatDate } from "../format";
-import { groupsOf, useShared } from "../session";
+import { groupsOf, useRegionCameras } from "../session";
 import { t } from "../i18n";
 import { titleZone } from "../rules/useZoneTitle";
 import { useLoad } from "../ui/useLoad";
@@ -57,7 +57,7 @@ export function FilterBar(given: Given) {
 }
 
 function Choices({ filters, change, classes }: Given) {
-  const { cameras } = useShared();
+  const cameras = useRegionCameras();
   const { data: zones = [] } = useLoad(async () => (await api("list_zones", {})).items);
   const inGroup = cameras.filter(({ groups }) => !filters.group || groups.includes(filters.group));
   const names = new Map(inGroup.map(({ id, name }) => [id, name]));

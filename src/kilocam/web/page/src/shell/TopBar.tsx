@@ -1,7 +1,9 @@
 // What every view has above it: the search field, health, alerts and the user's menu.
+import { ComponentChildren } from "preact";
 import { Bell, CircleUser, ListChecks, LogOut, UserCog, UserPlus } from "lucide-preact";
 import { api } from "../api";
 import { attempt } from "../ui/Dialog";
+import { chooseRegion } from "../regions/chosenRegion";
 import { HealthStatus } from "../health/HealthStatus";
 import { IconButton } from "../ui/IconButton";
 import { Logo } from "../ui/Logo";
@@ -21,9 +23,10 @@ type Given = {
   want: (next: SearchInput) => void;
   unseen?: number;
   isFirst?: boolean; // the tenant has no user yet
+  children?: ComponentChildren;
 };
 
-export function TopBar({ place, wanted, want, unseen, isFirst }: Given) {
+export function TopBar({ place, wanted, want, unseen, isFirst, children }: Given) {
   const { session, cameras } = useShared();
   const isPhone = useMedia(PHONE);
   const example = cameras.find(({ status }) => status.state === "recording") ?? cameras[0];
@@ -31,6 +34,7 @@ export function TopBar({ place, wanted, want, unseen, isFirst }: Given) {
     <header class={place === "search" ? "top-bar searching" : "top-bar"}>
       <Logo />
       <SearchField {...{ wanted, want }} camera={example?.name} />
+      {children}
       {siteTimeLabel() && (
         <span class="zone" title={t("All times here are those of the site with the cameras.")} data-testid="zone">
           {siteTimeLabel()}
@@ -59,6 +63,7 @@ export function TopBar({ place, wanted, want, unseen, isFirst }: Given) {
 
 async function signOut({ user }: SessionOut): Promise<void> {
   await api("sign_out", {});
+  chooseRegion("");
   await turnPushOff().catch(() => undefined);
   if (user.startsWith("oidc-")) location.href = "/v1/session/oidc/end";
   else restart("#/");
