@@ -16,6 +16,7 @@ from kilocam.core.data_dir import DataDir
 
 @click.command(epilog="\b\nExample:\n  kilocam camera discover 192.168.1.0/24")
 @click.argument("network", required=False)
+@click.option("--site", default="", help="Let this site search its network.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
 @click.option(
@@ -28,6 +29,7 @@ from kilocam.core.data_dir import DataDir
 def discover(
     network: str | None,
     *,
+    site: str,
     as_json: bool,
     tenant: str | None,
     server: str | None,
@@ -40,13 +42,13 @@ def discover(
     command asks you to choose one of these. The server searches, and marks the cameras that it
     has already. Without a server, this machine searches.
     """
-    has_server = bool(server) or DataDir(data).api_address.exists()
+    has_server = bool(server or site) or DataDir(data).api_address.exists()
     client = ApiClient.from_options(server, token, data) if has_server else None
 
     def search(wanted: str) -> Any:
         if client is None:
             return _search_here(wanted)
-        body = {"network": wanted}
+        body = {"network": wanted} | ({"site": site} if site else {})
         return client.call("POST", "/v1/cameras/discover", query={"tenant": tenant}, body=body)
 
     network = (network or "").strip() or _choose(search("")["networks"])

@@ -24,7 +24,7 @@ from kilocam.fleet.types import CameraInput
 _SQL = {**load_queries("kilocam.fleet"), **load_queries("kilocam.fleet", "site_cameras.sql")}
 
 _MAX_RANGE_US = HOUR_US
-_SITE_MASK_NAME = re.compile(r"site-\d+")
+SITE_MASK_NAME = re.compile(r"site-\d+")
 """Names of rules that were copied from a site."""
 
 
@@ -96,16 +96,24 @@ class SiteCameras:
         ids = {camera: _local_id(site, camera, known) for camera in cameras}
         for camera, id_ in sorted(ids.items()):
             if id_ not in known:
-                added = CameraInput(id=id_, url=_site_url(site, camera))
-                await self._fleet.add_camera(tenant, added, actor=actor)
-                with suppress(FleetConflict):  # a camera that returns keeps its groups
-                    details = CameraDetails(id=id_, groups=(site,))
-                    await self._fleet.documents.put(tenant, details, replace=False)
+                await self.add_camera(tenant, site, camera, actor=actor)
         local = {id_ for id_, url in known.items() if url.startswith(_site_url(site, ""))}
         for id_ in sorted(local - set(ids.values())):
             with suppress(FleetNotFound):
                 await self._fleet.remove_camera(tenant, id_, actor=actor)
         return ids
+
+    async def add_camera(self, tenant: str, site: str, camera: str, *, actor: str) -> None:
+        """Add a camera by its id at the site, unless a report or its set-up has just done so."""
+        added = CameraInput(id=f"{site}-{camera}", url=_site_url(site, camera))
+        try:
+            await self._fleet.add_camera(tenant, added, actor=actor)
+        except FleetConflict:
+            if (await self._cameras_with_prefix(tenant, site)).get(added.id) != added.url:
+                raise
+        with suppress(FleetConflict):  # a camera that returns keeps its groups
+            details = CameraDetails(id=added.id, groups=(site,))
+            await self._fleet.documents.put(tenant, details, replace=False)
 
     def forget_masks(self, tenant: str | None = None) -> None:
         """Compare the next reports with the database: another server may have changed masks."""
@@ -126,7 +134,7 @@ class SiteCameras:
             return
         stored = await self._fleet.rules.rules(tenant, camera)
         local = {
-            rule.name: rule.definition for rule in stored if _SITE_MASK_NAME.fullmatch(rule.name)
+            rule.name: rule.definition for rule in stored if SITE_MASK_NAME.fullmatch(rule.name)
         }
         # Unchanged masks stay in place: viewers may watch between two changes.
         surplus = [name for name, rule in local.items() if rule not in rules]

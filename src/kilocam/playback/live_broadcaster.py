@@ -107,12 +107,11 @@ class ViewerQueue:
         self._ready.set()
 
 
-class _ViewerGroup:
+class ViewerGroup:
     """Viewers of one camera with the same format, and the current GOP for new viewers."""
 
-    def __init__(self, packager: Packager) -> None:
+    def __init__(self) -> None:
         self.viewers: set[ViewerQueue] = set()
-        self.packager = packager
         self._init: LiveInit | None = None
         self._gop: list[LiveFragment] = []
         self._gop_bytes = 0
@@ -126,6 +125,7 @@ class _ViewerGroup:
         self.viewers.add(viewer)
 
     def publish(self, message: LiveMessage) -> None:
+        """Offer a message to all viewers; it waits for none."""
         if isinstance(message, LiveInit):
             self._init, self._gop = message, []
         elif message.key:
@@ -139,6 +139,14 @@ class _ViewerGroup:
             viewer.offer(message)
 
 
+class _PackagedGroup(ViewerGroup):
+    """Viewers of a camera that is recorded here, and the packager of their format."""
+
+    def __init__(self, packager: Packager) -> None:
+        super().__init__()
+        self.packager = packager
+
+
 class _WatchedCamera:
     """One watched camera: the task that reads it, and its viewers by format."""
 
@@ -149,7 +157,7 @@ class _WatchedCamera:
         self.viewers: set[ViewerQueue] = set()
         """All viewers; a new one is not in a group yet."""
         self._packaging = asyncio.Lock()
-        self._groups: dict[ViewerFormat, _ViewerGroup] = {}
+        self._groups: dict[ViewerFormat, _PackagedGroup] = {}
         self._formats: LiveFormats | None = None
         self._gop: list[LiveSamples] = []
         self._gop_bytes = 0
@@ -159,7 +167,7 @@ class _WatchedCamera:
         async with self._packaging:
             group = self._groups.get(wanted)
             if group is None:
-                group = _ViewerGroup(packager_for(wanted))
+                group = _PackagedGroup(packager_for(wanted))
                 past: list[LiveFormats | LiveSamples] = [*self._gop]
                 if self._formats is not None:
                     past.insert(0, self._formats)
@@ -203,7 +211,7 @@ class _WatchedCamera:
 
 
 async def _package(
-    messages: Sequence[LiveFormats | LiveSamples], groups: Sequence[_ViewerGroup]
+    messages: Sequence[LiveFormats | LiveSamples], groups: Sequence[_PackagedGroup]
 ) -> None:
     """Package samples for each group, in a thread because sound may have to be encoded."""
 

@@ -7,6 +7,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import Caller, Catalogue, Operation
+from kilocam.api.operations.cameras import SetupSite
 from kilocam.api.problems import Problem
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import DEFAULT_TENANT, SYSTEM, Camera, Fleet, Role
@@ -24,6 +25,7 @@ class DiscoverCameras(ApiModel):
             "Without it nothing is sent.",
         ),
     ] = ""
+    site: SetupSite = ""
 
 
 class DiscoveredCameraOut(ApiModel):

@@ -10,7 +10,7 @@ from typing import Annotated, Literal, Protocol
 from pydantic import Field
 
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
-from kilocam.api.operations.cameras import CameraAddress, OneCamera
+from kilocam.api.operations.cameras import CameraAddress, OneCamera, SetupSite
 from kilocam.api.problems import Problem
 from kilocam.api.tenant_reach import NetworkGuard, address_check
 from kilocam.camera_setup.brands import known_brands
@@ -63,6 +63,12 @@ class ProbeOut(ApiModel):
     same_as: Annotated[list[str], Field(description="Cameras that have this address already.")]
 
 
+class ProbeCamera(CameraAddress):
+    """An address to test."""
+
+    site: SetupSite = ""
+
+
 class FindStreams(ApiModel):
     """A camera, by whatever is known of it."""
 
@@ -78,6 +84,7 @@ class FindStreams(ApiModel):
     brand: Annotated[str, Field(description="One of `list_brands`; limits the search.")] = ""
     user: Annotated[str, Field(max_length=500, description="Login, if it is not in `url`.")] = ""
     password: Annotated[str, Field(max_length=500, repr=False)] = ""
+    site: SetupSite = ""
 
 
 class FoundStreamsOut(ProbeOut):
@@ -178,7 +185,7 @@ class CameraSetupOperations:
         catalogue.add(Operation(
             name="probe_camera", summary="Test an address: get a picture, codecs and advice.",
             method="POST", path="/v1/probe", needs=Role.OPERATOR,
-            takes=CameraAddress, gives=ProbeOut, call=self.probe,
+            takes=ProbeCamera, gives=ProbeOut, call=self.probe,
         ))  # fmt: skip
         catalogue.add(Operation(
             name="find_streams",
@@ -204,7 +211,7 @@ class CameraSetupOperations:
             items=sorted((e.name for e in known_brands().values() if e.main), key=str.casefold)
         )
 
-    async def probe(self, caller: Caller, given: CameraAddress) -> ProbeOut:
+    async def probe(self, caller: Caller, given: ProbeCamera) -> ProbeOut:
         """Play an address that could be added as a camera."""
         url = check_camera_url("new", given.full_url())
         async with self._turn(caller, url):

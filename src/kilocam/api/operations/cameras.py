@@ -57,6 +57,10 @@ CameraWeight = Annotated[
         "as often as others.",
     ),
 ]
+SetupSite = Annotated[
+    str,
+    Field(max_length=63, description="Do it at this site, whose `edge.allow` must be `admin`."),
+]
 Limit = Annotated[int, Field(ge=1, le=500, description="Largest number of items.")]
 
 
@@ -137,6 +141,8 @@ class CameraOut(CameraOptions, ApiModel):
     created: str
     updated: str
     status: CameraStatusOut
+    site: Annotated[str, Field(description="Its site, if that answers requests from here.")] = ""
+    site_allows: Annotated[str, Field(description="That site's `edge.allow`.")] = ""
 
 
 class CameraList(ApiModel):
@@ -233,6 +239,7 @@ class AddCamera(CameraOptions, DescribedCamera):
     keep: Keep = None
     enabled: bool = True
     weight: CameraWeight = 1.0
+    site: SetupSite = ""
 
 
 class ChangeCamera(CameraOptions, DescribedCamera):
@@ -254,6 +261,7 @@ class RestoreCamera(OneCamera):
     """An earlier version of a camera."""
 
     version: Annotated[int, Field(ge=1, lt=2**31)]
+    site: SetupSite = ""
 
 
 _DETAILS = frozenset({"name", "groups", "labels", "classes"})

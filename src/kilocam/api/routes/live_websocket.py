@@ -3,6 +3,9 @@
 Each JSON message, `{"mime": …}`, starts a new MP4; the first binary message after it is the init
 segment. `?sound=no` leaves out the audio, and `?h265=yes` leaves H.265 unchanged. A problem is sent
 as its JSON object, then the socket closes with 4000 + its status.
+
+A central server asks with `?key_frames=announce`, and gets `{"key": true}` before each fragment at
+which a further viewer can start.
 """
 
 import asyncio
@@ -10,12 +13,14 @@ from collections.abc import AsyncIterator
 from contextlib import aclosing
 
 from fastapi import FastAPI
-from starlette.requests import HTTPConnection
+from starlette.requests import HTTPConnection, Request
 from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Reach
+from kilocam.api.catalogue import Caller, Reach
+from kilocam.api.forwarding.live import LiveAdmission, SiteLiveStreams
+from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.input_checks import parse_input
 from kilocam.api.problems import Problem, ProblemTranslator
 from kilocam.api.routes.websocket import (
@@ -41,6 +46,7 @@ class LiveWebSocket:
         cameras: the existing cameras.
         identity: authenticates callers, and refuses pages of other sites.
         translator: translates errors to problems.
+        sites: reaches the cameras of sites.
         viewers: the largest number at once.
     """
 
@@ -51,18 +57,27 @@ class LiveWebSocket:
         identity: CallerAuthenticator,
         translator: ProblemTranslator,
         *,
+        sites: SiteCalls | None = None,
         viewers: int = MAX_VIEWERS,
     ) -> None:
         self._playback = playback
         self._cameras = cameras
         self._identity = identity
         self._translator = translator
+        self._sites = SiteLiveStreams(sites) if sites else None
         self._viewers = viewers
         self._watching = 0
 
     def mount(self, app: FastAPI) -> None:
-        """Add the route."""
+        """Add the routes."""
         app.add_api_websocket_route("/v1/cameras/{id}/live", self.watch, name="watch_live")
+        app.add_api_route("/v1/cameras/{id}/live/admission", self._admit, include_in_schema=False)
+
+    async def _admit(self, request: Request) -> LiveAdmission:
+        """Authorise and audit a viewer who shares a stream at the central server."""
+        camera = str(request.path_params["id"])
+        _, _, view, _ = await authorise_viewer(request, self._identity, self._cameras, camera)
+        return LiveAdmission(masks=view.masks)
 
     async def watch(self, socket: WebSocket) -> None:
         """Follow the live view of a camera (WebSocket)."""
@@ -83,14 +98,21 @@ class LiveWebSocket:
         camera = str(socket.path_params["id"])
         query = socket.query_params.items()
         params = parse_input(ViewParams, {n: v for n, v in query if n in ViewParams.model_fields})
-        key, view, check_access = await authorise_viewer(
+        caller, key, view, check_access = await authorise_viewer(
             socket, self._identity, self._cameras, camera
         )
         sound = _sound(socket)
-        stream, shown = await self._cameras.stream(
-            StreamRequest(key=key, view=params.shown(view), stream=params.stream, with_sound=sound)
-        )
-        pictures = self._playback.live(stream, shown, sound=sound)
+        pictures: AsyncIterator[LiveMessage]
+        if self._sites and (site := await self._sites.calls.site_of(caller, camera)):
+            options = params.model_dump() | {"sound": "yes" if sound else "no"}
+            if "stream" not in params.model_fields_set:
+                options["stream"] = "auto"  # the sub stream spares the link
+            pictures = self._sites.watch(caller, site, camera, view, options)
+        else:
+            stream, shown = await self._cameras.stream(StreamRequest(
+                key=key, view=params.shown(view), stream=params.stream, with_sound=sound
+            ))  # fmt: skip
+            pictures = self._playback.live(stream, shown, sound=sound)
         await send_until_disconnect(socket, _send(socket, pictures), check_access)
 
 
@@ -103,8 +125,8 @@ def _sound(socket: WebSocket) -> bool:
 
 async def authorise_viewer(
     request: HTTPConnection, identity: CallerAuthenticator, cameras: CameraLookup, camera: str
-) -> tuple[CameraKey, ViewOptions, AccessCheck]:
-    """The camera's key, the caller's view, and a check that raises when the access ends."""
+) -> tuple[Caller, CameraKey, ViewOptions, AccessCheck]:
+    """The caller, the camera's key, the view, and a check that raises when the access ends."""
     caller = (await identity.caller(request)).for_camera(camera)
     caller.need(Role.VIEWER, "watch_live", reach=Reach.CAMERA)
     key, view = await cameras.view(caller, camera)
@@ -114,13 +136,16 @@ async def authorise_viewer(
         await identity.check_session(request)
         await cameras.check_view(caller, key, view)
 
-    return key, view, check_access
+    return caller, key, view, check_access
 
 
 async def _send(socket: WebSocket, messages: AsyncIterator[LiveMessage]) -> None:
+    announces = socket.query_params.get("key_frames") == "announce"
     async with aclosing(messages):  # type: ignore[type-var]  # a generator, declared by its use
         async for message in messages:
             async with asyncio.timeout(SEND_TIMEOUT_S):
                 if isinstance(message, LiveInit):
                     await socket.send_json({"mime": message.mime})
+                elif announces and message.key:
+                    await socket.send_json({"key": True})
                 await socket.send_bytes(message.data)

@@ -8,13 +8,15 @@ is sent as its JSON object, then the socket closes with 4000 + its status.
 import asyncio
 import random
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 
 from fastapi import FastAPI
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.catalogue import Reach
+from kilocam.api.catalogue import Caller, Reach
+from kilocam.api.forwarding.site_calls import SiteCalls
+from kilocam.api.forwarding.talk import SiteSpeaker, open_site_speaker
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem, ProblemTranslator
 from kilocam.api.routes.websocket import RECHECK_S, close_socket, close_with_problem
@@ -30,6 +32,7 @@ MAX_SILENCE_S = 5.0
 TURN_WAIT_S = 2.0
 """The end of the previous sentence may still be playing."""
 _MAX_TALKS = 50
+_Speaker = CameraSpeaker | SiteSpeaker
 
 
 class TalkWebSocket:
@@ -41,7 +44,9 @@ class TalkWebSocket:
         identity: CallerAuthenticator,
         translator: ProblemTranslator,
         peers: ApiPeers,
+        sites: SiteCalls | None = None,
     ) -> None:
+        self._sites = sites
         self._controls = controls
         self._identity = identity
         self._translator = translator
@@ -66,7 +71,7 @@ class TalkWebSocket:
         caller = (await self._identity.caller(socket)).for_camera(camera)
         caller.need(Role.OPERATOR, "talk", reach=Reach.CAMERA)
         key = CameraKey(caller.tenant, check_id("camera", camera))
-        async with self._turn(key), self._controls.open_speaker(key) as speaker:
+        async with self._turn(key), await self._open_speaker(caller, key) as speaker:
             caller.audit("talk", camera)
             # A client that has left may have sent a short word before.
             with suppress(WebSocketDisconnect, RuntimeError):
@@ -74,6 +79,13 @@ class TalkWebSocket:
             await _forward_while_allowed(
                 socket, speaker, lambda: self._identity.check_session(socket)
             )
+
+    async def _open_speaker(
+        self, caller: Caller, key: CameraKey
+    ) -> AbstractAsyncContextManager[_Speaker]:
+        if self._sites and (site := await self._sites.site_of(caller, key.camera)):
+            return open_site_speaker(self._sites, caller, site, key.camera)
+        return self._controls.open_speaker(key)
 
     async def _is_talking(self, key: CameraKey) -> bool:
         return key in self._talking
@@ -100,7 +112,7 @@ class TalkWebSocket:
 
 
 async def _forward_while_allowed(
-    socket: WebSocket, speaker: CameraSpeaker, check_access: Callable[[], Awaitable[None]]
+    socket: WebSocket, speaker: _Speaker, check_access: Callable[[], Awaitable[None]]
 ) -> None:
     forwarding = asyncio.create_task(_forward(socket, speaker))
     try:
@@ -116,7 +128,7 @@ async def _forward_while_allowed(
     forwarding.result()
 
 
-async def _forward(socket: WebSocket, speaker: CameraSpeaker) -> None:
+async def _forward(socket: WebSocket, speaker: _Speaker) -> None:
     while True:
         try:
             async with asyncio.timeout(MAX_SILENCE_S):

@@ -18,6 +18,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
 from kilocam.api.routes.live_websocket import authorise_viewer
@@ -36,6 +37,8 @@ def mount_whep(
     cameras: CameraLookup,
     identity: CallerAuthenticator,
     peers: ApiPeers,
+    *,
+    sites: SiteCalls | None = None,
 ) -> None:
     """Add the routes, with CORS for pages of other origins."""
     app.add_middleware(WhepCorsMiddleware)
@@ -65,7 +68,10 @@ def mount_whep(
     async def watch_by_webrtc(
         request: Request, camera: Annotated[str, Path(alias="id")]
     ) -> Response:
-        key, view, check_access = await authorise_viewer(request, identity, cameras, camera)
+        caller, key, view, check_access = await authorise_viewer(request, identity, cameras, camera)
+        if sites and await sites.site_of(caller, camera):
+            text = f"camera {camera!r} is at a site, which WebRTC does not reach: use the WebSocket"
+            raise Problem(409, "not-supported", text)
         if request.headers.get("content-type", "").partition(";")[0].strip().lower() != SDP:
             raise Problem(415, "unsupported", f"send the offer as {SDP}")
         offer = (await request.body()).decode(errors="replace")

@@ -44,6 +44,7 @@ def _other_camera_options(command: Callable[..., None]) -> Callable[..., None]:
 @click.argument("url")
 @user_option
 @brand_option
+@click.option("--site", default="", help="Add it at this site; its id here is then SITE-ID.")
 @click.option("--name", default="", help="Name for people; default: the id.")
 @click.option(
     "--detect-url", default="", help="Address of the sub stream, which is analysed in place of URL."
@@ -72,6 +73,7 @@ def add(
     *,
     user: str,
     brand: str,
+    site: str,
     detect_url: str,
     tenant: str | None,
     client: ApiClient,
@@ -88,6 +90,8 @@ def add(
     url = prompt_url(url, "URL")
     fields["detect_url"] = prompt_url(detect_url, "detect URL")
     body: dict[str, object] = {"url": url, "user": user, "password": prompt_password(user)}
+    if site:
+        body["site"] = site
     if brand or is_onvif_address(url) or ("://" not in url and parse_camera_host(url)):
         body |= _find_streams(client, {**body, "brand": brand}, tenant)
     body |= {name: value for name, value in fields.items() if value not in (None, "")}

@@ -1,0 +1,1 @@
+"""The central server's side of requests for the cameras of sites."""

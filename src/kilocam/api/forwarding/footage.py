@@ -1,0 +1,109 @@
+"""Footage and pictures of a site's camera: from the site, or what this server has of them."""
+
+import asyncio
+from collections.abc import AsyncGenerator, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from kilocam.api.byte_ranges import SizedBody
+from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.catalogue import BinaryAnswer, Caller
+from kilocam.api.forwarding.segments import SiteSegments
+from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
+from kilocam.api.operations.files.stored_files import while_masks_hold
+from kilocam.api.operations.footage import FootageOut, GapOut, RangeIn, SpanOut, span_out
+from kilocam.api.problems import Problem
+from kilocam.api.sites.links import LinkedSite
+from kilocam.core import KilocamError, Span, now_us, parse_time
+from kilocam.core.spans import merge_spans
+from kilocam.playback import CONTENT_TYPE
+
+_MISSING_AT_SITE = frozenset({404, 503})
+"""The site's retention has ended, or it is away."""
+
+
+class SiteFootage:
+    """Each method gets this server's own operation. `Any`: inputs of several operations."""
+
+    def __init__(self, calls: SiteCalls, cameras: CameraLookup, segments: SiteSegments) -> None:
+        self._calls = calls
+        self._cameras = cameras
+        self._segments = segments
+
+    async def ranges(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: RangeIn
+    ) -> FootageOut:
+        """The site's ranges, and footage that has outlived them here."""
+        here: FootageOut = await operation.call(caller, given)
+        try:
+            there: FootageOut = await self._calls.call(caller, site, operation, given)
+        except Problem as problem:
+            if site.events == "stay" or problem.status not in _MISSING_AT_SITE:
+                raise
+            return here
+        if not here.ranges:
+            return there
+        kept = [_span(each) for each in here.ranges]
+        ranges = merge_spans([*kept, *map(_span, there.ranges)])
+        recorded_us = sum(each.end_us - each.start_us for each in ranges)
+        coverage = recorded_us / max(1, recorded_us, min(given.end, now_us()) - given.start)
+        return there.model_copy(update={
+            "ranges": [span_out(each) for each in ranges],
+            "gaps": [rest for gap in there.gaps for rest in _uncovered(gap, kept)],
+            "coverage": max(there.coverage, round(coverage, 6)),
+        })  # fmt: skip
+
+    async def media(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: Any
+    ) -> object:
+        """A picture, a playlist or a file."""
+        has_copies = site.events == "send"
+        if has_copies and getattr(given, "at", None) is not None:
+            with suppress(KilocamError):  # the picture of an event is here, which spares the link
+                return await operation.call(caller, given)
+        try:
+            return await self._from_site(operation, caller, site, given)
+        except Problem as problem:
+            if has_copies and problem.status in _MISSING_AT_SITE and problem.kind != "busy":
+                with suppress(KilocamError):
+                    return await operation.call(caller, given)
+            raise
+
+    async def _from_site(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: Any
+    ) -> BinaryAnswer:
+        """The site learns this server's masks with the request, so a change ends the answer."""
+        key, view = await self._cameras.view(caller, given.id)
+        answer: BinaryAnswer = await self._calls.call(caller, site, operation, given)
+        await self._cameras.check_view(caller, key, view)
+        if isinstance(answer.body, bytes) and answer.content_type == CONTENT_TYPE:
+            rewrite = partial(self._segments.rewrite, answer.body, site, key, view.masks)
+            return replace(answer, body=await asyncio.to_thread(rewrite))
+        if not isinstance(answer.body, AsyncGenerator):
+            return answer
+        guarded = partial(while_masks_hold, self._cameras, caller, key, view)
+
+        async def sized() -> SizedBody | None:
+            file = await answer.sized() if answer.sized else None
+            if file is None:
+                return None
+            return replace(file, read=lambda start, end: guarded(file.read(start, end)))
+
+        return replace(answer, body=guarded(answer.body), sized=sized)
+
+
+def _span(span: SpanOut) -> Span:
+    return Span(start_us=parse_time(span.start), end_us=parse_time(span.end))
+
+
+def _uncovered(gap: GapOut, ranges: Sequence[Span]) -> Iterator[GapOut]:
+    """The parts of a gap between sorted ranges."""
+    whole = _span(gap)
+    inside = [e for e in ranges if e.end_us > whole.start_us and e.start_us < whole.end_us]
+    starts = [whole.start_us, *(each.end_us for each in inside)]
+    ends = [*(each.start_us for each in inside), whole.end_us]
+    for start_us, end_us in zip(starts, ends, strict=True):
+        if start_us < end_us:
+            yield gap.model_copy(update=dict(span_out(Span(start_us=start_us, end_us=end_us))))

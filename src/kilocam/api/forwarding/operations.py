@@ -1,0 +1,72 @@
+"""The one table of the operations that a site answers for its cameras.
+
+Only their `call` is replaced. So REST, MCP and questions authorise and audit here as for any
+camera, and the site does both again.
+"""
+
+from collections.abc import Awaitable, Callable
+from dataclasses import replace
+from functools import partial
+from typing import Any, TypeAlias
+
+from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.catalogue import Caller, Catalogue
+from kilocam.api.forwarding.footage import SiteFootage
+from kilocam.api.forwarding.rules import SiteRules
+from kilocam.api.forwarding.segments import SiteSegments
+from kilocam.api.forwarding.setup import SiteCameraSetup
+from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
+from kilocam.api.sites.links import LinkedSite
+from kilocam.fleet import SiteCameras
+
+_Handler: TypeAlias = Callable[[AnyOperation, Caller, LinkedSite, Any], Awaitable[object]]
+"""Answers in place of this server's operation. `Any`, here and below: its input."""
+
+
+def forward_to_sites(
+    catalogue: Catalogue,
+    calls: SiteCalls,
+    cameras: CameraLookup,
+    site_cameras: SiteCameras,
+    segments: SiteSegments,
+) -> None:
+    """Change the operations of a complete catalogue."""
+    footage = SiteFootage(calls, cameras, segments)
+    rules = SiteRules(calls, catalogue["list_rules"])
+    setup = SiteCameraSetup(calls, site_cameras, catalogue)
+
+    async def at_site(own: AnyOperation, caller: Caller, site: LinkedSite, given: Any) -> object:
+        return await calls.call(caller, site, own, given)
+
+    async def at_region(own: AnyOperation, caller: Caller, site: LinkedSite, given: Any) -> object:
+        is_region = site.events == "stay"
+        return await (at_site(own, caller, site, given) if is_region else own.call(caller, given))
+
+    async def route(handler: _Handler, own: AnyOperation, caller: Caller, given: Any) -> object:
+        if name := getattr(given, "site", ""):
+            return await handler(own, caller, await setup.named_site(caller, name), given)
+        if "{id}" in own.path and (site := await calls.site_of(caller, given.id)):
+            return await handler(own, caller, site, given)
+        return await own.call(caller, given)
+
+    table: list[tuple[_Handler, str]] = [
+        (footage.ranges, "get_footage"),
+        (footage.media, "get_playlist get_snapshot get_still get_crop get_clip get_timelapse"),
+        (at_site, "get_streams get_pipeline get_device get_card find_sub_stream"),
+        (at_site, "get_controls move_camera stop_camera go_home"),
+        (at_site, "list_presets save_preset go_to_preset remove_preset"),
+        (at_region, "list_hits count_hits get_heat_map search_area evaluate_rule"),
+        (rules.list, "list_rules"),
+        (rules.one, "get_rule put_rule remove_rule"),
+        (setup.search, "discover_cameras probe_camera find_streams"),
+        (setup.get, "get_camera"),
+        (setup.add, "add_camera"),
+        (setup.change, "change_camera"),
+        (setup.remove, "remove_camera"),
+        (setup.restore, "restore_camera"),
+    ]
+    for handler, names in table:
+        for own in (catalogue[name] for name in names.split()):
+            catalogue.replace(replace(own, call=partial(route, handler, own)))
+    listing: AnyOperation = catalogue["list_cameras"]
+    catalogue.replace(replace(listing, call=partial(setup.list, listing)))

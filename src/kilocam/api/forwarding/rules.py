@@ -1,0 +1,88 @@
+"""Rules of a site's camera. They are where its events are: here, or at the region.
+
+Masks can be at both places. This server has its own ones, and copies of the site's.
+"""
+
+from collections.abc import Sequence
+from typing import TypeAlias
+
+from kilocam.api.catalogue import Caller
+from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
+from kilocam.api.operations.rules import (
+    Definition,
+    OneRule,
+    PutRule,
+    RuleList,
+    RuleOut,
+    RulesOfCamera,
+)
+from kilocam.api.sites.links import LinkedSite
+from kilocam.fleet.rules import RuleTitle
+from kilocam.fleet.site_cameras import SITE_MASK_NAME
+
+_HIDING = frozenset({"mask", "blur"})
+_NamedRule: TypeAlias = OneRule | PutRule
+
+
+class SiteRules:
+    """Each method gets this server's own operation; `listing` is its `list_rules`."""
+
+    def __init__(self, calls: SiteCalls, listing: AnyOperation) -> None:
+        self._calls = calls
+        self._listing = listing
+
+    async def list(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: RulesOfCamera
+    ) -> RuleList:
+        """The rules of a region, and this server's own masks."""
+        if site.events == "send":
+            return RuleList(items=[*await self._here(caller, given.id)])
+        there: RuleList = await self._calls.call(caller, site, operation, given)
+        rules = {rule.name: rule for rule in there.items} | await self._own_masks(caller, given.id)
+        return RuleList(items=[rules[name] for name in sorted(rules)])
+
+    async def one(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: _NamedRule
+    ) -> object:
+        """Get, put or remove a rule."""
+        is_mask = isinstance(given, PutRule) and given.kind in _HIDING
+        if site.events == "send":
+            if site.allow == "admin" and operation.method != "GET":
+                await self._change_original(operation, caller, site, given)
+            return await operation.call(caller, given)
+        if (is_mask and site.allow != "admin") or given.name in await self._own_masks(
+            caller, given.id
+        ):
+            return await operation.call(caller, given)
+        answer = await self._calls.call(caller, site, operation, given)
+        if operation.gives is RuleTitle:  # for the audit log; the answer has no body
+            return RuleTitle(id=f"{given.id}/{given.name}", title=given.name)
+        return answer
+
+    async def _change_original(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: _NamedRule
+    ) -> None:
+        """If the rule is the copy of a site's mask, do the same to that mask."""
+        if not SITE_MASK_NAME.fullmatch(given.name):
+            return
+        copies = [_shape(e) for e in await self._here(caller, given.id) if e.name == given.name]
+        there = await self._calls.call(caller, site, self._listing, RulesOfCamera(id=given.id))
+        for rule in there.items:
+            if _shape(rule) in copies:
+                names = {"name": rule.name} | ({"title": ""} if isinstance(given, PutRule) else {})
+                await self._calls.call(caller, site, operation, given.model_copy(update=names))
+
+    async def _here(self, caller: Caller, camera: str) -> Sequence[RuleOut]:
+        found: RuleList = await self._listing.call(caller, RulesOfCamera(id=camera))
+        return found.items
+
+    async def _own_masks(self, caller: Caller, camera: str) -> dict[str, RuleOut]:
+        return {
+            rule.name: rule
+            for rule in await self._here(caller, camera)
+            if rule.kind in _HIDING and not SITE_MASK_NAME.fullmatch(rule.name)
+        }
+
+
+def _shape(rule: RuleOut) -> dict[str, object]:
+    return rule.model_dump(include=set(Definition.model_fields))

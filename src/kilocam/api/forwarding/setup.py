@@ -1,0 +1,157 @@
+"""Set-up of a site's cameras. Addresses and passwords only pass this server.
+
+Name, groups and labels belong to this server, as its permissions depend on them. All other settings
+are the site's.
+"""
+
+from contextlib import suppress
+from typing import Any
+
+from kilocam.api.catalogue import Caller, Catalogue
+from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls, site_deadline
+from kilocam.api.operations.camera_discovery import DiscoveryOut
+from kilocam.api.operations.cameras import (
+    AddCamera,
+    CameraList,
+    CameraOut,
+    ChangeCamera,
+    ListCameras,
+    OneCamera,
+    RestoreCamera,
+)
+from kilocam.api.problems import Problem
+from kilocam.api.sites.links import LinkedSite
+from kilocam.core import SITE_SCHEME, url_scheme
+from kilocam.fleet import FleetNotFound, InvalidField, SiteCameras, id_from_name
+
+_OWN_FIELDS = frozenset({"name", "groups", "labels"})
+_SETTINGS_WAIT_S = 5.0
+
+
+class SiteCameraSetup:
+    """Each method gets this server's own operation, as `catalogue` has it at first."""
+
+    def __init__(self, calls: SiteCalls, cameras: SiteCameras, catalogue: Catalogue) -> None:
+        self._calls = calls
+        self._cameras = cameras
+        self._change: AnyOperation = catalogue["change_camera"]
+        self._get: AnyOperation = catalogue["get_camera"]
+
+    async def named_site(self, caller: Caller, name: str) -> LinkedSite:
+        """The site in the field `site`; raises unless it allows set-up."""
+        sites = () if caller.is_forwarded else await self._calls.links.sites(caller.tenant)
+        for site in sites:
+            if site.name == name:
+                _need_admin(site)
+                return site
+        text = f"site {name!r} has never connected: check its name, and `edge.allow` at the site"
+        raise InvalidField("site", text)
+
+    async def list(self, operation: AnyOperation, caller: Caller, given: ListCameras) -> CameraList:
+        """The cameras as this server has them, with what their sites allow."""
+        page: CameraList = await operation.call(caller, given)
+        for index, camera in enumerate(page.items):
+            is_remote = url_scheme(camera.url) == SITE_SCHEME
+            if is_remote and (site := await self._calls.site_of(caller, camera.id)):
+                page.items[index] = _joined(site, camera, camera)
+        return page
+
+    async def get(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: OneCamera
+    ) -> CameraOut:
+        """With the site's settings, if they can be changed here and the site answers."""
+        here = there = await operation.call(caller, given)
+        if site.allow == "admin" and caller.operates(given.id):
+            with suppress(Problem):
+                async with site_deadline(site, _SETTINGS_WAIT_S):
+                    there = await self._calls.call(caller, site, operation, given)
+        return _joined(site, here, there)
+
+    async def search(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: Any
+    ) -> object:
+        """Discover or test cameras. `Any`: inputs of several operations."""
+        found = await self._calls.call(caller, site, operation, given)
+        is_list = isinstance(found, DiscoveryOut)
+        for ids in [each.added_as for each in found.items] if is_list else [found.same_as]:
+            ids[:] = [f"{site.name}-{camera}" for camera in ids]
+        return found
+
+    async def add(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: AddCamera
+    ) -> CameraOut:
+        """Add a camera there, and here without waiting for the site's next report."""
+        if not given.id and not given.name:
+            raise InvalidField("name", "the camera has neither a name nor an id: give it one")
+        camera = given.id or id_from_name(given.name)
+        # With an id that is too long or taken here, all reports of the site would be refused.
+        id_ = (await self._cameras.camera_names(caller.tenant, site.name)).local_id(camera)
+        sent = given.model_copy(update={"id": camera, "groups": (), "labels": ()})
+        there = await self._calls.call(caller, site, operation, sent)
+        await self._adopt(caller, site, camera)
+        groups = tuple(dict.fromkeys((site.name, *given.groups)))
+        own = ChangeCamera.model_construct(
+            id=id_, name=given.name, groups=groups, labels=given.labels
+        )
+        return _joined(site, await self._change.call(caller, own), there)
+
+    async def change(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: ChangeCamera
+    ) -> CameraOut:
+        """Without `admin`, `keep` is the retention of the footage that has come here."""
+        own = _OWN_FIELDS if site.allow == "admin" else _OWN_FIELDS | {"keep"}
+        changed, there = given.model_fields_set, None
+        if changed - own - {"id", "version"}:
+            _need_admin(site)
+            there = await self._calls.call(caller, site, operation, _only(given, changed - own))
+        if changed & own:
+            await operation.call(caller, _only(given, changed & own))
+        here = await self._get.call(caller, OneCamera(id=given.id))
+        return _joined(site, here, there or here)
+
+    async def remove(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: OneCamera
+    ) -> object:
+        """Without `admin`, only a camera that the site no longer has can be removed."""
+        asked = operation if site.allow == "admin" else self._get
+        try:
+            await self._calls.call(caller, site, asked, given)
+            _need_admin(site)
+        except Problem as problem:
+            if problem.status != 404:
+                raise
+        with suppress(FleetNotFound):  # a report of the site was faster
+            await operation.call(caller, given)
+        await self._calls.links.directory.reload(caller.tenant)
+        return operation.gives()
+
+    async def restore(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: RestoreCamera
+    ) -> CameraOut:
+        """Return to one of the site's versions."""
+        camera = given.id.removeprefix(f"{site.name}-")
+        (await self._cameras.camera_names(caller.tenant, site.name)).local_id(camera)
+        there = await self._calls.call(caller, site, operation, given)
+        await self._adopt(caller, site, camera)
+        return _joined(site, await self._get.call(caller, OneCamera(id=given.id)), there)
+
+    async def _adopt(self, caller: Caller, site: LinkedSite, camera: str) -> None:
+        await self._cameras.add_camera(caller.tenant, site.name, camera, actor=caller.actor)
+        await self._calls.links.directory.reload(caller.tenant)
+
+
+def _need_admin(site: LinkedSite) -> None:
+    if site.allow != "admin":
+        raise Problem(
+            403, "forbidden",
+            f'site {site.name} allows no set-up from here: set edge.allow = "admin" at the site',
+        )  # fmt: skip
+
+
+def _only(given: ChangeCamera, fields: set[str]) -> ChangeCamera:
+    return ChangeCamera.model_construct(**{name: getattr(given, name) for name in {"id", *fields}})
+
+
+def _joined(site: LinkedSite, here: CameraOut, there: CameraOut) -> CameraOut:
+    own = {name: getattr(here, name) for name in ("id", "tenant", "status", *_OWN_FIELDS)}
+    return there.model_copy(update=own | {"site": site.name, "site_allows": site.allow})
