@@ -25,6 +25,7 @@ from kilocam.api.authentication import CallerAuthenticator, client_address
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.draining import Drain, DrainMiddleware
+from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.long_calls import OPERATION_PROBLEMS
 from kilocam.api.mcp_endpoint import McpEndpoint
 from kilocam.api.middleware import (
@@ -168,8 +169,8 @@ class ApiServices:
         )
 
 
-def make_app(services: ApiServices) -> FastAPI:
-    """Build the web application."""
+def make_app(services: ApiServices, sites: SiteCalls | None = None) -> FastAPI:
+    """Build the web application; `sites` gives it the live video of sites."""
     app = FastAPI(
         title="Kilocam",
         version=__version__,
@@ -200,8 +201,8 @@ def make_app(services: ApiServices) -> FastAPI:
     mount_operations(app, services.catalogue, identity, services.narrow)
     McpEndpoint(services.catalogue, identity, translator).mount(app)
     _mount_hls_segments(app, services.playback, services.limit)
-    LiveWebSocket(services.playback, services.cameras, identity, translator).mount(app)
-    mount_whep(app, services.playback, services.cameras, identity, services.peers)
+    LiveWebSocket(services.playback, services.cameras, identity, translator, sites=sites).mount(app)
+    mount_whep(app, services.playback, services.cameras, identity, services.peers, sites=sites)
     _mount_page(app, services.page)
     return app
 

@@ -11,6 +11,9 @@ from kilocam.api import ApiServices, Catalogue, HealthSources, RateLimit, make_a
 from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.catalogue import Caller
+from kilocam.api.forwarding.operations import forward_to_sites
+from kilocam.api.forwarding.segments import SiteSegments
+from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.api.operations.access.https import HttpsOperations
@@ -89,7 +92,7 @@ from kilocam.roles.api.operation_groups import (
     report_reader,
 )
 from kilocam.roles.api.server import ApiServer, open_clip_files
-from kilocam.roles.api.stores import ApiStores
+from kilocam.roles.api.stores import ApiStores, media_url_keys
 from kilocam.supervisor.status import read_readiness
 from kilocam.web import page_directory
 
@@ -198,12 +201,16 @@ async def build_application(
     )  # fmt: skip
     for operations in subjects:
         operations.register(catalogue)
-    app = make_app(services)
+    site_calls = SiteCalls(stores.site_links)
+    segments = SiteSegments(site_calls, stores.cameras, media_url_keys(installation.keyring))
+    forward_to_sites(catalogue, site_calls, stores.cameras, sites, segments)
+    app = make_app(services, site_calls)
+    segments.mount(app, services.limit)
     if installation.settings.tracing.endpoint:
         app.add_middleware(TracingMiddleware)
     EventStreamRoutes(stores.feed, stores.cameras, identity, ProblemTranslator(PROBLEMS)).mount(app)
     AlertStreamRoute(stores.searches, stores.cameras, stores.feed, identity).mount(app)
-    TalkWebSocket(controls, identity, ProblemTranslator(PROBLEMS), peers).mount(app)
+    TalkWebSocket(controls, identity, ProblemTranslator(PROBLEMS), peers, site_calls).mount(app)
     OperationSocket(catalogue, identity, ProblemTranslator(PROBLEMS)).mount(app)
     TunnelRoute(stores.site_links, identity, servers.process_count).mount(app)
     sign_in.mount(app)

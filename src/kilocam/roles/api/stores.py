@@ -101,7 +101,7 @@ async def open_stores(
         Playback(
             archive,
             open_live_footage(installation),
-            _capability_keys(installation.keyring),
+            media_url_keys(installation.keyring),
             limits=PlaybackLimits(transcodes=max(2.0, installation.limits.cores)),
             masks=masks.masks,
             decoder=decoders.open,
@@ -151,7 +151,8 @@ async def open_stores(
     )
 
 
-def _capability_keys(keyring: Keyring) -> MediaUrlKeys:
+def media_url_keys(keyring: Keyring) -> MediaUrlKeys:
+    """The keys that sign the links of segments."""
     return MediaUrlKeys(
         current=keyring.newest(KeyUse.CAPABILITY).id, keys=_Secrets(keyring, KeyUse.CAPABILITY)
     )
