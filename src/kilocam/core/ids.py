@@ -25,12 +25,15 @@ class EventSource(StrEnum):
     """The camera's own detection."""
     HEALTH = "health"
     """A fault of the camera."""
+    EXTERNAL = "external"
+    """Another system, such as a doorbell or a till."""
 
 
 _MARKS = {
     EventSource.ANALYSIS: "8b1c-a5e7",
     EventSource.CAMERA: "8b1c-a5e8",
     EventSource.HEALTH: "8b1c-a5e9",
+    EventSource.EXTERNAL: "8b1c-a5ea",
 }
 """Mark ids that begin with a time (RFC 9562, version 8). One random id in a billion has one."""
 _SOURCES = {mark: source for source, mark in _MARKS.items()}

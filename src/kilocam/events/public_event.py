@@ -106,7 +106,8 @@ class EventOut(PlateOut):
         str,
         Field(
             description="`analysis`: found by Kilocam. `camera`: the camera's own detection. "
-            "`health`: a fault of the camera; `still` is true while it lasts."
+            "`health`: a fault of the camera; `still` is true while it lasts. `external`: "
+            "from another system."
         ),
     ] = "analysis"
     best: Annotated[str, Field(description="Time of the best picture. `box` belongs to it.")]
@@ -188,7 +189,7 @@ def describe_plate(event: Event) -> str:
 
 def event_title(event: Event, camera_name: str | None = None) -> str:
     """`red car at gate`, `person in black and blue at gate`, `speech "stop" at gate`."""
-    noun = translate_noun(event.label)
+    noun = translate_noun(event.label, event.label.replace("_", " "))
     if event.is_fault:
         what = f"{translate_term('fault', event.label)} ({event.text})"
     elif event.is_foreign_speech:

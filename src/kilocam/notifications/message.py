@@ -1,9 +1,11 @@
 """The text of a notification, in the language of its rule."""
 
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from datetime import datetime, tzinfo
 
 from kilocam.core import format_time
+from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.languages import capitalise, translatable, translate, translate_noun, use_language
 from kilocam.notifications.inbox import Notification
 
@@ -40,6 +42,10 @@ class NotificationMessage:
     """A device shows a message that arrives twice only once."""
 
 
+Receiver = Callable[[str, NotificationMessage], Awaitable[str]]
+"""Takes a tenant's message; returns the problem, or an empty text."""
+
+
 def compose_message(
     notification: Notification, camera_name: str, language: str, zone: tzinfo, plate: str = ""
 ) -> NotificationMessage:
@@ -53,7 +59,9 @@ def compose_message(
         subject, camera_name = notification.kind, notification.label
     more = f" (+{notification.count - 1})" if notification.count > 1 else ""
     with use_language(language):
-        what = translate(_SUBJECTS[subject]) if subject in _SUBJECTS else translate_noun(subject)
+        what: str = translate_noun(subject, subject.replace("_", " "))
+        if subject in _SUBJECTS and source_of_event(notification.event) is not EventSource.EXTERNAL:
+            what = translate(_SUBJECTS[subject])
         doubt = translate("not checked") if notification.not_checked else ""
     parts = (
         capitalise(what),

@@ -9,8 +9,9 @@ from pydantic import BaseModel, Field
 
 from kilocam.core import now_us
 from kilocam.core.types.active_hours import ActiveHours
+from kilocam.core.types.api_model import ApiModel, Ids
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS, FaultLabel
+from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS, EventSource, FaultLabel
 from kilocam.events import Event, EventFilter, matches_filter
 from kilocam.fleet import DisplayName, Document, OptionalName, Tags
 
@@ -98,7 +99,8 @@ class RuleConditions(BaseModel):
         if self.trigger == "search":
             return self.search == occurrence.search
         has_words = event.text or event.is_foreign_speech
-        if not self.classes and (has_words or event.label in SIGNAL_LABELS):
+        is_signal = event.label in SIGNAL_LABELS or event.source is EventSource.EXTERNAL
+        if not self.classes and (has_words or is_signal):
             return False
         return not is_parked(event) and matches_filter(EventFilter(labels=self.classes), event)
 
@@ -118,6 +120,14 @@ class RuleLanguage(BaseModel):
     other_language: Annotated[
         str, Field(description="The language if it is neither of these two, such as `es`.")
     ] = ""
+
+
+class PresetTurn(ApiModel):
+    """A camera, and the stored position to which a rule turns it."""
+
+    camera: Ids
+    preset: Annotated[str, Field(max_length=200, description="Id or name, from `list_presets`.")]
+    name: Annotated[str, Field(description="Of the preset; the server fills it in.")] = ""
 
 
 class Presence(Document):
@@ -141,6 +151,10 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
     services: tuple[str, ...] = Field(default=(), repr=False)
     """Encrypted Apprise URLs."""
     service_names: tuple[str, ...] = ()
+    webhook: str = Field(default="", repr=False)
+    """An encrypted URL."""
+    webhook_host: str = ""
+    turn: PresetTurn | None = None
 
     @property
     def user(self) -> str:

@@ -1,5 +1,6 @@
-"""Events that no detector of Kilocam found: a camera's own detections, and its faults."""
+"""Events that no detector of Kilocam found: those of cameras and other systems, and faults."""
 
+import re
 from dataclasses import dataclass
 from typing import Literal, get_args
 
@@ -8,6 +9,7 @@ from blake3 import blake3
 from kilocam.core.ids import CameraKey, EventSource, make_timed_id
 
 __all__ = [
+    "EXTERNAL_LABEL",
     "FAULT_LABELS",
     "SIGNAL_LABELS",
     "EventSource",
@@ -24,6 +26,8 @@ FAULT_LABELS: tuple[FaultLabel, ...] = get_args(FaultLabel)
 """Labels of the source `HEALTH`."""
 SIGNAL_LABELS = ("motion", "line", "input", "doorbell", "package")
 """Labels of the source `CAMERA` that Kilocam's own detectors do not have."""
+EXTERNAL_LABEL = re.compile(r"[a-z0-9][a-z0-9_]{1,39}")
+"""Labels of the source `EXTERNAL`."""
 _CONTEXT = "kilocam 2026 reported event id"
 
 

@@ -34,6 +34,7 @@ class ContributionKind(StrEnum):
     """Detections of a backfill, for classes that live analysis had disabled."""
     CAMERA = "camera"
     HEALTH = "health"
+    EXTERNAL = "external"
 
 
 async def replace_contributions(

@@ -1,4 +1,4 @@
-"""Stores events that no detector found: a camera's own detections, and its faults.
+"""Stores events that no detector found: those of cameras and other systems, and faults.
 
 The caller passes the whole state of an event, to begin, extend or end it. It becomes contributions
 of its own kind, so that search, the event stream, outputs and notifications need nothing special.
@@ -39,7 +39,7 @@ _PART_US = 60_000_000
 """Retention finds a contribution only within 90 s of its start, so a long event needs several."""
 _MAX_PARTS = 60
 """An input that stays closed for days keeps only its first hour as event footage."""
-_KINDS = {EventSource.CAMERA: ContributionKind.CAMERA, EventSource.HEALTH: ContributionKind.HEALTH}
+_KINDS = {each: ContributionKind(each) for each in EventSource if each is not EventSource.ANALYSIS}
 
 
 class ReportedEventStore:

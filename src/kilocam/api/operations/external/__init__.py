@@ -1,0 +1,1 @@
+"""Other systems: their events, and what notification rules do to them."""

@@ -1,0 +1,25 @@
+"""Finds the classes that stored events have."""
+
+from collections.abc import Sequence
+
+from kilocam.database import TenantDatabase
+from kilocam.database.named_queries import load_queries
+from kilocam.events.errors import map_event_errors
+
+_SQL = load_queries("kilocam.events.store", "stored_classes.sql")
+MAX_CLASSES = 200
+
+
+class StoredClasses:
+    """Raises `EventsUnavailable` if the database cannot be reached."""
+
+    def __init__(self, database: TenantDatabase) -> None:
+        self._database = database
+
+    async def find(self, tenant: str, cameras: Sequence[str], labels: Sequence[str]) -> list[str]:
+        """Those of `labels` with an event at one of `cameras`; an empty list means all."""
+        with map_event_errors():
+            async with self._database.for_tenant(tenant) as transaction:
+                labels = labels or await transaction.fetchval(_SQL["classes"], tenant, MAX_CLASSES)
+                rows = await transaction.fetch(_SQL["with_event"], tenant, labels, cameras or None)
+        return [row["label"] for row in rows]
