@@ -33,9 +33,15 @@ def check_settings(settings: Settings) -> None:
 
 
 def _check_classes(settings: Settings) -> None:
+    from kilocam.core.types.reported_events import EXTERNAL_LABEL
     from kilocam.events import TEXT_AND_AUDIO_CLASSES, enabled_labels, explain_unknown_class
+    from kilocam.events.search.query_parser import class_of
 
     enabled_labels(settings.analysis.classes)
     for each in settings.edge.footage:
-        if each not in TEXT_AND_AUDIO_CLASSES and (why := explain_unknown_class(each)):
+        # Events from outside have any class, so only what looks like a misspelling is refused.
+        is_external = EXTERNAL_LABEL.fullmatch(each) and class_of(each) is None
+        if is_external or each in TEXT_AND_AUDIO_CLASSES:
+            continue
+        if why := explain_unknown_class(each):
             raise ConfigError(f"edge.footage: {why}")

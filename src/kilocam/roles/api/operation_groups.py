@@ -21,6 +21,7 @@ from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.charts.counts import ChartOperations
 from kilocam.api.operations.digest import DigestOperations
 from kilocam.api.operations.events import EventOperations
+from kilocam.api.operations.external.added_events import ExternalEventOperations
 from kilocam.api.operations.files.exports import ExportOperations
 from kilocam.api.operations.footage import FootageOperations
 from kilocam.api.operations.long.analyse_windows import SkippedWindowOperations
@@ -51,6 +52,7 @@ from kilocam.core import SystemClock
 from kilocam.events import (
     BackfillRequestStore,
     DigestService,
+    ReportedEventStore,
     RuleHitStore,
     SiteEventStore,
 )
@@ -192,6 +194,8 @@ async def event_operations(
         RuleEvaluation(fleet, hits, stores.operations),
         TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
         PrivacyOperations(fleet),
+        ExternalEventOperations(ReportedEventStore(database), events, fleet, stores.regions),
+        stores.classes,
         OutputOperations(OutputStatusReader(database, settings.stream), stores.operations),
         SiteOperations(
             SiteCameras(database, fleet),

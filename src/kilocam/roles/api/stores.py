@@ -14,6 +14,7 @@ from kilocam.api import CameraLookup
 from kilocam.api.app import PROBLEMS
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.mask_access import MaskAccess
+from kilocam.api.operations.external.event_classes import EventClasses
 from kilocam.api.operations.sites import SiteCameraStatuses
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.sites.links import SiteLinks
@@ -26,6 +27,7 @@ from kilocam.events import (
     EventQueries,
     SavedSearchStore,
 )
+from kilocam.events.store.stored_classes import StoredClasses
 from kilocam.fleet import AuditLog, Fleet, Keyring, KeyUse, load_zone_names
 from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.installation.archive_footage import ArchiveFootage
@@ -73,6 +75,7 @@ class ApiStores:
     footage: ArchiveFootage
     events: EventQueries
     cameras: CameraLookup
+    classes: EventClasses
     streams: StreamReports
     feed: ChangeFeed
     searches: SavedSearchStore
@@ -125,6 +128,8 @@ async def open_stores(
         operations, f"{installation.machine_name}/{process}", lambda e: errors.problem(e).body()
     )
     site_links = SiteLinks(SiteDirectory(database), masks)
+    regions = Regions(site_links)
+    classes = EventClasses(StoredClasses(database), regions)
     return ApiStores(
         database=database,
         fleet=fleet,
@@ -136,8 +141,15 @@ async def open_stores(
         footage=ArchiveFootage(archive),
         events=events,
         cameras=CameraLookup(
-            statuses, archive.keys, fleet, events.known_cameras, masks, streams=chooser
+            statuses,
+            archive.keys,
+            fleet,
+            events.known_cameras,
+            masks,
+            streams=chooser,
+            stored_classes=classes.find_stored,
         ),
+        classes=classes,
         streams=streams,
         feed=feed,
         searches=SavedSearchStore(database, events),
@@ -147,7 +159,7 @@ async def open_stores(
         audit_log=audit_log,
         operations=LongCalls(operations, worker, users, fleet.tokens, audit_log),
         site_links=site_links,
-        regions=Regions(site_links),
+        regions=regions,
     )
 
 
