@@ -100,9 +100,9 @@ def format_event(name: str, body: str, position: object = "") -> str:
     return f"{id_line}event: {name}\ndata: {body}\n\n"
 
 
-def format_keepalive(position: object) -> str:
+def format_keepalive(position: object, comment: str = "nothing new") -> str:
     """A comment with the present position."""
-    return f": nothing new\nid: {position}\n\n"
+    return f": {comment}\nid: {position}\n\n"
 
 
 def sse_response(events: AsyncGenerator[str, None], check_access: _AccessCheck) -> Response:

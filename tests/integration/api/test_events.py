@@ -585,7 +585,7 @@ async def test_long_poll_waits_and_continues(gateway: GatewayFixture) -> None:
         second = (await waiting).json()
         assert [item["class"] for item in second["items"]] == ["person"]
         again = await client.get("/v1/events/poll", params={"after": second["after"], "wait": 0.05})
-        assert again.json() == {"items": [], "after": second["after"]}
+        assert again.json() == {"items": [], "after": second["after"], "silent_regions": []}
 
 
 @dataclass

@@ -1,16 +1,19 @@
 """Statistics of the analysis: analysed and skipped windows, stages, and missed objects."""
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Annotated
 
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.caller_data import read_analysis
 from kilocam.api.operations.events import permitted_cameras, split_names
 from kilocam.api.operations.footage import Moment, SpanOut, span_out
+from kilocam.api.regions.camera_split import split_cameras
+from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.types.analysis_results import StageCount
 from kilocam.core.types.api_model import ApiModel
@@ -116,7 +119,7 @@ class CameraAnalysis(ApiModel):
     ]
 
 
-class AnalysisOut(ApiModel):
+class AnalysisOut(RegionalAnswer):
     """Analysed and skipped windows, with reasons."""
 
     offered: int
@@ -128,15 +131,29 @@ class AnalysisOut(ApiModel):
     cameras: list[CameraAnalysis]
 
 
+@dataclass(frozen=True, slots=True)
+class _Request:
+    cameras: tuple[str, ...]
+    since_us: int
+
+
 class AnalysisOperations:
     """The operation for statistics of the analysis."""
 
     def __init__(
-        self, events: EventQueries, cameras: CameraLookup, backfills: BackfillRequestStore
+        self,
+        events: EventQueries,
+        cameras: CameraLookup,
+        backfills: BackfillRequestStore,
+        regions: Regions | None = None,
     ) -> None:
         self._events = events
         self._backfills = backfills
         self._cameras = cameras
+        self._regions = regions or Regions()
+        self._call = self._regions.share(
+            "show_analysis", _Request, list[AnalysisCoverage], self._read_here
+        )
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -150,9 +167,15 @@ class AnalysisOperations:
         """The numbers of windows, in total and by camera."""
         cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))
         since_us = now_us() - DAY_US if given.start is None else given.start
-        analysed = await read_analysis(
-            self._events, self._backfills, caller.tenant, cameras, since_us
-        )
+        split = await split_cameras(self._regions, caller, cameras)
+        answers = await self._call.gather(caller, _Request(cameras, since_us), cameras)
+        analysed = [
+            each
+            for region, of_region in answers.items()
+            for each in of_region
+            if split.region_of(each.windows.camera) == region
+        ]
+        analysed.sort(key=lambda each: each.windows.camera)
         counts = [each.windows for each in analysed]
         skipped: dict[str, int] = {}
         for each in counts:
@@ -164,6 +187,12 @@ class AnalysisOperations:
             skipped=skipped,
             cascade=_cascade(counts),
             cameras=[_camera_analysis(each, named=bool(cameras)) for each in analysed],
+        )
+
+    async def _read_here(self, caller: Caller, request: _Request) -> list[AnalysisCoverage]:
+        cameras = caller.narrow(request.cameras)
+        return await read_analysis(
+            self._events, self._backfills, caller.tenant, cameras, request.since_us
         )
 
 

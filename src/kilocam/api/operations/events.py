@@ -1,6 +1,7 @@
 """Operations on events."""
 
 from collections.abc import Sequence
+from contextlib import aclosing
 from dataclasses import replace
 from typing import Annotated
 from uuid import UUID
@@ -8,10 +9,14 @@ from uuid import UUID
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup, access_filter
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
 from kilocam.api.input_checks import REPEATABLE, check_time_order
 from kilocam.api.operations.footage import Moment
 from kilocam.api.problems import Problem
+from kilocam.api.regions.event_feed import MAX_WAIT_S, RegionalFeed
+from kilocam.api.regions.event_list import RegionalEventList
+from kilocam.api.regions.event_lookup import EventLookup
+from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError, format_time
 from kilocam.core.types.analysis_results import ResultDeferred, ResultRejected, TimedBox
 from kilocam.core.types.api_model import ApiModel
@@ -20,7 +25,6 @@ from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events import (
     CYCLIST,
     TEXT_AND_AUDIO_CLASSES,
-    ChangeCursor,
     ChangeFeed,
     EventFilter,
     EventQueries,
@@ -28,7 +32,6 @@ from kilocam.events import (
     EventsUnavailable,
     InvalidEventRequest,
     explain_unknown_class,
-    matches_filter,
 )
 from kilocam.events.plates.search import PlateSearch
 from kilocam.events.public_event import (
@@ -49,7 +52,6 @@ EVENT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
 }
 """HTTP status and problem type for errors of these operations."""
 
-MAX_WAIT_S = 60.0
 MAX_NAMES = 100
 _EXTRA_CLASSES = TEXT_AND_AUDIO_CLASSES | {CYCLIST, *SIGNAL_LABELS, *FAULT_LABELS}
 """Classes for filters, in addition to those of the detectors."""
@@ -71,14 +73,14 @@ class OneEventOut(EventOut):
     sights: list[SightOut]
 
 
-class EventList(ApiModel):
+class EventList(RegionalAnswer):
     """A page of events."""
 
     items: list[EventOut]
     next_cursor: str | None
 
 
-class Changes(ApiModel):
+class Changes(RegionalAnswer):
     """New and changed events, each in its present version."""
 
     items: list[EventOut]
@@ -156,9 +158,17 @@ class FollowEvents(Restricted):
 class EventOperations:
     """The operations on events."""
 
-    def __init__(self, events: EventQueries, feed: ChangeFeed, cameras: CameraLookup) -> None:
-        self._events = events
-        self._feed = feed
+    def __init__(
+        self,
+        events: EventQueries,
+        feed: ChangeFeed,
+        cameras: CameraLookup,
+        regions: Regions | None = None,
+    ) -> None:
+        regions = regions or Regions()
+        self._list = RegionalEventList(events, cameras, regions)
+        self._lookup = EventLookup(events, cameras, regions)
+        self._feed = RegionalFeed(feed, cameras, regions)
         self._cameras = cameras
 
     def register(self, catalogue: Catalogue) -> None:
@@ -192,13 +202,7 @@ class EventOperations:
         )  # fmt: skip
         if given.plate or given.plate_list:
             wanted = replace(wanted, plates=await self._plate_filter(caller, given))
-            plates = plate_search(self._events, self._cameras, caller)
-            page = await plates.page(wanted, given.cursor, given.limit)
-        else:
-            page = await self._events.events(
-                caller.tenant, wanted, cursor=given.cursor, limit=given.limit,
-                access_filter=access_filter(caller, self._cameras.redact_events),
-            )  # fmt: skip
+        page = await self._list.page(caller, wanted, given.cursor, given.limit)
         return EventList(items=[event_out(e) for e in page.items], next_cursor=page.next_cursor)
 
     async def _plate_filter(self, caller: Caller, given: ListEvents) -> PlateFilter:
@@ -223,27 +227,21 @@ class EventOperations:
     async def poll(self, caller: Caller, given: PollEvents) -> Changes:
         """Changes after a cursor; empty if there are none within the time to wait."""
         await permitted_cameras(self._cameras, caller, split_names(given.camera))
-        if given.after:
-            after = ChangeCursor.parse(given.after)
-        else:
-            after = await self._feed.latest_cursor(caller.tenant)
-        events = await self._feed.next(caller.tenant, after, given.wait)
         wanted = await event_filter(self._cameras, caller, given)
-        visible = await self._cameras.redact_events(
-            caller, [each for each in events if matches_filter(wanted, each)]
-        )
-        return Changes(
-            items=[event_out(event) for event in visible],
-            after=str(events[-1].changed if events else after),
-        )
+        async with aclosing(await self._feed.follow(caller, wanted, given.after)) as follower:
+            silent = follower.silent
+            changed = await follower.begin()
+            is_done = follower.has_regions and (not given.wait or follower.silent != silent)
+            if not changed and not is_done:
+                changed = await follower.next(given.wait)
+        caller.silent_regions.update(follower.silent)
+        return Changes(items=[event_out(event) for _, event in changed], after=follower.cursor)
 
     async def get(self, caller: Caller, given: OneEvent) -> OneEventOut:
         """One event."""
-        found = await self._events.event(caller.tenant, str(given.id))
-        event = await self._cameras.redact_event(caller, found)
-        sights = await self._events.object_positions(caller.tenant, event.id)
+        found = await self._lookup.find(caller, str(given.id))
         return OneEventOut(
-            **event_out(event).model_dump(), sights=[_sight(each) for each in sights]
+            **event_out(found.event).model_dump(), sights=[_sight(each) for each in found.sights]
         )
 
 

@@ -3,11 +3,15 @@
 Both send the same events in the same order, each with its cursor. After an interruption, a client
 continues from its cursor: browsers send `Last-Event-ID`, and WebSockets are opened with `?after=`.
 The server stores only the cursor of a client, so slow clients need no memory.
+
+Keepalives name the silent regions, so clients that take each message for an event keep working.
 """
 
 import asyncio
+import json
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing
+from dataclasses import dataclass
 from functools import partial
 
 from fastapi import FastAPI
@@ -17,15 +21,17 @@ from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Reach
+from kilocam.api.catalogue import Reach
 from kilocam.api.input_checks import check_storable_text, read_query
 from kilocam.api.operations.events import FollowEvents, Restricted, event_filter, permitted_cameras
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.regions.event_feed import Changed, EventFollower, RegionalFeed
 from kilocam.api.routes.websocket import (
     SEND_TIMEOUT_S,
     closing_on_error,
     send_until_disconnect,
 )
+from kilocam.api.sites.regions import Regions
 from kilocam.api.sse import (
     KEEPALIVE_S,
     MAX_LISTENERS,
@@ -36,19 +42,25 @@ from kilocam.api.sse import (
     sse_response,
 )
 from kilocam.events import (
-    ChangeCursor,
     ChangeFeed,
     Event,
-    EventFilter,
     EventsUnavailable,
-    matches_filter,
 )
 from kilocam.events.public_event import event_out
-from kilocam.fleet import Role
+from kilocam.fleet import FleetUnavailable, Role
 
 RETRY_S = 2.0
 STREAM, SOCKET = "/v1/events/stream", "/v1/events/ws"
-_Changes = AsyncGenerator[tuple[ChangeCursor, Sequence[Event]], None]
+
+
+@dataclass(frozen=True, slots=True)
+class _Keepalive:
+    cursor: str
+    silent: Sequence[str] | None
+    """None: the listener has no regions."""
+
+
+_Changes = AsyncGenerator[Changed | _Keepalive, None]
 
 
 class EventStreamRoutes:
@@ -59,6 +71,7 @@ class EventStreamRoutes:
         cameras: the existing cameras.
         identity: authenticates callers, and refuses pages of other sites.
         translator: translates errors to problems.
+        regions: those whose events are followed, too.
         listeners: the largest number of clients at once.
     """
 
@@ -69,9 +82,11 @@ class EventStreamRoutes:
         identity: CallerAuthenticator,
         translator: ProblemTranslator,
         *,
+        regions: Regions | None = None,
         listeners: int = MAX_LISTENERS,
     ) -> None:
         self._feed = feed
+        self._regional = RegionalFeed(feed, cameras, regions or Regions())
         self._cameras = cameras
         self._identity = identity
         self._translator = translator
@@ -89,25 +104,23 @@ class EventStreamRoutes:
 
     async def stream(self, request: Request) -> Response:
         """Server-sent events (WHATWG HTML, section 9.2)."""
-        caller, wanted, after = await self._begin(request, "stream_events")
-        events = _format_changes(self._changes(caller, wanted, after))
+        follower = await self._begin(request, "stream_events")
+        events = _format_changes(self._changes(follower))
         return sse_response(events, partial(self._identity.check_session, request))
 
     async def socket(self, socket: WebSocket) -> None:
         """Follow events (WebSocket)."""
         await socket.accept()
         async with closing_on_error(socket, self._translator, "events"):
-            caller, wanted, after = await self._begin(socket, "events_socket")
+            follower = await self._begin(socket, "events_socket")
             await send_until_disconnect(
                 socket,
-                _send_changes(socket, self._changes(caller, wanted, after)),
+                _send_changes(socket, self._changes(follower)),
                 partial(self._identity.check_session, socket),
             )
 
-    async def _begin(
-        self, connection: HTTPConnection, operation: str
-    ) -> tuple[Caller, EventFilter, ChangeCursor]:
-        """The caller, the filter, and the cursor to start from."""
+    async def _begin(self, connection: HTTPConnection, operation: str) -> EventFollower:
+        """Check the caller, the filter, and the cursor to start from."""
         caller = await self._identity.caller(connection)
         caller.need(Role.VIEWER, operation, reach=Reach.PERMITTED)
         pairs = connection.query_params.multi_items()
@@ -117,44 +130,56 @@ class EventStreamRoutes:
         wanted = await event_filter(self._cameras, caller, given)
         await permitted_cameras(self._cameras, caller, wanted.cameras)
         cursor = connection.headers.get("last-event-id") or query.get("after")
-        after = (
-            ChangeCursor.parse(cursor) if cursor else await self._feed.latest_cursor(caller.tenant)
-        )
+        follower = await self._regional.follow(caller, wanted, cursor or "")
         self._listeners.check()
-        return caller, wanted, after
+        return follower
 
-    async def _changes(self, caller: Caller, wanted: EventFilter, after: ChangeCursor) -> _Changes:
-        """The events that came together and the cursor after them; no events: a keepalive."""
+    async def _changes(self, follower: EventFollower) -> _Changes:
+        """Events that came together; a keepalive first, when idle, and when the silent change."""
         with self._listeners.count():
-            yield after, ()
-            while not self._feed.stopped:
-                try:
-                    events = await self._feed.next(caller.tenant, after, KEEPALIVE_S)
-                except EventsUnavailable:
-                    await asyncio.sleep(RETRY_S)
-                    events = ()
-                matching = [event for event in events if matches_filter(wanted, event)]
-                shown = await self._cameras.redact_events(caller, matching)
-                if events:
-                    after = events[-1].changed
-                if shown or not events:
-                    yield after, shown
+            async with aclosing(follower):
+                if changed := await follower.begin():
+                    yield changed
+                yield _keepalive(follower)
+                while not self._feed.stopped:
+                    cursor, silent = follower.cursor, follower.silent
+                    try:
+                        if changed := await follower.next(KEEPALIVE_S):
+                            yield changed
+                    except (EventsUnavailable, FleetUnavailable):
+                        await asyncio.sleep(RETRY_S)
+                    if follower.cursor == cursor or follower.silent != silent:
+                        yield _keepalive(follower)
+
+
+def _keepalive(follower: EventFollower) -> _Keepalive:
+    return _Keepalive(follower.cursor, follower.silent if follower.has_regions else None)
 
 
 async def _format_changes(changes: _Changes) -> AsyncGenerator[str, None]:
     async with aclosing(changes):
-        async for cursor, events in changes:
-            texts = [format_event("event", _json(event), event.changed) for event in events]
-            yield "".join(texts) or format_keepalive(cursor)
+        async for each in changes:
+            if not isinstance(each, _Keepalive):
+                yield "".join(format_event("event", _json(event), at) for at, event in each)
+            elif each.silent is None:
+                yield format_keepalive(each.cursor)
+            else:
+                yield format_keepalive(each.cursor, f"silent_regions {json.dumps(each.silent)}")
 
 
 async def _send_changes(socket: WebSocket, changes: _Changes) -> None:
     async with aclosing(changes):
-        async for last, events in changes:
-            messages = [(event.changed, _json(event)) for event in events] or [(last, "null")]
-            for cursor, body in messages:
+        async for each in changes:
+            for message in _socket_messages(each):
                 async with asyncio.timeout(SEND_TIMEOUT_S):
-                    await socket.send_text(f'{{"after": "{cursor}", "event": {body}}}')
+                    await socket.send_text(message)
+
+
+def _socket_messages(change: Changed | _Keepalive) -> list[str]:
+    if isinstance(change, _Keepalive):
+        silent = {} if change.silent is None else {"silent_regions": change.silent}
+        return [json.dumps({"after": change.cursor, "event": None, **silent})]
+    return [f'{{"after": "{cursor}", "event": {_json(event)}}}' for cursor, event in change]
 
 
 def _json(event: Event) -> str:

@@ -3,8 +3,9 @@
 Arrays have a row for each camera and a column for each hour.
 """
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date, datetime, timedelta, tzinfo
 from itertools import pairwise
 from typing import Literal
@@ -56,6 +57,8 @@ class ChartHour:
     parts: Mapping[str, int]
     analysed: float
     usual: float | None
+    camera_count: int
+    """The cameras of whose time `analysed` is a share."""
 
 
 def hour_bounds(day: date, zone: tzinfo) -> list[int]:
@@ -124,8 +127,34 @@ def chart_hours(
         hours.append(ChartHour(
             start_us=start_us, end_us=end_us, state=state, parts=day.parts[n], analysed=analysed,
             count=count if count or analysed else None, usual=_sum_known(compared),
+            camera_count=int(expected.sum()),
         ))  # fmt: skip
     return hours
+
+
+def add_hours(hours: Sequence[ChartHour], unknown_cameras: int) -> ChartHour:
+    """The sum of one hour in several regions. With cameras of silent ones it is never complete."""
+    camera_count = sum(each.camera_count for each in hours) + unknown_cameras
+    analysed = sum(each.analysed * each.camera_count for each in hours) / max(camera_count, 1)
+    counts = [each.count for each in hours if each.count is not None]
+    states = {each.state for each in hours}
+    is_complete = analysed >= _COMPLETE_SHARE and not unknown_cameras
+    state: HourState = "complete" if is_complete else "partial"
+    if counts:
+        state = "running" if "running" in states else state
+    elif "future" in states:
+        state = "future"
+    elif "no_rule" in states and not camera_count:
+        state = "no_rule"
+    else:
+        state = "not_analysed" if "not_analysed" in states else "no_data"
+    means = [each.usual for each in hours if (each.analysed if analysed else each.camera_count)]
+    return replace(
+        hours[0], state=state, analysed=analysed, camera_count=camera_count,
+        count=sum(counts) if counts else None,
+        parts=sum((Counter(each.parts) for each in hours), Counter[str]()),
+        usual=sum(each or 0.0 for each in means) if means and None not in means else None,
+    )  # fmt: skip
 
 
 def _usual_counts(days: Sequence[CountedDay], counted_since: Numbers, zone: tzinfo) -> Numbers:

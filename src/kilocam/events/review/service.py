@@ -4,7 +4,6 @@ from collections import defaultdict
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
-from uuid import uuid4
 
 from kilocam.core.units import DAY_US
 from kilocam.database import Row, TenantDatabase, Transaction
@@ -101,11 +100,12 @@ class ReviewService:
         selection: Selection,
         ranges: Sequence[CameraRange] | None,
         actor: str,
+        id_: str,
         *,
         seen: bool = True,
-    ) -> str:
-        """Mark the selected events in some ranges, or else all as seen; returns its id."""
-        id_, is_whole = str(uuid4()), ranges is None
+    ) -> None:
+        """Mark the selected events in some ranges, or else all as seen; `id_` is for `undo`."""
+        is_whole = ranges is None
         if ranges is None:
             ranges = [CameraRange(e, selection.from_us, selection.to_us) for e in selection.cameras]
         if ranges:
@@ -115,16 +115,21 @@ class ReviewService:
                     sorted(selection.labels) or None, sorted(selection.zones) or None,
                     selection.as_of, seen or is_whole, is_whole, actor,
                 )  # fmt: skip
-        return id_
 
     async def mark_events(
-        self, tenant: str, events: Sequence[str], cameras: Sequence[str], actor: str, *, seen: bool
-    ) -> str:
-        """Mark single events, if they are of these cameras (empty: all); returns the mark's id."""
-        id_, named = str(uuid4()), (events, earliest_row_us(events), cameras or None)
+        self,
+        tenant: str,
+        events: Sequence[str],
+        cameras: Sequence[str],
+        actor: str,
+        id_: str,
+        *,
+        seen: bool,
+    ) -> None:
+        """Mark single events, if they are of these cameras (empty: all)."""
+        named = events, earliest_row_us(events), cameras or None
         async with self._for(tenant) as transaction:
             await transaction.execute(SQL["put_event_marks"], tenant, *named, id_, seen, actor)
-        return id_
 
     async def seen_events(
         self, tenant: str, events: Sequence[str], cameras: Sequence[str]

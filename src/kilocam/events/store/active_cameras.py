@@ -1,5 +1,7 @@
 """Finds the cameras in which something moves now."""
 
+from dataclasses import dataclass
+
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.database import TenantDatabase
 from kilocam.database.named_queries import load_queries
@@ -10,9 +12,20 @@ _SQL = load_queries("kilocam.events.store", "active_cameras.sql")
 _NO_OBJECTS = [*FAULT_LABELS, *TEXT_AND_AUDIO_CLASSES]
 
 
-async def load_active_cameras(database: TenantDatabase, tenant: str, since_us: int) -> list[str]:
-    """Cameras with people first, then by their newest event; raises `EventsError`."""
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ActiveCamera:
+    """A camera, whether a person moves in it, and the start of its newest event."""
+
+    camera: str
+    has_person: bool
+    newest_us: int
+
+
+async def load_active_cameras(
+    database: TenantDatabase, tenant: str, since_us: int
+) -> list[ActiveCamera]:
+    """Cameras with a moving object since a time; raises `EventsError`."""
     with map_event_errors():
         async with database.for_tenant(tenant) as transaction:
             rows = await transaction.fetch(_SQL["active"], tenant, since_us, _NO_OBJECTS)
-    return [row["camera"] for row in rows]
+    return [ActiveCamera(**dict(row)) for row in rows]

@@ -1,6 +1,6 @@
 -- name: active
 -- Cameras with a moving object since a time. The bound on `start` keeps to the end of an index.
-select camera from event
+select camera, bool_or(class = 'person') as has_person, max(start) as newest_us from event
 where tenant = $1 and start >= $2::timestamptz - interval '5 minutes' and ends >= $2
   and not still and class <> all($3::text[])
-group by camera order by bool_or(class = 'person') desc, max(start) desc, camera;
+group by camera;

@@ -66,7 +66,7 @@ class ChangeFeed:
     def __init__(
         self, event_queries: EventQueries, notifications: ChangeNotifications | None = None
     ) -> None:
-        self._event_queries = event_queries
+        self.queries = event_queries
         self._notifications = notifications
         self._channels: dict[str, _Channel] = {}
         self.stopped = False
@@ -89,7 +89,7 @@ class ChangeFeed:
 
     async def latest_cursor(self, tenant: str) -> ChangeCursor:
         """The cursor for a listener that wants new changes only."""
-        return await self._event_queries.latest_cursor(tenant)
+        return await self.queries.latest_cursor(tenant)
 
     async def next(self, tenant: str, after: ChangeCursor, wait_s: float) -> tuple[Event, ...]:
         """Return the changes after a cursor, or nothing if none arrive within `wait_s`.
@@ -118,7 +118,7 @@ class ChangeFeed:
         self, tenant: str, channel: _Channel, after: ChangeCursor
     ) -> tuple[Event, ...]:
         if channel.since is None or after < channel.since:
-            return await self._event_queries.changes(tenant, after, limit=BATCH)
+            return await self.queries.changes(tenant, after, limit=BATCH)
         at = bisect_right(channel.changes, after, key=lambda event: event.changed)
         batch = channel.changes[at : at + BATCH]
         newest = {event.id: event for event in batch}  # as the database has only the last version
@@ -165,11 +165,11 @@ class ChangeFeed:
 
     async def _take(self, tenant: str, channel: _Channel) -> None:
         if channel.since is None:
-            channel.since = await self._event_queries.latest_cursor(tenant)
+            channel.since = await self.queries.latest_cursor(tenant)
             channel.wake_listeners()  # a listener may have missed changes before this cursor
         while True:
             last = channel.changes[-1].changed if channel.changes else channel.since
-            more = await self._event_queries.changes(tenant, last, limit=BATCH)
+            more = await self.queries.changes(tenant, last, limit=BATCH)
             if more:
                 channel.add(more)
             if len(more) < BATCH:

@@ -4,6 +4,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, tzinfo
 
 from kilocam.api.camera_lookup import CameraLookup
@@ -20,10 +21,14 @@ from kilocam.api.operations.charts.schemas import (
 from kilocam.api.operations.events import check_labels, permitted_cameras, split_names
 from kilocam.api.operations.typed_times import ZoneOf
 from kilocam.api.problems import Problem
+from kilocam.api.regions.camera_split import refuse_if_silent, split_cameras
+from kilocam.api.sites.camera_ids import NO_CAMERA
+from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core import format_time
 from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.reported_events import FAULT_LABELS
-from kilocam.events.charts.hours import ChartHour
+from kilocam.core.units import find_timezone
+from kilocam.events.charts.hours import ChartHour, add_hours
 from kilocam.events.charts.service import ChartScope, ChartService
 from kilocam.events.search.query_parser import CYCLIST
 from kilocam.fleet import Fleet, FleetNotFound, InvalidField, Role
@@ -34,17 +39,42 @@ _FIRST_DAY = date(1971, 1, 1)
 _NOT_COUNTED = {TEXT, CYCLIST, *FAULT_LABELS}
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _HoursRequest:
+    scope: ChartScope
+    day: date
+    timezone: str
+    with_usual: bool
+    only_with_zone: bool
+    """Cameras that lack the scope's zone are left out; only their region knows which."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Hours:
+    hours: list[ChartHour]
+    has_any_camera: bool
+
+
 class ChartOperations:
     """The operations for charts."""
 
     def __init__(
-        self, charts: ChartService, fleet: Fleet, cameras: CameraLookup, zone_of: ZoneOf
+        self,
+        charts: ChartService,
+        fleet: Fleet,
+        cameras: CameraLookup,
+        zone_of: ZoneOf,
+        regions: Regions | None = None,
     ) -> None:
         self._charts = charts
         self._fleet = fleet
         self._cameras = cameras
         self._zone_of = zone_of
         self._requests: Counter[str] = Counter()
+        self._regions = regions or Regions()
+        self._call = self._regions.share(
+            "count_by_hour", _HoursRequest, _Hours, self._hours_here, longest_s=30
+        )
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -75,9 +105,10 @@ class ChartOperations:
         day, zone = self._day(caller, given)
         filters = f"{given.group} {given.camera} {given.zone_name} {given.line} {given.label}"
         name = "-".join(["counts", *re.findall("[A-Za-z0-9]+", filters[:150]), str(day)])
+        hours = await self._hours(caller, given, day, zone)
         return BinaryAnswer(
             content_type="text/csv; charset=utf-8",
-            body=write_hours_csv(await self._hours(caller, given, day, zone), zone),
+            body=write_hours_csv(hours, zone, sorted(caller.silent_regions)),
             headers={"Content-Disposition": f'attachment; filename="{name}.csv"'},
         )
 
@@ -104,19 +135,51 @@ class ChartOperations:
     ) -> list[ChartHour]:
         if given.line and not given.camera:
             raise InvalidField("camera", "a line belongs to a camera: name that too")
-        is_narrowed = given.camera or given.group or given.zone_name
-        is_whole = caller.principal.cameras is None and not is_narrowed
+        cameras = await self._choose_cameras(caller, given)
+        split = await split_cameras(self._regions, caller, cameras or [NO_CAMERA])
+        is_whole = not (given.camera or given.group or given.zone_name or split.sites)
+        scope = await _scope(self._cameras, caller, given, cameras, is_whole_tenant=is_whole)
+
+        def request_for(region: str) -> _HoursRequest:
+            return _HoursRequest(
+                scope=replace(scope, cameras=split.select(region, cameras)), day=day,
+                timezone=str(zone), with_usual=given.usual, only_with_zone=not given.camera,
+            )  # fmt: skip
+
+        if site := split.sites.get(split.region_of(given.camera)):  # it may refuse the zone or line
+            return (await self._call.at(caller, site, request_for(site.name))).hours
+        answers = await self._call.gather(caller, request_for, cameras or [NO_CAMERA])
+        if given.zone_name and not any(each.has_any_camera for each in answers.values()):
+            refuse_if_silent(caller, f"zone {given.zone_name!r} was not found")
+            raise FleetNotFound(f"zone {given.zone_name!r} does not exist")
+        here = answers[CENTRAL].hours
+        if not split.sites:
+            return here
+        days = {region: e.hours for region, e in answers.items() if len(e.hours) == len(here)}
+        caller.silent_regions.update(answers.keys() - days)
+        unknown = sum(split.region_of(each) not in days for each in cameras)
+        return [add_hours(hours, unknown) for hours in zip(*days.values(), strict=True)]
+
+    async def _hours_here(self, caller: Caller, request: _HoursRequest) -> _Hours:
+        scope = request.scope
+        cameras = set(filter(caller.principal.sees, scope.cameras))
         with self._count_request(caller.tenant):
-            cameras = await self._choose_cameras(caller, given)
-            scope = await _scope(self._cameras, caller, given, cameras, is_whole_tenant=is_whole)
-            return await self._charts.hours(
-                scope, day, zone, with_usual=given.usual,
+            if scope.zone and request.only_with_zone:
+                _, zones = await self._fleet.rules.zones(caller.tenant)
+                cameras &= {each.camera for each in zones if each.name == scope.zone}
+            scope = replace(
+                scope, tenant=caller.tenant, cameras=tuple(sorted(cameras)),
+                is_whole_tenant=scope.is_whole_tenant and caller.principal.cameras is None,
+            )  # fmt: skip
+            hours = await self._charts.hours(
+                scope, request.day, find_timezone(request.timezone), with_usual=request.with_usual,
                 rule_changed_us=await self._check_rule(scope),
                 expected=await self._fleet.enabled_cameras(caller.tenant),
             )  # fmt: skip
+        return _Hours(hours, has_any_camera=bool(cameras))
 
     async def _choose_cameras(self, caller: Caller, given: CountByHour) -> tuple[str, ...]:
-        """A group or zone of hidden cameras is refused like one that does not exist."""
+        """A group of hidden cameras is refused like one that does not exist."""
         if given.camera and given.group:
             raise InvalidField("group", "name a camera or a group, not both")
         if given.camera:
@@ -125,11 +188,6 @@ class ChartOperations:
         ids = {each.id for each in visible if not given.group or given.group in each.groups}
         if given.group and not ids:
             raise FleetNotFound(f"group {given.group!r} does not exist")
-        if given.zone_name:
-            _, zones = await self._fleet.rules.zones(caller.tenant)
-            ids &= {each.camera for each in zones if each.name == given.zone_name}
-            if not ids:
-                raise FleetNotFound(f"zone {given.zone_name!r} does not exist")
         return tuple(sorted(ids))
 
     async def _check_rule(self, scope: ChartScope) -> int | None:

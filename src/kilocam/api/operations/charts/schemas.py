@@ -8,6 +8,7 @@ from typing import Annotated
 
 from pydantic import Field
 
+from kilocam.api.catalogue import RegionalAnswer
 from kilocam.api.operations.digest import Day
 from kilocam.api.operations.typed_times import TypedTimes
 from kilocam.core import format_time
@@ -62,7 +63,7 @@ class ChartHourOut(ApiModel):
     ]
 
 
-class HourlyCountsOut(ApiModel):
+class HourlyCountsOut(RegionalAnswer):
     """The 23 to 25 hours of a day."""
 
     day: str
@@ -94,8 +95,8 @@ def chart_hour_out(hour: ChartHour) -> ChartHourOut:
     )
 
 
-def write_hours_csv(hours: Sequence[ChartHour], zone: tzinfo) -> bytes:
-    """A row for each hour; unknown numbers are empty cells.
+def write_hours_csv(hours: Sequence[ChartHour], zone: tzinfo, silent: Sequence[str] = ()) -> bytes:
+    """A row for each hour; unknown numbers are empty cells. A last column names `silent` regions.
 
     No cell begins with a sign or with foreign text, so a spreadsheet finds no formula. Excel needs
     the byte order mark to read UTF-8.
@@ -105,12 +106,14 @@ def write_hours_csv(hours: Sequence[ChartHour], zone: tzinfo) -> bytes:
     writer = csv.writer(text)
     columns = ["hour", "utc", "state", "analysed_percent", "usual", "count"]
     names = ("".join(each if each.isalnum() else "_" for each in part) for part in parts)
-    writer.writerow([*columns, *(f"count_{name}" for name in names)])
+    remark = {"silent_regions": " ".join(silent)} if silent else {}
+    writer.writerow([*columns, *(f"count_{name}" for name in names), *remark])
     for hour in hours:
         out = chart_hour_out(hour)
         writer.writerow([
             f"{datetime.fromtimestamp(hour.start_us / 1e6, zone):%Y-%m-%d %H:%M}", out.start,
             out.state, round(100 * out.analysed), out.usual, out.count,
             *(None if out.count is None else out.parts.get(part, 0) for part in parts),
+            *remark.values(),
         ])  # fmt: skip
     return text.getvalue().encode("utf-8-sig")

@@ -9,16 +9,26 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import (
+    BinaryAnswer,
+    Caller,
+    Catalogue,
+    Nothing,
+    Operation,
+    Reach,
+    RegionalAnswer,
+)
 from kilocam.api.operations.cameras import CameraStatusSource, OneCamera
 from kilocam.api.operations.health.shared_results import SharedResults
 from kilocam.api.problems import Problem
+from kilocam.api.regions.camera_split import split_cameras
+from kilocam.api.sites.regions import Regions
 from kilocam.api.stream_choice import StreamRequest
 from kilocam.core import CameraKey, format_time, now_us
 from kilocam.core.machine.resources import machine_cores
-from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.reported_status import ReportedCameraStatus, offline_reason
 from kilocam.core.units import MINUTE_US, SECOND_US
+from kilocam.events.store.active_cameras import ActiveCamera
 from kilocam.fleet import Role
 from kilocam.playback import Jpeg, NoFootage, Playback
 
@@ -47,7 +57,7 @@ class StillIn(OneCamera):
     width: Annotated[int, Field(ge=16, le=1280, description="Largest width in pixels.")] = 640
 
 
-class ActiveCameraList(ApiModel):
+class ActiveCameraList(RegionalAnswer):
     """Ids of cameras: those with people first, then those with the newest event."""
 
     items: list[str]
@@ -62,7 +72,8 @@ class WallOperations:
         playback: Playback,
         cameras: CameraLookup,
         statuses: CameraStatusSource,
-        load_active: Callable[[str, int], Awaitable[list[str]]],
+        load_active: Callable[[str, int], Awaitable[list[ActiveCamera]]],
+        regions: Regions | None = None,
     ) -> None:
         self._playback = playback
         self._cameras = cameras
@@ -71,7 +82,11 @@ class WallOperations:
         self._stills = SharedResults[Jpeg](_MAX_STILLS)
         self._cores = SharedResults[float](1)  # a container's quota can change while it runs
         self._fleet = SharedResults[Mapping[CameraKey, ReportedCameraStatus]](1)
-        self._active = SharedResults[list[str]](_MAX_TENANTS)
+        self._active = SharedResults[list[ActiveCamera]](_MAX_TENANTS)
+        self._regions = regions or Regions()
+        self._call = self._regions.share(
+            "list_active_cameras", Nothing, list[ActiveCamera], self._active_here
+        )
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -125,6 +140,12 @@ class WallOperations:
 
     async def active(self, caller: Caller, _given: Nothing) -> ActiveCameraList:
         """Those of the caller's cameras."""
+        split = await split_cameras(self._regions, caller)
+        found = split.join(await self._call.gather(caller, Nothing()))
+        found.sort(key=lambda each: (not each.has_person, -each.newest_us, each.camera))
+        return ActiveCameraList(items=[each.camera for each in found])
+
+    async def _active_here(self, caller: Caller, _given: Nothing) -> list[ActiveCamera]:
         load = partial(self._load_active, caller.tenant, now_us() - _ACTIVE_US)
         cameras = await self._active.get(caller.tenant, _FRESH_US, load)
-        return ActiveCameraList(items=[each for each in cameras if caller.principal.sees(each)])
+        return [each for each in cameras if caller.principal.sees(each.camera)]

@@ -1,12 +1,12 @@
 """Operations on the events of a timeline: marks, the next event, and who passed an area."""
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Annotated, Literal
 
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.events import Limit, Restricted, event_filter, permitted_cameras
 from kilocam.api.operations.footage import (
@@ -17,6 +17,10 @@ from kilocam.api.operations.footage import (
     check_range,
 )
 from kilocam.api.problems import Problem
+from kilocam.api.regions.camera_split import split_cameras
+from kilocam.api.regions.event_lookup import RegionEvent
+from kilocam.api.sites.camera_ids import NO_CAMERA
+from kilocam.api.sites.regions import Regions
 from kilocam.core import Span, format_time
 from kilocam.core.languages import translate
 from kilocam.core.types.api_model import ApiModel
@@ -53,7 +57,7 @@ class TimelineMarkOut(ApiModel):
     events: int
 
 
-class TimelineOut(ApiModel):
+class TimelineOut(RegionalAnswer):
     """Marks in order of time; each event is in exactly one."""
 
     items: list[TimelineMarkOut]
@@ -69,7 +73,7 @@ class AdjacentEventIn(TimelineCameras):
     ] = "next"
 
 
-class AdjacentEventOut(ApiModel):
+class AdjacentEventOut(RegionalAnswer):
     """The event, if there is one."""
 
     event: EventOut | None
@@ -100,12 +104,34 @@ class AreaSearchOut(ApiModel):
     ]
 
 
+@dataclass(frozen=True, slots=True)
+class _MarksRequest:
+    wanted: EventFilter
+    step_s: float
+
+
+@dataclass(frozen=True, slots=True)
+class _AdjacentRequest:
+    wanted: EventFilter
+    at_us: int
+    is_next: bool
+
+
 class TimelineOperations:
     """The operations on the events of a timeline."""
 
-    def __init__(self, timeline: EventTimeline, cameras: CameraLookup) -> None:
+    def __init__(
+        self, timeline: EventTimeline, cameras: CameraLookup, regions: Regions | None = None
+    ) -> None:
         self._timeline = timeline
         self._cameras = cameras
+        self._regions = regions or Regions()
+        self._marks = self._regions.share(
+            "get_timeline", _MarksRequest, list[TimelineMarkOut], self._marks_here
+        )
+        self._adjacent = self._regions.share(
+            "get_adjacent_event", _AdjacentRequest, list[RegionEvent], self._adjacent_here
+        )
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -129,26 +155,29 @@ class TimelineOperations:
     async def marks(self, caller: Caller, given: TimelineIn) -> TimelineOut:
         """Marks, whose number does not grow with that of the events."""
         check_range(given.start, given.end, MAX_FOOTAGE_US)
-        wanted, masked = await self._filter(caller, given)
-        wanted = replace(wanted, from_us=given.start, to_us=given.end)
+        wanted = replace(await self._filter(caller, given), from_us=given.start, to_us=given.end)
         step_s = max(1, given.end - given.start) / given.steps / 1e6
-        return TimelineOut(items=[
-            TimelineMarkOut(
-                camera=mark.camera, label=mark.label, start=format_time(mark.start_us),
-                end=format_time(mark.end_us), events=mark.event_count,
-            )
-            for mark in await self._timeline.marks(caller.tenant, wanted, step_s, masked)
-        ])  # fmt: skip
+        split = await split_cameras(self._regions, caller, wanted.cameras)
+        answers = await self._marks.gather(
+            caller,
+            lambda region: _MarksRequest(split.narrow(region, wanted), step_s),
+            wanted.cameras,
+        )
+        marks = [each for each in split.join(answers) if each.camera in wanted.cameras]
+        return TimelineOut(items=sorted(marks, key=lambda each: each.start))
 
     async def adjacent(self, caller: Caller, given: AdjacentEventIn) -> AdjacentEventOut:
         """The nearest event in one direction, however far away it is."""
-        wanted, masked = await self._filter(caller, given)
-        event = await self._timeline.adjacent_event(
-            caller.tenant, wanted, given.start, masked, is_next=given.direction == "next"
+        wanted, is_next = await self._filter(caller, given), given.direction == "next"
+        split = await split_cameras(self._regions, caller, wanted.cameras)
+        answers = await self._adjacent.gather(
+            caller,
+            lambda region: _AdjacentRequest(split.narrow(region, wanted), given.start, is_next),
+            wanted.cameras,
         )
-        if event is None:
-            return AdjacentEventOut(event=None)
-        return AdjacentEventOut(event=event_out(await self._cameras.redact_event(caller, event)))
+        found = await self._cameras.redact_events(caller, split.join(answers))
+        nearest = sorted(found, key=lambda each: each.start_us, reverse=not is_next)
+        return AdjacentEventOut(event=event_out(nearest[0]) if nearest else None)
 
     async def search_area(self, caller: Caller, given: AreaSearchIn) -> AreaSearchOut:
         """Passages by the stored tracks; no footage is read."""
@@ -167,13 +196,32 @@ class TimelineOperations:
             more_before=format_time(passages.since_us) if passages.since_us > given.start else None,
         )
 
-    async def _filter(
-        self, caller: Caller, given: TimelineCameras
-    ) -> tuple[EventFilter, list[str]]:
-        """The filter, and those of its cameras whose masks apply to the caller."""
+    async def _filter(self, caller: Caller, given: TimelineCameras) -> EventFilter:
         wanted = await event_filter(self._cameras, caller, given)
         if not 1 <= len(wanted.cameras) <= _MAX_CAMERAS:
             raise Problem(422, "invalid", f"camera: name 1 to {_MAX_CAMERAS} cameras")
-        cameras = await permitted_cameras(self._cameras, caller, wanted.cameras)
-        views = [await self._cameras.view(caller, each) for each in cameras]
-        return wanted, [key.camera for key, view in views if view.hidden]
+        await permitted_cameras(self._cameras, caller, wanted.cameras)
+        return wanted
+
+    async def _marks_here(self, caller: Caller, request: _MarksRequest) -> list[TimelineMarkOut]:
+        wanted, masked = await self._restrict(caller, request.wanted)
+        return [
+            TimelineMarkOut(
+                camera=mark.camera, label=mark.label, start=format_time(mark.start_us),
+                end=format_time(mark.end_us), events=mark.event_count,
+            )
+            for mark in await self._timeline.marks(caller.tenant, wanted, request.step_s, masked)
+        ]  # fmt: skip
+
+    async def _adjacent_here(self, caller: Caller, request: _AdjacentRequest) -> list[RegionEvent]:
+        wanted, masked = await self._restrict(caller, request.wanted)
+        event = await self._timeline.adjacent_event(
+            caller.tenant, wanted, request.at_us, masked, is_next=request.is_next
+        )
+        return [await self._cameras.redact_event(caller, event)] if event else []
+
+    async def _restrict(self, caller: Caller, wanted: EventFilter) -> tuple[EventFilter, list[str]]:
+        """The filter for a caller, and those of its cameras whose masks apply to that caller."""
+        cameras = caller.narrow(wanted.cameras or [NO_CAMERA])
+        views = [await self._cameras.view(caller, each) for each in cameras if each != NO_CAMERA]
+        return replace(wanted, cameras=cameras), [key.camera for key, view in views if view.hidden]

@@ -1,9 +1,10 @@
 """Operations on incidents: lists, counts, the calendar, and marks that a team shares."""
 
+import math
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, datetime, timedelta, tzinfo
-from uuid import UUID
+from uuid import uuid4
 from zoneinfo import ZoneInfo
 
 from kilocam.accounts import UserDirectory
@@ -17,7 +18,19 @@ from kilocam.api.operations.events import (
     refuse_unknown_cameras,
     split_names,
 )
-from kilocam.api.operations.review.notes import ReviewDigests, find_blind_times
+from kilocam.api.operations.review.notes import ReviewDigests, blind_times_out
+from kilocam.api.operations.review.regional import (
+    MAX_COUNT,
+    CameraNeighbours,
+    CameraTime,
+    CardsRequest,
+    IncidentEventsRequest,
+    MarkRequest,
+    RegionalReview,
+    ReviewScope,
+    UnusualIncident,
+    day_bounds,
+)
 from kilocam.api.operations.review.schemas import (
     ClassTallyOut,
     CountIncidents,
@@ -33,22 +46,26 @@ from kilocam.api.operations.review.schemas import (
     QuietTimeOut,
     ReviewNotes,
     SeenMark,
+    UndoMark,
 )
 from kilocam.api.operations.review.seen_events import name_actor
 from kilocam.api.problems import Problem
+from kilocam.api.regions.camera_split import CameraSplit, refuse_if_silent, split_cameras
+from kilocam.api.regions.pages import PageOrder, SortKey, merge_pages, page_start
+from kilocam.api.regions.positions import format_positions, parse_positions
+from kilocam.api.sites.camera_ids import NO_CAMERA
+from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core import format_time
 from kilocam.core.names import NamedCamera
-from kilocam.events import CYCLIST, Digest, describe_anomaly
+from kilocam.events import CYCLIST, describe_anomaly
 from kilocam.events.public_event import event_out
 from kilocam.events.review.neighbours import find_neighbours
-from kilocam.events.review.ranges import CameraRange
 from kilocam.events.review.service import ReviewService
-from kilocam.events.review.types import LEFT_OUT, IncidentCard, Selection
-from kilocam.events.search.clock_times import local_time_us
+from kilocam.events.review.types import LEFT_OUT, IncidentCard, Position
 from kilocam.events.search.query_parser import stored_labels
+from kilocam.events.types import ResultPage
 from kilocam.fleet import Fleet, InvalidField, Role
 
-MAX_COUNT = 99
 _MAX_MISSING = 50
 _MAX_NOTE_DAYS = 2
 _FIRST_DAY = date(1971, 1, 1)
@@ -59,11 +76,27 @@ _MAX_AHEAD = timedelta(days=366)
 class _Scope:
     """What the filters of a request mean for its caller."""
 
-    selection: Selection
-    zone: tzinfo
-    days: Sequence[date]
-    """The newest first."""
+    whole: ReviewScope
+    split: CameraSplit
+    as_of: Mapping[str, int]
+    """By region, if it is known yet."""
     names: Mapping[str, str]
+
+    @property
+    def cameras(self) -> Collection[str]:
+        return self.whole.cameras or [NO_CAMERA]
+
+    def of(self, region: str) -> ReviewScope:
+        own = frozenset(self.split.select(region, self.whole.cameras))
+        neighbours = tuple(each for each in self.whole.neighbours if each.camera in own)
+        return replace(self.whole, cameras=own, neighbours=neighbours, as_of=self.as_of.get(region))
+
+    def has(self, region: str, camera: str) -> bool:
+        return camera in self.whole.cameras and self.split.region_of(camera) == region
+
+    def has_card(self, region: str, card: IncidentCard) -> bool:
+        cameras = {each.camera for each in card.parts} | {each.camera for each in card.pictures}
+        return all(self.has(region, each) for each in cameras)
 
 
 class IncidentOperations:
@@ -76,12 +109,14 @@ class IncidentOperations:
         cameras: CameraLookup,
         users: UserDirectory,
         digests: DigestOperations,
+        *,
+        regions: Regions | None = None,
     ) -> None:
         self._review = review
-        self._fleet = fleet
         self._cameras = cameras
         self._users = users
-        self._digests = ReviewDigests(digests)
+        self._regions = regions or Regions()
+        self._calls = RegionalReview(review, fleet, cameras, ReviewDigests(digests), self._regions)
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -120,50 +155,64 @@ class IncidentOperations:
         add(Operation(
             name="undo_mark", summary="Take back one of your marks of incidents.",
             method="DELETE", path="/v1/incidents/marks/{id}", needs=Role.VIEWER, status=204,
-            takes=SeenMark, gives=Nothing, call=self.undo, reach=Reach.PERMITTED,
+            takes=UndoMark, gives=Nothing, call=self.undo, reach=Reach.PERMITTED,
         ))  # fmt: skip
 
     async def page(self, caller: Caller, given: ListIncidents) -> IncidentList:
         """A page of incidents."""
         scope = await self._scope(caller, given)
-        at_us, _, camera = (given.cursor or "").partition(".")
-        before = (int(at_us), camera) if camera else None
-        cards, after = await self._review.cards(scope.selection, given.limit, before)
+
+        def request_for(region: str) -> CardsRequest:
+            return CardsRequest(scope.of(region), given.limit, _before(given.cursor, region))
+
+        answers = await self._calls.cards.gather(caller, request_for, scope.cameras)
+        pages = {
+            region: ResultPage(
+                items=tuple(card for card in each.cards if scope.has_card(region, card)),
+                next_cursor=f"{each.next_us}.{each.next_camera}" if each.next_camera else None,
+            )
+            for region, each in answers.items()
+        }
+        order = PageOrder(_positions, _sort_key)
+        page = merge_pages(pages, caller.silent_regions, order, given.cursor, given.limit)
+        as_of = {region: each.as_of for region, each in answers.items()}
         return IncidentList(
-            items=[await self._card_out(caller, each) for each in cards],
-            next_cursor=f"{after[0]}.{after[1]}" if after else None,
-            as_of=str(scope.selection.as_of),
-            day=str(scope.days[0]),
+            items=[await self._card_out(caller, each) for each in page.items],
+            next_cursor=page.next_cursor,
+            as_of=format_positions({**scope.as_of, **as_of} if given.cursor else as_of),
+            day=str(scope.whole.days[0]),
         )
 
     async def count(self, caller: Caller, given: CountIncidents) -> IncidentCount:
-        """The number of incidents."""
-        selection = (await self._scope(caller, given)).selection
-        since = min(int(given.since or 0), selection.as_of)
-        count, more = await self._review.count(replace(selection, since=since), MAX_COUNT)
-        return IncidentCount(count=count, more=more)
+        """The number of incidents. All of a region are new if it was silent at `since`."""
+        scope, since = await self._scope(caller, given), _parse_state(given.since)
+        answers = await self._calls.count.gather(
+            caller, lambda region: replace(scope.of(region), since=since.get(region, 0)),
+            scope.cameras,
+        )  # fmt: skip
+        total = sum(max(0, count) for count, _ in answers.values())
+        more = total > MAX_COUNT or any(more for _, more in answers.values())
+        return IncidentCount(count=min(total, MAX_COUNT), more=more)
 
     async def days(self, caller: Caller, given: IncidentView) -> IncidentDays:
         """The days with incidents."""
-        scope, found = await self._scope(caller, given), []
-        for day in reversed(scope.days):
-            from_us, to_us = _bounds([day], scope.zone)
-            of_day = replace(scope.selection, from_us=from_us, to_us=to_us)
-            if await self._review.has_incidents(of_day):
-                found.append(str(day))
-        return IncidentDays(days=found)
+        scope = await self._scope(caller, given)
+        answers = await self._calls.days.gather(caller, scope.of, scope.cameras)
+        return IncidentDays(days=sorted({str(day) for each in answers.values() for day in each}))
 
     async def events(self, caller: Caller, given: ListIncidentEvents) -> EventList:
-        """A page of an incident's events."""
-        selection = (await self._scope(caller, given)).selection
-        first = int(given.cursor or 0)
-        page = range(first, first + given.limit + 1)
-        ranges = _parse_ids([given.incident], selection)
-        found = await self._review.events(selection, ranges, page, seen=given.seen)
-        shown = await self._cameras.redact_events(caller, found[: given.limit])
+        """A page of an incident's events, which are all in one region."""
+        scope = await self._scope(caller, given)
+        parts, first = _parse_ids([given.incident], caller, scope), int(given.cursor or 0)
+        region, call = scope.split.region_of(parts[0].camera), self._calls.events
+        caller.silent_regions.intersection_update({region})
+        request = IncidentEventsRequest(scope.of(region), parts, given.seen, first, given.limit)
+        site = scope.split.sites.get(region)
+        found = await (call.at(caller, site, request) if site else call.function(caller, request))
+        own = [each for each in found.events if scope.has(region, each.camera)]
         return EventList(
-            items=[event_out(each) for each in shown],
-            next_cursor=str(page[-1]) if len(found) == len(page) else None,
+            items=[event_out(each) for each in await self._cameras.redact_events(caller, own)],
+            next_cursor=str(first + given.limit) if found.has_more else None,
         )
 
     async def notes(self, caller: Caller, given: IncidentView) -> ReviewNotes:
@@ -171,47 +220,56 @@ class IncidentOperations:
         if given.days > _MAX_NOTE_DAYS:
             raise InvalidField("days", f"ask for at most {_MAX_NOTE_DAYS} days at once")
         scope = await self._scope(caller, given)
-        cameras = scope.selection.cameras
-        digests = await self._digests.load(caller, scope.zone, scope.days)
-        missing = find_blind_times(digests, await self._review.faults(scope.selection), cameras)
-        unusual, quieter = await self._unusual(caller, scope, digests)
-        accounts = (e for digest in digests for e in digest.accounts if e.camera in cameras)
+        answers = (await self._calls.notes.gather(caller, scope.of, scope.cameras)).items()
+        missing = [
+            e for region, of_it in answers for e in of_it.missing if scope.has(region, e.camera)
+        ]
+        anomalies = [
+            each
+            for region, of_it in answers
+            for each in of_it.unusual
+            if scope.has(region, each.anomaly.series.camera)
+            and (each.card is None or scope.has_card(region, each.card))
+        ]
+        unusual, quieter = await self._unusual_out(caller, anomalies, scope.names)
         return ReviewNotes(
-            unusual=unusual, quieter=quieter, missing=missing[:_MAX_MISSING],
+            unusual=unusual, quieter=quieter, missing=blind_times_out(missing)[:_MAX_MISSING],
             missing_cameras=len({each.camera for each in missing}),
-            analysed=any(each.looked or each.skipped for each in accounts),
+            analysed=any(each.is_analysed for _, each in answers),
         )  # fmt: skip
 
     async def mark(self, caller: Caller, given: MarkSeen) -> SeenMark:
-        """Mark some incidents, or all."""
+        """Mark some incidents, or all of the regions that answer."""
         if given.incidents is None and not given.seen:
             raise InvalidField("incidents", "name the incidents to mark as unseen")
-        selection = (await self._scope(caller, given)).selection
-        ranges = None if given.incidents is None else _parse_ids(given.incidents, selection)
-        id_ = await self._review.mark(selection, ranges, caller.actor, seen=given.seen)
-        return SeenMark(id=UUID(id_))
+        scope, id_ = await self._scope(caller, given), uuid4()
+        parts = None if given.incidents is None else _parse_ids(given.incidents, caller, scope)
+        cameras = {each.camera for each in parts} if parts else scope.cameras
+        await self._calls.mark.gather(
+            caller, lambda region: MarkRequest(scope.of(region), parts, given.seen, id_), cameras
+        )
+        if parts:
+            caller.silent_regions.intersection_update(map(scope.split.region_of, cameras))
+            refuse_if_silent(caller, "the incidents there may not be marked")
+        return SeenMark(id=id_)
 
-    async def undo(self, caller: Caller, given: SeenMark) -> Nothing:
+    async def undo(self, caller: Caller, given: UndoMark) -> Nothing:
         """Take back a mark."""
-        await self._review.undo(caller.tenant, str(given.id), caller.actor)
+        await self._calls.undo.gather(caller, given.id)
+        refuse_if_silent(caller, "the mark is taken back only elsewhere")
         return Nothing()
 
-    async def _unusual(
-        self, caller: Caller, scope: _Scope, digests: Sequence[Digest]
+    async def _unusual_out(
+        self, caller: Caller, found: Sequence[UnusualIncident], names: Mapping[str, str]
     ) -> tuple[list[IncidentCardOut], list[QuietTimeOut]]:
-        """The incident that shows each anomaly best, and the anomalies that none can show."""
-        selection, quieter = scope.selection, []
         cards: dict[str, IncidentCardOut] = {}
-        for digest, each in ((day, e) for day in digests for e in day.unusual):
-            series = each.unusual.series
-            if series.camera not in selection.cameras or series.label in LEFT_OUT:
-                continue
-            reason = describe_anomaly(each.unusual, scope.names.get(series.camera, ""))
-            if each.event is None:
-                if not selection.labels or series.label in selection.labels:
-                    quieter.append(QuietTimeOut(start=format_time(digest.from_us), what=reason))
-            elif card := await self._review.card_of(selection, each.event):
-                shown = await self._card_out(caller, card, reason)
+        quieter = []
+        for each in sorted(found, key=lambda e: (-e.day_us, e.anomaly.ordinary)):
+            reason = describe_anomaly(each.anomaly, names.get(each.anomaly.series.camera, ""))
+            if each.card is None:
+                quieter.append(QuietTimeOut(start=format_time(each.day_us), what=reason))
+            else:
+                shown = await self._card_out(caller, each.card, reason)
                 cards.setdefault(shown.id, shown)
         return list(cards.values()), quieter
 
@@ -221,25 +279,28 @@ class IncidentOperations:
             raise InvalidField("class", f"{min(refused)!r} makes no incidents: use the search")
         zone = ZoneInfo(given.timezone) if given.timezone else self._users.zone(tenant)
         days = _days(given, zone)
-        from_us, to_us = _bounds(days, zone)
+        from_us, _ = day_bounds(days, str(zone))
         await permitted_cameras(self._cameras, caller, wanted.cameras)
-        as_of, offered = await self._review.present_state(tenant, from_us)
+        present, offered = await self._review.present_state(tenant, from_us)
         named = (await self._cameras.query_context(caller)).cameras
         cameras = frozenset(
             wanted.cameras or filter(caller.principal.sees, [*offered, *(e.id for e in named)])
         )
         if given.group:
             cameras &= _members(given.group, named)
-        if zones := frozenset(split_names(given.zone)):  # no index has the zones of events
-            _, drawn = await self._fleet.rules.zones(tenant)
-            cameras = cameras & {e.camera for e in drawn if e.name in zones} or cameras
-        selection = Selection(
-            tenant=tenant, cameras=cameras, from_us=from_us, to_us=to_us, zones=zones,
-            as_of=min(as_of, int(given.as_of or as_of)), neighbours=find_neighbours(named),
+        whole = ReviewScope(
+            cameras=cameras, timezone=str(zone), days=tuple(days),
             labels=frozenset(stored_labels(wanted.labels)),
+            zones=frozenset(split_names(given.zone)),
+            neighbours=tuple(CameraNeighbours(*each) for each in find_neighbours(named).items()),
             only_unseen=isinstance(given, IncidentView) and given.unseen,
         )  # fmt: skip
-        return _Scope(selection, zone, days, {each.id: each.name for each in named})
+        split = await split_cameras(self._regions, caller, cameras or [NO_CAMERA])
+        if as_of := _parse_state(given.as_of):
+            # The list was shown without these regions, so none of their incidents may be marked.
+            caller.silent_regions.update(split.sites.keys() - as_of)
+        as_of[CENTRAL] = min(present, as_of.get(CENTRAL, present))
+        return _Scope(whole, split, as_of, {each.id: each.name for each in named})
 
     async def _card_out(
         self, caller: Caller, card: IncidentCard, unusual: str = ""
@@ -270,8 +331,26 @@ def _days(given: IncidentFilter, zone: tzinfo) -> list[date]:
     return [last - timedelta(days=back) for back in range(given.days)]
 
 
-def _bounds(days: Sequence[date], zone: tzinfo) -> tuple[int, int]:
-    return local_time_us(min(days), 0, zone), local_time_us(max(days) + timedelta(days=1), 0, zone)
+def _parse_state(text: str) -> dict[str, int]:
+    return {region: int(each) for region, each in parse_positions(text).items() if each}
+
+
+def _positions(card: IncidentCard) -> list[str]:
+    return [f"{each.last_us}.{each.camera}" for each in card.parts]
+
+
+def _sort_key(position: str) -> SortKey:
+    at_us, _, camera = position.partition(".")
+    return int(at_us) if at_us else math.inf, camera
+
+
+def _before(cursor: str | None, region: str) -> Position | None:
+    """A camera of another region sorts before or after all of this one."""
+    at_us, _, camera = page_start(cursor, region).partition(".")
+    prefix = "" if region == CENTRAL else f"{region}-"
+    if not camera.startswith(prefix):
+        camera = "" if camera < prefix else "~"
+    return (int(at_us), camera.removeprefix(prefix)) if at_us else None
 
 
 def _members(group: str, cameras: Collection[NamedCamera]) -> set[str]:
@@ -282,15 +361,14 @@ def _members(group: str, cameras: Collection[NamedCamera]) -> set[str]:
     return members
 
 
-def _parse_ids(ids: Sequence[str], selection: Selection) -> list[CameraRange]:
+def _parse_ids(ids: Sequence[str], caller: Caller, scope: _Scope) -> tuple[CameraTime, ...]:
     """The ranges of incidents; an id has camera, start and length of each of its parts."""
     parts = [part.split(".") for id_ in ids for part in id_.split("~")]
-    refuse_unknown_cameras(
-        selection.tenant, sorted({each[0] for each in parts} - selection.cameras)
-    )
+    refuse_unknown_cameras(caller.tenant, sorted({each[0] for each in parts} - scope.whole.cameras))
     ranges = [
-        CameraRange(camera, int(at), int(at) + int(length) + 1) for camera, at, length in parts
+        CameraTime(camera, int(at), int(at) + int(length) + 1) for camera, at, length in parts
     ]
-    if any(each.from_us < selection.from_us or each.to_us > selection.to_us for each in ranges):
+    from_us, to_us = day_bounds(scope.whole.days, scope.whole.timezone)
+    if any(each.from_us < from_us or each.to_us > to_us for each in ranges):
         raise InvalidField("day", "the incident is of another day: send `day` of its list")
-    return ranges
+    return tuple(ranges)

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from datetime import date, tzinfo
 
 from kilocam.api.catalogue import Caller
@@ -9,6 +10,7 @@ from kilocam.api.operations.digest import DigestOperations
 from kilocam.api.operations.review.schemas import BlindTimeOut
 from kilocam.core import format_time, now_us
 from kilocam.core.cache import Cache
+from kilocam.core.types.api_model import Micro
 from kilocam.events import Digest
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
 from kilocam.events.review.ranges import CameraRange
@@ -18,6 +20,17 @@ _MIN_SKIPPED = 0.1
 _MIN_COSTLY_EVENTS = 20_000
 _COSTLY_CACHE_US = 600_000_000
 _MAX_CACHED = 20
+
+
+@dataclass(frozen=True, slots=True)
+class BlindTime:
+    """A time in which a share of a camera's incidents may be missing."""
+
+    camera: str
+    from_us: Micro
+    to_us: Micro
+    cause: str
+    share: float
 
 
 class ReviewDigests:
@@ -43,8 +56,8 @@ class ReviewDigests:
 
 def find_blind_times(
     digests: Sequence[Digest], faults: Sequence[tuple[str, CameraRange]], cameras: frozenset[str]
-) -> list[BlindTimeOut]:
-    """Faults, and what analysis lacks for other reasons; the longest first."""
+) -> list[BlindTime]:
+    """Faults, and what analysis lacks for other reasons."""
     by_camera: dict[str, list[CameraRange]] = {}
     for _, fault in faults:
         by_camera.setdefault(fault.camera, []).append(fault)
@@ -58,12 +71,17 @@ def find_blind_times(
             for fault in by_camera.get(time.camera, ())
         )
     ]
+    return [BlindTime(*time, cause, share) for cause, time, share in found]
+
+
+def blind_times_out(times: Iterable[BlindTime]) -> list[BlindTimeOut]:
+    """In the form of the API, the longest first."""
     return [
         BlindTimeOut(
-            camera=time.camera, start=format_time(time.from_us), end=format_time(time.to_us),
-            cause=cause, share=round(share, 2),
+            camera=each.camera, start=format_time(each.from_us), end=format_time(each.to_us),
+            cause=each.cause, share=round(each.share, 2),
         )
-        for cause, time, share in sorted(found, key=lambda e: (e[1].from_us - e[1].to_us) * e[2])
+        for each in sorted(times, key=lambda e: (e.from_us - e.to_us) * e.share)
     ]  # fmt: skip
 
 

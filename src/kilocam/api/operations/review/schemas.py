@@ -5,15 +5,18 @@ from uuid import UUID
 
 from pydantic import AfterValidator, Field
 
+from kilocam.api.catalogue import RegionalAnswer
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.digest import Day
 from kilocam.api.operations.events import Restricted
 from kilocam.api.operations.typed_times import check_zone_name
+from kilocam.api.regions.positions import positions_pattern
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.public_event import EventOut
 
 _PART = r"[a-z0-9_-]{1,63}\.[0-9]{1,17}\.[0-9]{1,10}"
-_STATE = "^[0-9]{0,18}$"
+_STATE = positions_pattern("[0-9]{0,18}")
+_CURSOR = positions_pattern(r"(?:[0-9]{1,17}\.[a-z0-9_-]{1,63})?")
 IncidentId = Annotated[str, Field(pattern=f"^{_PART}(~{_PART}){{0,3}}$")]
 
 
@@ -49,7 +52,7 @@ class ListIncidents(IncidentView):
     """A page of incidents."""
 
     limit: Annotated[int, Field(ge=1, le=200)] = 24
-    cursor: Annotated[str | None, Field(pattern=r"^[0-9]{1,17}\.[a-z0-9_-]{1,63}$")] = None
+    cursor: Annotated[str | None, Field(pattern=_CURSOR)] = None
 
 
 class CountIncidents(IncidentView):
@@ -79,7 +82,13 @@ class MarkSeen(IncidentFilter):
     seen: Annotated[bool, Field(description="False marks `incidents` as unseen.")] = True
 
 
-class SeenMark(ApiModel):
+class UndoMark(ApiModel):
+    """A mark that you take back."""
+
+    id: UUID
+
+
+class SeenMark(RegionalAnswer):
     """A mark that you have made."""
 
     id: UUID
@@ -108,7 +117,7 @@ class IncidentCardOut(ApiModel):
     unusual: Annotated[str, Field(description="Why it is unusual; only in `get_review_notes`.")]
 
 
-class IncidentList(ApiModel):
+class IncidentList(RegionalAnswer):
     """A page of incidents, newest first."""
 
     items: list[IncidentCardOut]
@@ -117,14 +126,14 @@ class IncidentList(ApiModel):
     day: Annotated[str, Field(description="The last day. Send it, too: midnight may pass.")]
 
 
-class IncidentCount(ApiModel):
+class IncidentCount(RegionalAnswer):
     """A number of incidents."""
 
     count: int
     more: Annotated[bool, Field(description="Counting has stopped at 99.")]
 
 
-class IncidentDays(ApiModel):
+class IncidentDays(RegionalAnswer):
     """The days that have incidents."""
 
     days: list[str]
@@ -155,7 +164,7 @@ class QuietTimeOut(ApiModel):
     what: Annotated[str, Field(description="Description as a sentence.")]
 
 
-class ReviewNotes(ApiModel):
+class ReviewNotes(RegionalAnswer):
     """What stands above a list of incidents."""
 
     unusual: list[IncidentCardOut]

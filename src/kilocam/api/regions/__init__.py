@@ -1,0 +1,1 @@
+"""Merges what this server and its regions know."""
