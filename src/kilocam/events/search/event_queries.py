@@ -51,6 +51,7 @@ from kilocam.events.types import (
 
 _SQL = load_event_queries()
 _SEARCH_SQL = load_event_queries("kilocam.events.search")
+_CURSOR_SQL = load_event_queries("kilocam.events.search", "cursor_at.sql")
 
 MAX_PAGE_SIZE = 500
 """Items of one page, at most."""
@@ -263,6 +264,11 @@ class EventQueries:
                 transaction, tenant, answer, zone or self._zone, cameras_without_text
             )
 
+    async def cameras(self, tenant: str) -> list[str]:
+        """Return the cameras that were ever offered for analysis, even if removed."""
+        async with self._for(tenant) as transaction:
+            return [row["camera"] for row in await transaction.fetch(_SQL["cameras"], tenant, 0)]
+
     async def known_cameras(self, tenant: str, cameras: Collection[str]) -> frozenset[str]:
         """Return those of `cameras` that have events or analysis statistics, even if removed."""
         async with self._for(tenant) as transaction:
@@ -319,6 +325,12 @@ class EventQueries:
         """Return the cursor after all committed changes."""
         async with self._for(tenant) as transaction:
             return ChangeCursor.before(await transaction.fetchval(_SQL["now_at"]))
+
+    async def cursor_at(self, tenant: str, at_us: int) -> ChangeCursor:
+        """Return a cursor before the changes of all events that lasted until a time or later."""
+        async with self._for(tenant) as transaction:
+            first = await transaction.fetchval(_CURSOR_SQL["cursor_at"], tenant, at_us)
+        return ChangeCursor.before(first)
 
     async def changes(
         self, tenant: str, after: ChangeCursor, *, limit: int = 100

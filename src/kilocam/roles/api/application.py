@@ -208,7 +208,9 @@ async def build_application(
     segments.mount(app, services.limit)
     if installation.settings.tracing.endpoint:
         app.add_middleware(TracingMiddleware)
-    EventStreamRoutes(stores.feed, stores.cameras, identity, ProblemTranslator(PROBLEMS)).mount(app)
+    EventStreamRoutes(
+        stores.feed, stores.cameras, identity, ProblemTranslator(PROBLEMS), regions=stores.regions
+    ).mount(app)
     AlertStreamRoute(stores.searches, stores.cameras, stores.feed, identity).mount(app)
     TalkWebSocket(controls, identity, ProblemTranslator(PROBLEMS), peers, site_calls).mount(app)
     OperationSocket(catalogue, identity, ProblemTranslator(PROBLEMS)).mount(app)

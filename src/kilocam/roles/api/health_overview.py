@@ -57,7 +57,7 @@ def health_operations(
 def wall_operations(stores: ApiStores, statuses: CameraStatusSource) -> WallOperations:
     """The operations behind the wall."""
     load_active = partial(load_active_cameras, stores.database)
-    return WallOperations(stores.playback, stores.cameras, statuses, load_active)
+    return WallOperations(stores.playback, stores.cameras, statuses, load_active, stores.regions)
 
 
 async def _wanted_outputs(

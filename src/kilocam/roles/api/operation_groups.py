@@ -168,12 +168,14 @@ async def event_operations(
         SignInLinkOperations(stores.sessions),
         FootageOperations(stores.playback, cameras, zone_of, exports),
         exports,
-        TimelineOperations(EventTimeline(database), cameras),
+        TimelineOperations(EventTimeline(database), cameras, stores.regions),
         StreamOperations(fleet, stores.statuses, stores.streams),
         TokenOperations(fleet, stores.sessions),
         models,
-        EventOperations(events, stores.feed, cameras),
-        ChartOperations(ChartService(database, SystemClock()), fleet, cameras, zone_of),
+        EventOperations(events, stores.feed, cameras, stores.regions),
+        ChartOperations(
+            ChartService(database, SystemClock()), fleet, cameras, zone_of, stores.regions
+        ),
         SearchOperations(events, cameras, hybrid, zone_of),
         SavedSearchOperations(
             stores.searches,
@@ -183,13 +185,15 @@ async def event_operations(
         ),
         AlertPlanOperations(notifications, fleet.rules, cameras, pictures),
         similarity,
-        AnalysisOperations(events, cameras, backfills),
+        AnalysisOperations(events, cameras, backfills, stores.regions),
         backfill := BackfillOperations(backfills, cameras),
         StateOperations(stores.operations, backfill),
         digests,
-        IncidentOperations(ReviewService(database), fleet, cameras, stores.users, digests),
+        IncidentOperations(
+            ReviewService(database), fleet, cameras, stores.users, digests, regions=stores.regions
+        ),
         CropOperations(stores.playback, cameras),
-        SeenEventOperations(ReviewService(database), stores.users),
+        SeenEventOperations(ReviewService(database), stores.users, stores.regions),
         RuleOperations(fleet, hits, cameras),
         RuleEvaluation(fleet, hits, stores.operations),
         TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
