@@ -4,16 +4,20 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, replace
 from typing import Annotated, Any
 
-from pydantic import Field
+from pydantic import BaseModel, Field
 
 from kilocam.accounts import UserDirectory
 from kilocam.api.catalogue import Caller, In, role_allows
+from kilocam.api.mask_access import added_masks, adding_masks
 from kilocam.api.problems import Problem
-from kilocam.core import KilocamError, format_time
+from kilocam.core import CameraKey, KilocamError, format_time
 from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.camera_rules import Redactions
 from kilocam.fleet import AuditLog, Principal, Role, TokenStore
 from kilocam.operations import (
+    Finished,
     NewOperation,
+    NextStep,
     OperationConflict,
     OperationFailed,
     OperationKind,
@@ -65,6 +69,17 @@ class OperationStatus(ApiModel):
     updated: str
 
 
+class _CentralActor(BaseModel):
+    """What a site cannot look up later of an actor at its central server; empty for others."""
+
+    operated: frozenset[str] = frozenset()
+    masks: dict[str, Redactions] = {}
+
+
+def _central_actor(record: OperationRecord) -> _CentralActor:
+    return _CentralActor.model_validate_json(record.actor.get("central", "{}"))
+
+
 def operation_status(record: OperationRecord) -> OperationStatus:
     """An operation as clients see it."""
     return OperationStatus(
@@ -106,7 +121,13 @@ class LongCalls:
 
     def add(self, kind: OperationKind) -> None:
         """Run this kind in the API's processes."""
-        self.worker.add(kind)
+
+        async def step(run: OperationRun) -> NextStep | Finished:
+            masks = _central_actor(run.record).masks
+            with adding_masks({CameraKey(run.tenant, id_): each for id_, each in masks.items()}):
+                return await kind.step(run)
+
+        self.worker.add(replace(kind, step=step))
 
     def starter(self, prepare: Prepare[In]) -> Callable[[Caller, In], Awaitable[OperationStatus]]:
         """The function for `Operation.begin`, which returns at once."""
@@ -132,7 +153,7 @@ class LongCalls:
         if principal := await self._principal(run.record):
             caller = Caller(
                 tenant=run.tenant, principal=principal, address=actor["address"],
-                audit_log=self.audit_log,
+                audit_log=self.audit_log, is_forwarded="central" in actor,
             )  # fmt: skip
             if _is_permitted(caller, run.record):
                 return caller
@@ -146,7 +167,11 @@ class LongCalls:
             token = await self.tokens.describe(tenant, id_)
             return token.principal if token and token.revoked_us is None else None
         if kind != "user":
-            return Principal(tenant=tenant, role=Role(record.actor["role"]), subject=subject)
+            role, operated = Role(record.actor["role"]), _central_actor(record).operated
+            name = record.actor.get("name", "")
+            return Principal(
+                tenant=tenant, role=role, subject=subject, name=name, operated=operated
+            )
         if self.users.principal(tenant, id_) is None:  # this process may not have read it yet
             await self.users.reload(tenant)
         return self.users.principal(tenant, id_)
@@ -164,6 +189,10 @@ class LongCalls:
             "tenant": principal.tenant, "subject": principal.subject, "role": principal.role,
             "name": principal.name, "address": caller.address,
         }  # fmt: skip
+        if caller.is_forwarded:
+            masks = {key.camera: e for key, e in added_masks().items() if key.camera in new.cameras}
+            central = _CentralActor(operated=principal.operated, masks=masks)
+            actor["central"] = central.model_dump_json()
         new = replace(new, actor=actor, key=caller.key, fingerprint=caller.fingerprint)
         return await self.store.create(
             caller.tenant, replace(new, max_failures=1) if waits else new

@@ -6,6 +6,7 @@ from uuid import UUID
 
 from pydantic import Field
 
+from kilocam.api.catalogue import RegionalAnswer
 from kilocam.api.operations.account import Secret
 from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.notification_rules import Language
@@ -127,13 +128,17 @@ class CaseOut(ApiModel):
     links: list[ShareLinkOut]
 
 
-class CaseList(ApiModel):
+class CaseList(RegionalAnswer):
     """Cases, newest first."""
 
     items: list[CaseOut]
     fingerprints: Annotated[
         list[str], Field(description="Of the key that signs exports, then of earlier keys.")
     ]
+    region_fingerprints: Annotated[
+        dict[str, list[str]],
+        Field(description="The same for each region. It signs its cases, whose id is `REGION.ID`."),
+    ] = Field(default={})
     next_cursor: None = None
 
 

@@ -47,7 +47,7 @@ class OperationSocket:
             for each in self.catalogue
             if each.stream and each.name == "follow_operation"
         ]
-        given = follow.takes.model_validate({"id": socket.path_params["id"][:80]})
+        given = follow.takes.model_validate({"id": socket.path_params["id"][:100]})
         async with aclosing(stream(follow.authorise(caller, {}), given)) as states:
             async for _, state in states:
                 async with asyncio.timeout(SEND_TIMEOUT_S):

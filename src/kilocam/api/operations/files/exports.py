@@ -57,7 +57,7 @@ class ExportOperations:
         self._documents = documents
         self._long, self._written, self._cameras = long, written, cameras
         # `Any`: the stored input of each call.
-        self._calls: dict[str, Callable[[Caller, Any], Awaitable[ExportAnswer]]] = {}
+        self._calls: dict[str, Callable[[Caller, Any], Awaitable[BinaryAnswer]]] = {}
         long.add(OperationKind(EXPORT, self._step, written.undo))
 
     def register(self, catalogue: Catalogue) -> None:
@@ -84,9 +84,26 @@ class ExportOperations:
 
         return self._long.starter(order)
 
-    async def _step(self, run: OperationRun) -> Finished:
+    def read_through(self, name: str, operation: Operation[Any, Any]) -> None:
+        """Replace the call `name` by an operation that also reaches the cameras of sites."""
+        construct = operation.takes.model_construct
+        self._calls[name] = lambda caller, given: operation.call(caller, construct(**given))
+
+    async def _answer(self, run: OperationRun) -> ExportAnswer:
         caller = await self._long.caller(run)
         answer = await self._calls[run.input["call"]](caller, run.input["given"])
+        if isinstance(answer, ExportAnswer):
+            return answer
+        # It comes from a site, which tells no length. Its body ends if the masks change.
+        assert isinstance(answer.body, AsyncGenerator)
+        _, view = await self._cameras.view(caller, run.record.cameras[0])
+        return ExportAnswer(
+            content_type=answer.content_type, body=answer.body, headers=answer.headers,
+            file_name=run.record.title, progress=lambda _: 0.0, masks=view.masks,
+        )  # fmt: skip
+
+    async def _step(self, run: OperationRun) -> Finished:
+        answer = await self._answer(run)
         try:
             file = await self._written.write(run, answer.body, answer.progress, EXPORT_PREFIX)
         except ExportsFull as error:

@@ -9,6 +9,7 @@ from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.operations.footage import RangeIn
 from kilocam.api.problems import Problem
+from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import FootageRequest, Role, SiteCameras
@@ -44,7 +45,8 @@ class OneFetch(ApiModel):
 class FetchOperations:
     """The operations that fetch footage."""
 
-    def __init__(self, long: LongCalls, sites: SiteCameras) -> None:
+    def __init__(self, long: LongCalls, sites: SiteCameras, regions: Regions | None = None) -> None:
+        self._regions = regions or Regions()
         self._long, self._sites = long, sites
         self._begin = long.starter(self._prepare)
         long.add(OperationKind("fetch_footage", self._step, self._undo))
@@ -83,6 +85,9 @@ class FetchOperations:
         return _fetch_out(request)
 
     async def _prepare(self, caller: Caller, given: RangeIn) -> NewOperation:
+        if region := await self._regions.of_camera(caller, given.id):
+            detail = f"footage of region {region.name} stays there: play it, or keep it in a case"
+            raise Problem(409, "conflict", detail)
         await self._sites.site_of(caller.tenant, given.id, given.start, given.end)
         order = {"camera": given.id, "from_us": given.start, "to_us": given.end}
         return NewOperation("fetch_footage", order, cameras=[given.id], role=Role.VIEWER)

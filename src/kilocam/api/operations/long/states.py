@@ -6,7 +6,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
 from kilocam.api.long_calls import KINDS, LongCalls, OperationStatus, may_see, operation_status
 from kilocam.api.operations.backfill import BackfillOperations, OperationOut
 from kilocam.api.problems import Problem
@@ -24,7 +24,7 @@ _MAX_FOLLOWERS = 50
 class OneOperation(ApiModel):
     """An operation."""
 
-    id: Annotated[str, Field(max_length=80)]
+    id: Annotated[str, Field(max_length=100)]
 
 
 class ListOperations(ApiModel):
@@ -42,7 +42,7 @@ class OperationList(ApiModel):
     next_cursor: None = None
 
 
-class OperationStatusList(ApiModel):
+class OperationStatusList(RegionalAnswer):
     """The open and the newest operations, about 100."""
 
     items: list[OperationStatus]

@@ -20,10 +20,10 @@ const LIFETIMES: Option[] = [
 ];
 const when = (at: string): string => formatWhen(Date.parse(at));
 
-type Given = CaseOut & { fingerprints: string[]; reload: () => void };
+type Given = CaseOut & { fingerprints: string[]; region: string; reload: () => void };
 
 export function CaseView(given: Given) {
-  const { id, name, author, created, clips, fingerprints } = given;
+  const { id, name, author, created, clips, fingerprints, region } = given;
   const share = () => openDialog(t("Send a link"), <LinkForm {...given} />);
   const addNote = () => openDialog(t("Add a note"), <NoteForm {...given} />);
   const remove = async () => {
@@ -38,10 +38,10 @@ export function CaseView(given: Given) {
         <div class="case-title">
           <h1>{name}</h1>
           <small>
-            {author} · {when(created)}
+            {author} · {when(created)} {region && `· ${t("Stays in region {0}", region)}`}
           </small>
         </div>
-        <IconButton class="main" icon={Send} label={t("Send a link")} onClick={share} showLabel />
+        {!region && <IconButton class="main" icon={Send} label={t("Send a link")} onClick={share} showLabel />}
         <IconButton
           icon={FileArchive}
           label={t("Download as ZIP")}

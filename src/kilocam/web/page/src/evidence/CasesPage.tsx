@@ -24,12 +24,13 @@ export function CasesPage({ id }: { id: string }) {
 function Cases({ id }: { id: string }) {
   const { data, trouble, reload } = useLoad(() => api("list_cases", {}));
   const opened = data?.items.find((each) => each.id === id);
-  const fingerprints = data?.fingerprints ?? [];
-  if (opened) return <CaseView {...opened} {...{ fingerprints, reload }} />;
+  const region = opened && id.includes(".") ? id.split(".")[0]! : "";
+  const fingerprints = (region ? data?.region_fingerprints?.[region] : data?.fingerprints) ?? [];
+  if (opened) return <CaseView {...opened} {...{ fingerprints, region, reload }} />;
   return (
     <section class="column">
       <h1>{t("Saved")}</h1>
-      <Trouble text={data && id ? t("This case was deleted, or you may not open it.") : trouble} />
+      <Trouble text={data && id && !data.silent_regions?.includes(id.split(".")[0]!) ? t("This case was deleted, or you may not open it.") : trouble} />
       {data?.items.length === 0 && (
         <EmptyState icon={Bookmark} title={t("Nothing is saved yet")}>
           <p>{t("Save a clip from an incident or a camera. It stays here until you delete it.")}</p>
