@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import re
 import sys
 from collections import defaultdict
@@ -19,6 +20,8 @@ from kilocam.fleet import DEFAULT_TENANT, InvalidField
 from kilocam.notifications import apprise_delivery
 from kilocam.notifications.apprise_delivery import EXIT_CLOSED, TIMEOUT_S, deliver, load_apprise
 
+_MEMORY = "/dev/shm"  # noqa: S108 - each message gets a private folder in it
+"""Apprise's plug-ins want a file, and the picture of a region must not reach a disk."""
 _OWNER_THREADS = 8
 _PROCESSES_PER_TENANT = 2
 _OPTION = re.compile(r"[?&;]([^=&;?]*)=")
@@ -76,7 +79,8 @@ class ServiceSender:
             AddressClosed: the service is not in the tenant's networks.
             OSError: the time is over, or this machine cannot send now.
         """
-        with TemporaryDirectory(ignore_cleanup_errors=True) as folder:
+        parent = _MEMORY if os.access(_MEMORY, os.W_OK) else None
+        with TemporaryDirectory(dir=parent, ignore_cleanup_errors=True) as folder:
             file = f"{folder}/picture.jpg" if picture else ""
             if picture:
                 await asyncio.to_thread(Path(file).write_bytes, picture)

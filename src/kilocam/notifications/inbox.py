@@ -37,6 +37,15 @@ class Notification:
     problem: str = ""
     not_checked: bool = False
     """No model has judged the picture of the alert. Such alerts form groups of their own."""
+    region: str = ""
+    """The region that keeps its event. Then no `label` is stored."""
+
+    @property
+    def subject(self) -> str:
+        """Its label, or the word in place of one that only a region knows."""
+        if self.label or not self.region:
+            return self.label
+        return "event" if self.kind == "search" else self.kind
 
 
 class Inbox:
@@ -45,9 +54,11 @@ class Inbox:
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database
 
-    async def add(self, tenant: str, rule: NotificationRule, found: Sequence[Occurrence]) -> None:
+    async def add(
+        self, tenant: str, rule: NotificationRule, found: Sequence[Occurrence], region: str = ""
+    ) -> None:
         """Count each occurrence once, in a recent notification or in a new one."""
-        by_key = {each.key: each for each in found}
+        by_key = {f"{region}/{each.key}" if region else each.key: each for each in found}
         # The key of an event stays its own; that of another fault is free again when it ends.
         is_reused = [by_key[key].event is None for key in sorted(by_key)]
         async with tenant_transaction(self._database, tenant) as transaction:
@@ -71,7 +82,8 @@ class Inbox:
                     event = each.event.id if each.event else ""
                     await transaction.execute(
                         _SQL["add"], tenant, rule.owner, rule.id, rule.name, each.kind,
-                        each.camera, label, event, each.at_us, each.not_checked,
+                        each.camera, "" if region else label, event, each.at_us, each.not_checked,
+                        region,
                     )  # fmt: skip
 
     async def is_health_check_leased(self, tenant: str) -> bool:
@@ -98,9 +110,9 @@ class Inbox:
         """Mark notifications of a user as seen."""
         await self._run("acknowledge", tenant, owner, ids)
 
-    async def claim_due(self, tenant: str, limit: int) -> list[Notification]:
+    async def claim_due(self, tenant: str, limit: int, region: str = "") -> list[Notification]:
         """Notifications that the caller has to send, and then to `settle`."""
-        return [Notification(**row) for row in await self._run("claim_due", tenant, limit)]
+        return [Notification(**row) for row in await self._run("claim_due", tenant, limit, region)]
 
     async def settle(self, tenant: str, sent: Notification, retry_s: float | None) -> None:
         """Store the result of an attempt."""

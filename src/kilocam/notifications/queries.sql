@@ -28,13 +28,13 @@ where tenant = $1 and id = (
 -- name: add
 -- Begin a group.
 insert into notification (tenant, owner, rule, rule_name, kind, camera, label, event, at, last,
-  not_checked)
-values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $9, $10);
+  not_checked, region)
+values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $9, $10, $11);
 
 -- name: newest
 -- The newest notifications of a user before an id.
 select id, rule, rule_name, kind, camera, label, event, at as at_us, count, acknowledged, attempts,
-  reached, problem, not_checked
+  reached, problem, not_checked, region
 from notification
 where tenant = $1 and owner = $2 and ($3::text[] is null or camera = any($3))
   and ($4::bigint is null or id < $4)
@@ -54,11 +54,11 @@ update notification set acknowledged = true where tenant = $1 and owner = $2 and
 -- Take notifications to send. If this process dies, they are due again after two minutes.
 update notification set due = now() + interval '2 minutes', attempts = attempts + 1
 where tenant = $1 and id in (
-  select id from notification where tenant = $1 and due <= now()
+  select id from notification where tenant = $1 and due <= now() and region = $3
   order by due limit $2 for update skip locked
 )
 returning id, rule, rule_name, kind, camera, label, event, at as at_us, count, acknowledged,
-  attempts, reached, problem, not_checked;
+  attempts, reached, problem, not_checked, region;
 
 -- name: settle
 -- The result of an attempt; without a wait there is no further one.

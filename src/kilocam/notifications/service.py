@@ -5,6 +5,8 @@ import logging
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from datetime import tzinfo
+from functools import partial
 
 from kilocam.accounts import UserDirectory
 from kilocam.core import Clock, SystemClock
@@ -25,6 +27,7 @@ from kilocam.fleet import (
 )
 from kilocam.notifications.health import HealthMonitor
 from kilocam.notifications.inbox import Inbox
+from kilocam.notifications.muted_cameras import drop_muted
 from kilocam.notifications.rules import NotificationRule, Occurrence, Presence, is_parked
 from kilocam.notifications.sender import NotificationSender
 
@@ -93,6 +96,12 @@ class NotificationService:
                         work = self._repeat(tenant, name, step, every_s)
                         started[tenant].append(tasks.create_task(work))
                 await asyncio.sleep(1)
+
+    async def run_sender(self, tenant: str, region: str) -> None:
+        """Send the notifications of a region until cancelled; no others wait for its pictures."""
+        await self._repeat(
+            tenant, _sending(region), partial(self.sender.send_due, region=region), 5
+        )
 
     async def _repeat(
         self, tenant: str, name: str, step: Callable[[str], Awaitable[None]], every_s: float
@@ -167,11 +176,8 @@ class NotificationService:
                 tenant, ChangeCursor.parse(cursor.events), limit=_BATCH
             )
             alerts, last_alert = await self.searches.alerts(tenant, cursor.alerts, limit=_BATCH)
-            found = [*map(_occurrence, events), *map(alert_occurrence, alerts)]
-            found += _faults(events)
-            oldest_us = self.clock.wall_us() - _MAX_AGE_US
-            found += await self.find_arrivals(tenant, events, oldest_us)
-            await self._apply(tenant, rules, [each for each in found if each.at_us > oldest_us])
+            found = [*await self.find_occurrences(tenant, events), *map(alert_occurrence, alerts)]
+            await self.apply(tenant, rules, found)
             moved = _Cursor(
                 events=str(events[-1].changed) if events else cursor.events, alerts=last_alert
             )
@@ -179,6 +185,11 @@ class NotificationService:
                 await self.documents.put(tenant, moved)
             if len(events) + len(alerts) < _BATCH:
                 return
+
+    async def find_occurrences(self, tenant: str, events: Sequence[Event]) -> list[Occurrence]:
+        """All that rules can ask for in some changed events."""
+        arrivals = await self.find_arrivals(tenant, events, self.clock.wall_us() - _MAX_AGE_US)
+        return [*map(_occurrence, events), *_faults(events), *arrivals]
 
     async def find_arrivals(
         self, tenant: str, events: Sequence[Event], since_us: int
@@ -205,19 +216,24 @@ class NotificationService:
                 return
             present, lasting = await self.health.check(tenant, self.clock.wall_us())
             await self.inbox.forget_faults(tenant, present)
-            await self._apply(tenant, rules, lasting)
+            await self.apply(tenant, rules, lasting)
 
-    async def _apply(
-        self, tenant: str, rules: Sequence[NotificationRule], found: Sequence[Occurrence]
-    ) -> None:
+    async def apply(
+        self, tenant: str, rules: Sequence[NotificationRule], found: Sequence[Occurrence],
+        region: str = "",
+    ) -> None:  # fmt: skip
+        """Notify of the occurrences of this server or a region; a repeated call adds nothing."""
+        oldest_us = self.clock.wall_us() - _MAX_AGE_US
+        found = [each for each in found if each.at_us > oldest_us]
         if not found:
             return
+        found = await drop_muted(self.documents, tenant, found)
         presence = await self.documents.get_or(tenant, Presence())
         for rule in rules:
             user = self.users.principal(tenant, rule.user)
             if user and (matching := await self.select_matches(user, rule, found, presence)):
-                await self.inbox.add(tenant, rule, matching)
-                self.wake(tenant, _SENDING)
+                await self.inbox.add(tenant, rule, matching, region)
+                self.wake(tenant, _sending(region))
 
     async def select_matches(
         self,
@@ -225,9 +241,10 @@ class NotificationService:
         rule: NotificationRule,
         found: Sequence[Occurrence],
         presence: Presence,
+        zone: tzinfo | None = None,
     ) -> list[Occurrence]:
         """The occurrences that a rule asks for, and that its user may know of."""
-        zone, cameras = self.users.zone(user.tenant), self.users.cameras(user.tenant)
+        zone, cameras = zone or self.users.zone(user.tenant), self.users.cameras(user.tenant)
         matching = [
             each
             for each in found
@@ -242,6 +259,10 @@ class NotificationService:
         shown = await self.visible(user, [each.event for each in matching if each.event])
         visible = {each.id for each in shown if rule.accepts_plate(each)}
         return [each for each in matching if not each.event or each.key in visible]
+
+
+def _sending(region: str) -> str:
+    return f"{_SENDING} of region {region}" if region else _SENDING
 
 
 def _alert_rule_id(owner: str, search: str) -> str:

@@ -6,10 +6,11 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.account import Secret
 from kilocam.api.operations.events import Limit, split_names
+from kilocam.api.regions.notified_events import NotifiedEvents
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import InvalidField, Role, hash_secret
@@ -49,7 +50,7 @@ class NotificationOut(ApiModel):
     ]
 
 
-class NotificationList(ApiModel):
+class NotificationList(RegionalAnswer):
     """Notifications, newest first."""
 
     items: list[NotificationOut]
@@ -98,7 +99,8 @@ class ReviewedOut(ApiModel):
 class InboxOperations:
     """The operations; each concerns only the caller's own data."""
 
-    def __init__(self, sender: NotificationSender) -> None:
+    def __init__(self, sender: NotificationSender, events: NotifiedEvents | None = None) -> None:
+        self._events = events
         self._sender = sender
         self._inbox = sender.inbox
 
@@ -140,14 +142,15 @@ class InboxOperations:
         """A page of notifications."""
         before = int(given.cursor) if given.cursor else None
         found = await self._inbox.newest(caller.tenant, caller.principal, before, given.limit + 1)
+        page = found[: given.limit]
         items = [
             NotificationOut(
                 id=each.id, rule_name=each.rule_name, kind=each.kind, camera=each.camera,
-                label=each.label, event_id=each.event, at=format_time(each.at_us),
+                label=each.subject, event_id=each.event, at=format_time(each.at_us),
                 count=each.count, acknowledged=each.acknowledged, problem=each.problem,
                 not_checked=each.not_checked,
             )
-            for each in found[: given.limit]
+            for each in (await self._events.with_labels(caller, page) if self._events else page)
         ]  # fmt: skip
         return NotificationList(
             items=items, next_cursor=str(items[-1].id) if len(found) > len(items) else None

@@ -13,8 +13,10 @@ from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Reach
 from kilocam.api.input_checks import read_query
-from kilocam.api.operations.searches.saved_searches import alert_out, visible_alerts
+from kilocam.api.operations.searches.saved_searches import alert_out
 from kilocam.api.problems import Problem
+from kilocam.api.regions.alerts import AlertReader, resume_number
+from kilocam.api.sites.regions import Regions
 from kilocam.api.sse import (
     KEEPALIVE_S,
     ListenerLimit,
@@ -25,10 +27,13 @@ from kilocam.api.sse import (
 )
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events import ChangeFeed, SavedSearchStore
+from kilocam.events.alerts.types import AlertReference
 from kilocam.fleet import Role
 
-_CHECKS_POLL_S = 1.0
-"""The check of a picture ends without a change of its event."""
+_BATCH = 100
+_MAX_UNREAD = 500
+_POLL_S = 1.0
+"""The check of a picture ends without a change of an event here, and so does a region's alert."""
 
 
 class FollowAlerts(ApiModel):
@@ -48,9 +53,11 @@ class AlertStreamRoute:
         cameras: CameraLookup,
         feed: ChangeFeed,
         identity: CallerAuthenticator,
+        regions: Regions | None = None,
     ) -> None:
         self._searches = searches
-        self._cameras = cameras
+        self._regions = regions or Regions()
+        self._reader = AlertReader(searches, cameras, self._regions)
         self._feed = feed
         self._identity = identity
         self._listeners = ListenerLimit("alerts")
@@ -83,14 +90,22 @@ class AlertStreamRoute:
     async def _alerts(self, caller: Caller, after: int) -> AsyncGenerator[str, None]:
         with self._listeners.count():
             changed = await self._feed.latest_cursor(caller.tenant)
+            unread: list[AlertReference] = []
             while not self._feed.stopped:
-                found, after = await self._searches.alerts(caller.tenant, after)
-                for each in await visible_alerts(self._searches, self._cameras, caller, found):
+                found, missing, last = await self._reader.read(caller, after, _BATCH)
+                is_idle, after, unread = last == after, last, [*unread, *missing][-_MAX_UNREAD:]
+                if is_idle:  # only now may a silent region take time
+                    caller.silent_regions.clear()
+                    found, unread = await self._reader.resolve(caller, unread)
+                for each in found:
                     body = alert_out(each).model_dump_json(by_alias=True)
-                    yield format_event("alert", body, each.number)
-                if not found:
-                    yield format_keepalive(after)
-                    is_checking = await self._searches.has_descriptions(caller.tenant)
-                    wait_s = _CHECKS_POLL_S if is_checking else KEEPALIVE_S
+                    yield format_event("alert", body, resume_number(each.number, unread))
+                if is_idle:
+                    yield format_keepalive(resume_number(after, unread))
+                    wait_s = _POLL_S if await self._has_to_poll(caller) else KEEPALIVE_S
                     events = await self._feed.next(caller.tenant, changed, wait_s)
                     changed = events[-1].changed if events else changed
+
+    async def _has_to_poll(self, caller: Caller) -> bool:
+        has_regions = bool(await self._regions.concerned(caller))
+        return has_regions or await self._searches.has_descriptions(caller.tenant)

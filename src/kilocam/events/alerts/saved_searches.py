@@ -4,22 +4,33 @@ Each read of alerts first searches the events that changed since the last read. 
 and each event gives at most one alert for each search. Only pictures are checked in the background.
 """
 
-import re
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
+from functools import cached_property
 from uuid import UUID
 
 from kilocam.core import Clock, SystemClock
 from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.object_classes import CAMERA_GROUPS
-from kilocam.core.types.plates import looks_like_plate, near_keys, plate_key
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.database import Row, TenantDatabase, Transaction, delete_in_batches
 from kilocam.database.named_queries import load_queries
 from kilocam.events.alerts.check_queue import release_checks
 from kilocam.events.alerts.conditions import apply_conditions
-from kilocam.events.alerts.types import Alert, SavedSearch, search_from_row
+from kilocam.events.alerts.search_terms import (
+    check_scope,
+    find_plate_keys,
+    mark_plate,
+    search_words,
+)
+from kilocam.events.alerts.types import (
+    Alert,
+    AlertReference,
+    SavedSearch,
+    reference_from_row,
+    search_from_row,
+)
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.search.alert_requests import (
     alert_condition,
@@ -30,15 +41,12 @@ from kilocam.events.search.alert_requests import (
 )
 from kilocam.events.search.cyclists import find_ridden
 from kilocam.events.search.event_queries import EventQueries, check_limit
-from kilocam.events.search.plate_mentions import names_lists, names_plates
+from kilocam.events.search.plate_mentions import names_lists
 from kilocam.events.search.query_parser import (
-    COLOURS,
     QueryContext,
     SearchQuery,
-    normalise_characters,
 )
 from kilocam.events.search.ranking import LONG_EVENT_US, fetch_events, use_custom_plans
-from kilocam.events.types import Event
 
 _SQL = load_queries("kilocam.events.alerts", "saved_searches.sql")
 
@@ -48,10 +56,9 @@ _BATCH = 1_000
 """Changed events that are searched in one transaction."""
 _MAX_BATCHES = 10
 """Transactions of one read; the next read continues."""
-_COLOUR = rf"\b(?:gray|{'|'.join(sorted(COLOURS))})\b"
-_EITHER_COLOUR = rf"{_COLOUR}.* or .*{_COLOUR}"
-_ANY_PLATE = "*"
 _ZERO_ID = str(UUID(int=0))
+_CENTRAL_MARK = chr(30)
+"""At a region, it begins the stored names of the central server's searches."""
 _ASK_FIRST = (
     'For hours, a duration or what only pictures show, ask "Tell me when …" (POST /v1/ask) and '
     "confirm the proposal (POST /v1/alerts)"
@@ -66,13 +73,21 @@ class SavedSearchStore:
     """
 
     def __init__(
-        self, database: TenantDatabase, event_queries: EventQueries, clock: Clock | None = None
-    ) -> None:
+        self, database: TenantDatabase, event_queries: EventQueries, clock: Clock | None = None,
+        *, is_central: bool = False,
+    ) -> None:  # fmt: skip
+        self._is_central = is_central
+        self._mark = _CENTRAL_MARK if is_central else ""
         self._database = database
         self._event_queries = event_queries
         self._clock = clock or SystemClock()
         self._updated_tenants: set[str] = set()
         """Tenants whose searches from earlier releases are up to date."""
+
+    @cached_property
+    def of_central(self) -> "SavedSearchStore":
+        """A region's copies of the central server's searches. Each store shows only its own."""
+        return SavedSearchStore(self._database, self._event_queries, self._clock, is_central=True)
 
     async def save(
         self,
@@ -102,7 +117,7 @@ class SavedSearchStore:
         try:
             parsed = await self._event_queries.parse_query(tenant, condition, context)
             query = without_fillers(parsed)
-            _check_scope(query)
+            check_scope(query)
             plates = find_plate_keys(query, condition)
             note = check_alert(
                 replace(query, labels=(TEXT,)) if plates else query, condition,
@@ -113,7 +128,7 @@ class SavedSearchStore:
             raise InvalidEventRequest(f"{str(error).rstrip('.')}. {_ASK_FIRST}") from error
         search = SavedSearch(
             name=name, query=text, cameras=query.cameras, labels=query.labels, zones=query.zones,
-            words=_words(query, text), patterns=tuple(each.pattern for each in query.phrases),
+            words=search_words(query, text), patterns=tuple(each.pattern for each in query.phrases),
             plate_keys=tuple(plates), note=note,
         )  # fmt: skip
         saved, is_new = await self.add(tenant, search)
@@ -128,8 +143,9 @@ class SavedSearchStore:
             InvalidEventRequest: another search has its name, or the tenant has too many.
         """
         async with self._for(tenant) as transaction:
+            await transaction.fetch(_SQL["try_patterns"], list(search.patterns))
             await transaction.execute(_SQL["begin"], tenant, _ZERO_ID)
-            others = await _load_searches(transaction, tenant)
+            others = await self._own_searches(transaction, tenant)
             if search in others:
                 return others[others.index(search)], False
             if len(others) >= MAX_SAVED_SEARCHES:
@@ -137,7 +153,7 @@ class SavedSearchStore:
                     f"there are {MAX_SAVED_SEARCHES} saved searches already: remove one first"
                 )
             saved = await transaction.fetchval(
-                _SQL["save"], tenant, search.name, search.query, list(search.cameras),
+                _SQL["save"], tenant, self._stored(search.name), search.query, list(search.cameras),
                 list(search.labels), search.words, list(search.patterns), list(search.zones),
                 list(search.plate_keys), search.hours and search.hours.model_dump(mode="json"),
                 search.timezone, search.min_seconds, search.description,
@@ -154,7 +170,19 @@ class SavedSearchStore:
     async def list_searches(self, tenant: str) -> tuple[SavedSearch, ...]:
         """Return all searches, sorted by name."""
         async with self._for(tenant) as transaction:
-            return await _load_searches(transaction, tenant)
+            return await self._own_searches(transaction, tenant)
+
+    async def _own_searches(self, transaction: Transaction, tenant: str) -> tuple[SavedSearch, ...]:
+        return tuple(
+            replace(each, name=each.name.removeprefix(self._mark))
+            for each in await _load_searches(transaction, tenant)
+            if each.name.startswith(_CENTRAL_MARK) == self._is_central
+        )
+
+    def _stored(self, name: str) -> str:
+        if name.startswith(_CENTRAL_MARK):
+            raise InvalidEventRequest("the name begins with a control character: leave it out")
+        return self._mark + name
 
     async def has_descriptions(self, tenant: str) -> bool:
         """Whether some alerts wait for a model, so that they come while no event changes."""
@@ -167,6 +195,7 @@ class SavedSearchStore:
         Raises:
             EventsNotFound: there is no search with this name.
         """
+        name = self._stored(name)
         queries = (_SQL["forget_checks"], _SQL["forget_alerts"])
         for query in queries:
             await delete_in_batches(lambda: self._for(tenant), query, tenant, name)
@@ -182,17 +211,44 @@ class SavedSearchStore:
     ) -> tuple[tuple[Alert, ...], int]:
         """Return the alerts after a number, or the newest ones, and the number to continue from.
 
-        Alerts whose event was deleted are left out.
+        Alerts whose event was deleted are left out, and so are those of regions.
         """
+        found, _, last = await self.alerts_and_references(tenant, after, limit=limit)
+        return found, last
+
+    async def alerts_and_references(
+        self, tenant: str, after: int | None, *, limit: int
+    ) -> tuple[tuple[Alert, ...], list[AlertReference], int]:
+        """The same, with the references to the alerts of regions."""
         check_limit(limit)
         await self.catch_up(tenant)
         async with self._for(tenant) as transaction:
             if after is None:
-                rows = await transaction.fetch(_SQL["newest_alerts"], tenant, limit)
+                rows = await transaction.fetch(
+                    _SQL["newest_alerts"], tenant, limit, self._is_central
+                )
             else:
-                rows = await transaction.fetch(_SQL["alerts"], tenant, after, limit)
-            found = await _load_alerts(transaction, tenant, rows)
-        return found, rows[-1]["number"] if rows else after or 0
+                rows = await transaction.fetch(
+                    _SQL["alerts"], tenant, after, limit, self._is_central
+                )
+            local = [row for row in rows if not row["region_camera"]]
+            found = await _load_alerts(transaction, tenant, local)
+        references = [reference_from_row(row) for row in rows if row["region_camera"]]
+        return found, references, rows[-1]["number"] if rows else after or 0
+
+    async def numbered_alerts(self, tenant: str, numbers: Sequence[int]) -> tuple[Alert, ...]:
+        """Return those alerts with these numbers that still exist."""
+        async with self._for(tenant) as transaction:
+            query = _SQL["numbered_alerts"]
+            rows = await transaction.fetch(query, tenant, list(numbers), self._is_central)
+            return await _load_alerts(transaction, tenant, rows)
+
+    async def add_references(self, tenant: str, alerts: Sequence[Alert]) -> None:
+        """Give each of a region's alerts a number here, once."""
+        if rows := [(e.search, e.event_hash, e.event.camera, e.number) for e in alerts]:
+            async with self._for(tenant) as transaction:
+                await transaction.execute(_SQL["place"], tenant)
+                await transaction.execute(_SQL["add_references"], tenant, *zip(*rows, strict=True))
 
     async def alerts_between(
         self, tenant: str, from_us: int, to_us: int, cameras: Sequence[str], *, limit: int
@@ -203,8 +259,9 @@ class SavedSearchStore:
         async with self._for(tenant) as transaction:
             await use_custom_plans(transaction)
             rows = await transaction.fetch(
-                _SQL["alerts_between"], tenant, from_us, to_us, list(cameras), limit
-            )
+                _SQL["alerts_between"], tenant, from_us, to_us, list(cameras), limit,
+                self._is_central,
+            )  # fmt: skip
             return await _load_alerts(transaction, tenant, rows)
 
     async def catch_up(self, tenant: str) -> None:
@@ -249,7 +306,7 @@ class SavedSearchStore:
         mended = mend_words(text, row["labels"], words)
         if not mended and not row["labels"] and not row["cameras"]:
             return stored  # it would match every event
-        return _words(SearchQuery(words=mended), text)
+        return search_words(SearchQuery(words=mended), text)
 
     async def _search_changes(self, transaction: Transaction, tenant: str) -> bool:
         """Apply all searches to changed events; return whether there are more."""
@@ -295,8 +352,8 @@ async def _load_alerts(
     events = {each.id: each for each in await fetch_events(transaction, tenant, start_ranges)}
     return tuple(
         Alert(
-            number=row["number"], search=row["search"], at_us=row["at_us"],
-            event=_mark_plate(events[row["event"]], row["plate_key"]),
+            number=row["number"], search=row["search"].removeprefix(_CENTRAL_MARK),
+            at_us=row["at_us"], event=mark_plate(events[row["event"]], row["plate_key"]),
             not_checked=row["not_checked"],
             checked_box=row["checked_box"] and tuple(row["checked_box"]),
         )
@@ -309,46 +366,3 @@ def _name_taken(name: str) -> InvalidEventRequest:
     return InvalidEventRequest(
         f"a search is saved as {name!r} already: remove it or take another name"
     )
-
-
-def _check_scope(query: SearchQuery) -> None:
-    if query.from_us is not None:
-        raise InvalidEventRequest(
-            "a saved search watches at all times: leave the time out, save it, and give its hours "
-            "to a notification rule"
-        )
-    if not query.filter_count and not query.words:
-        raise InvalidEventRequest(
-            "that would notify you of everything: name a class, a camera or a word"
-        )
-
-
-def find_plate_keys(query: SearchQuery, condition: str) -> list[str]:
-    """Return the key of the plate that a search names, and the keys near it."""
-    text = " ".join(word for word in query.words if word not in COLOURS)
-    if len(query.phrases) == 1:
-        text = "".join(query.phrases[0].runs)
-    elif query.phrases:
-        return []
-    if not text:
-        return [_ANY_PLATE] if names_plates(condition) else []
-    key = plate_key(text)
-    return [key, *sorted(near_keys(key))] if looks_like_plate(text) else []
-
-
-def _mark_plate(event: Event, wanted_key: str | None) -> Event:
-    """Note that an alert found its event by the plate, so that it is hidden with the plate."""
-    if not (wanted_key and event.plate):
-        return event
-    is_exact = wanted_key in (_ANY_PLATE, plate_key(event.plate))
-    return replace(event, plate_match="exact" if is_exact else "near")
-
-
-def _words(query: SearchQuery, text: str) -> str:
-    """Return the words for full-text search: all of them, or alternatives for "red or blue"."""
-    plain = normalise_characters(text).lower()
-    either = " or ".join(query.words)
-    are_colours = COLOURS.issuperset(query.words)  # "a red car or a blue one"
-    if f" {either} " in f" {plain} " or (are_colours and re.search(_EITHER_COLOUR, plain)):
-        return either
-    return " ".join(query.words)

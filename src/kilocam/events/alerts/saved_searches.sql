@@ -9,6 +9,10 @@ on conflict (tenant, name) do nothing returning true;
 -- Whether some of these words are not too common for full-text search.
 select numnode(websearch_to_tsquery('english', $1)) > 0;
 
+-- name: try_patterns
+-- Fails if one is no regular expression: it would stop all searches of the tenant.
+select '' ~* each from unnest($1::text[]) each;
+
 -- name: begin
 -- Alerts begin now, if the tenant has no saved search yet.
 insert into alert_place (tenant, changed, event)
@@ -127,24 +131,42 @@ from (select count(*) as searched_count from fresh) counted
 order by changed, id, name;
 
 -- name: alerts
--- Alerts after a number, in order.
+-- Alerts after a number, in order. $4: those of the central server's searches, or the others.
 select number, search, event::text as event, start as start_us, at as at_us, not_checked, checked_box,
+  region_camera, region_number,
   (select plate_keys[1] from saved_search where tenant = $1 and name = search) as plate_key from alert
-where tenant = $1 and number > $2 order by number limit $3;
+where tenant = $1 and number > $2 and (ascii(search) = 30) = $4 order by number limit $3;
 
 -- name: newest_alerts
 -- The newest alerts, in order.
 select * from (
   select number, search, event::text as event, start as start_us, at as at_us, not_checked, checked_box,
+    region_camera, region_number,
     (select plate_keys[1] from saved_search where tenant = $1 and name = search) as plate_key from alert
-  where tenant = $1 order by number desc limit $2
+  where tenant = $1 and (ascii(search) = 30) = $3 order by number desc limit $2
 ) newest order by number;
+
+-- name: numbered_alerts
+-- The alerts with some numbers.
+select number, search, event::text as event, start as start_us, at as at_us, not_checked, checked_box,
+  (select plate_keys[1] from saved_search where tenant = $1 and name = search) as plate_key from alert
+where tenant = $1 and number = any($2) and (ascii(search) = 30) = $3 order by number;
+
+-- name: add_references
+-- Numbers the alerts of a region; the caller holds the tenant's row of `alert_place`.
+insert into alert (tenant, start, search, event, region_camera, region_number)
+select $1, now(), each.*
+from unnest($2::text[], $3::text[]::uuid[], $4::text[], $5::bigint[]) each (search, event, camera, number)
+where search in (select name from saved_search where tenant = $1) and ascii(search) <> 30
+order by number
+on conflict (tenant, search, event) do nothing;
 
 -- name: alerts_between
 -- Alerts whose event began in [from, to) at some cameras or at any, newest first.
 select number, search, event::text as event, start as start_us, at as at_us, not_checked, checked_box,
   (select plate_keys[1] from saved_search where tenant = $1 and name = search) as plate_key from alert a
-where tenant = $1 and start >= $2 and start < $3 and ($4::text[] = '{}' or exists (
+where tenant = $1 and region_camera is null and (ascii(search) = 30) = $6
+  and start >= $2 and start < $3 and ($4::text[] = '{}' or exists (
   select from event e where e.tenant = $1 and e.id = a.event and e.camera = any($4)
     and e.start >= $2::timestamptz - interval '1 day' and e.start < $3::timestamptz + interval '1 day'))
 order by start desc, number desc limit $5;

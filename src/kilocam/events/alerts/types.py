@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from uuid import NAMESPACE_OID, uuid5
 
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.active_hours import ActiveHours
@@ -59,6 +60,31 @@ class Alert:
     """The search has a description, and no model has judged the picture in time."""
     checked_box: Box | None = None
     """Where a model has looked. Whoever may not see this area must not get the alert."""
+
+    @property
+    def event_hash(self) -> str:
+        """Names its event among those of all regions."""
+        return str(uuid5(NAMESPACE_OID, f"{self.event.camera}/{self.event.id}"))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AlertReference:
+    """All that the central server stores of a region's alert."""
+
+    number: int
+    search: str
+    at_us: int
+    camera: str
+    region_number: int
+    event_hash: str
+
+
+def reference_from_row(row: Row) -> AlertReference:
+    """Create a reference from its database row."""
+    return AlertReference(
+        number=row["number"], search=row["search"], at_us=row["at_us"], event_hash=row["event"],
+        camera=row["region_camera"], region_number=row["region_number"],
+    )  # fmt: skip
 
 
 def search_from_row(row: Row) -> SavedSearch:

@@ -53,6 +53,7 @@ class CameraHealthMonitor:
         tenants: lists the tenants.
         footage: reads a camera's timeline.
         is_checker: whether this server checks a tenant now; None on a single machine.
+        region_faults: the lasting faults that the regions of a tenant have reported.
         clock: the time.
     """
 
@@ -64,6 +65,7 @@ class CameraHealthMonitor:
         tenants: Callable[[], Awaitable[Sequence[str]]],
         footage: ReadFootage,
         is_checker: Callable[[str], Awaitable[bool]] | None = None,
+        region_faults: Callable[[str], Sequence[CameraFault]] = lambda _: (),
         clock: Clock | None = None,
     ) -> None:
         self._database = database
@@ -71,6 +73,7 @@ class CameraHealthMonitor:
         self._list_tenants = tenants
         self._footage = footage
         self._is_checker = is_checker
+        self._region_faults = region_faults
         self._clock = clock or SystemClock()
         self._store = CameraFaultStore(database, self._clock)
         self._tenants: dict[str, _Tenant] = {}
@@ -142,7 +145,7 @@ class CameraHealthMonitor:
 
     async def _read_lasting(self, tenant: str) -> None:
         by_camera = defaultdict(list)
-        for fault in await self._store.lasting(tenant):
+        for fault in (*await self._store.lasting(tenant), *self._region_faults(tenant)):
             by_camera[fault.camera].append(fault)
         self._lasting[tenant] = dict(by_camera)
 

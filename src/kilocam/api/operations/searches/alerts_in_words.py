@@ -5,9 +5,12 @@ from typing import Annotated
 from pydantic import AfterValidator, Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Operation
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.operations.searches.saved_searches import SavedOut, check_search_name, saved_out
 from kilocam.api.operations.typed_times import TypedTimes
+from kilocam.api.regions.search_copies import SearchCopies
+from kilocam.api.regions.zones import AllZones, check_zones_known
+from kilocam.api.sites.regions import Regions
 from kilocam.core import now_us
 from kilocam.core.languages import language_codes, translate, use_language
 from kilocam.events import InvalidEventRequest, SavedSearch
@@ -47,11 +50,14 @@ class AlertPlanOperations:
 
     def __init__(
         self, service: NotificationService, camera_rules: CameraRuleStore, cameras: CameraLookup,
-        judge: EventJudge,
+        judge: EventJudge, regions: Regions | None = None,
     ) -> None:  # fmt: skip
         self._service = service
         self._searches = service.searches
-        self._camera_rules = camera_rules
+        regions = regions or Regions()
+        self._zones = AllZones(camera_rules, regions)
+        self._copies = SearchCopies(service.searches, regions)
+        self._vision = regions.share("has_vision_model", Nothing, bool, self._has_vision)
         self._cameras = cameras
         self._judge = judge
 
@@ -82,18 +88,26 @@ class AlertPlanOperations:
             if is_new:
                 await self._searches.delete(tenant, search.name)
             raise
+        with use_language(language):
+            note = f"{note} {await self._copies.publish(caller, search.cameras)}".strip()
         return CreatedAlert(**{**dict(saved_out(search)), "note": note}, rule=rule)
+
+    async def _has_vision(self, _caller: Caller, _given: Nothing) -> bool:
+        """Each region checks its pictures itself."""
+        return bool((await self._judge.models()).vision)
 
     async def _checked_search(self, caller: Caller, given: CreateAlert) -> SavedSearch:
         context = await self._cameras.query_context(caller)
         plan = from_public(given.plan, cameras=context.cameras, now_us=now_us())
-        check_alert_plan(plan, has_vision_model=bool((await self._judge.models()).vision))
+        has_vision = await self._vision.gather(caller, Nothing(), given.plan.cameras)
+        check_alert_plan(plan, has_vision_model=any(has_vision.values()))
         timezone = given.zone(caller.tenant, self._service.users.zone)
         search = search_of_plan(plan, given.name, str(timezone))
-        _, zones = await self._camera_rules.zones(caller.tenant)
+        _, zones = await self._zones.load(caller, search.cameras)
         zones = [each for each in zones if not search.cameras or each.camera in search.cameras]
         for name in search.zones:
             if find_zone_obstacle([name], zones, search.labels):
+                check_zones_known(caller)
                 raise InvalidEventRequest(translate(
                     'The cameras of this alert have no zone "{zone}" for these objects. Draw it '
                     "first.", zone=name,

@@ -26,6 +26,7 @@ const PAGES: Record<string, string> = { retention: "#/settings/storage", machine
 function describeKind(kind: string, label: string): string {
   if (kind === "retention") return t("Too little space for footage");
   if (kind === "machine_away") return t("Machine {0} is away", label);
+  if (label === "event") return t("Event"); // its region is silent, or has deleted it
   return Object.fromEntries(FAULTS)[kind] ?? className(label);
 }
 

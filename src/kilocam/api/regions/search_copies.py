@@ -1,0 +1,91 @@
+"""Copies saved searches to the regions, which apply them to their own events and pictures."""
+
+import asyncio
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Annotated
+
+from pydantic import BaseModel, Field
+from pydantic_core import to_json
+
+from kilocam.api.catalogue import Caller, Nothing
+from kilocam.api.sites.camera_ids import site_camera_id
+from kilocam.api.sites.links import LinkedSite
+from kilocam.api.sites.regions import Regions
+from kilocam.core import KilocamError
+from kilocam.core.languages import translate
+from kilocam.core.units import find_timezone
+from kilocam.events import EventsNotFound, SavedSearch, SavedSearchStore
+from kilocam.events.alerts.saved_searches import MAX_SAVED_SEARCHES
+from kilocam.fleet import hash_secret
+
+
+class _Searches(BaseModel):
+    items: Annotated[list[SavedSearch], Field(max_length=MAX_SAVED_SEARCHES)]
+
+
+class SearchCopies:
+    """A copy only reads events, so `edge.allow = "view"` is enough for it."""
+
+    def __init__(self, searches: SavedSearchStore, regions: Regions) -> None:
+        self._searches = searches
+        self._regions = regions
+        self._put = regions.share("copy_searches", _Searches, Nothing, self._store, longest_s=60)
+
+    async def publish(self, caller: Caller, cameras: Collection[str] = ()) -> str:
+        """Update the regions of some cameras now; return a sentence about silent ones."""
+        late: list[str] = []
+
+        async def send(site: LinkedSite) -> None:
+            try:
+                await self.update(caller, site)
+            except KilocamError:
+                late.append(site.name)
+
+        await asyncio.gather(*map(send, await self._regions.concerned(caller, cameras)))
+        if not (regions := ", ".join(sorted(late))):
+            return ""
+        return translate("In {regions}, it begins when the region answers again.", regions=regions)
+
+    async def update(self, caller: Caller, site: LinkedSite, present_hash: str = "") -> None:
+        """Send a region its searches, unless `present_hash` says that it has them."""
+        wanted = [
+            replace(each, cameras=tuple(sorted(site.cameras.intersection(each.cameras))))
+            for each in await self._searches.list_searches(caller.tenant)
+            if not each.cameras or not site.cameras.isdisjoint(each.cameras)
+        ]
+        there = [
+            replace(each, cameras=tuple(site_camera_id(id_, site) for id_ in each.cameras))
+            for each in wanted
+        ]
+        if _hash(there) != present_hash:
+            await self._put.at(caller, site, _Searches(items=wanted))
+
+    async def present_hash(self, tenant: str) -> str:
+        """At a region: the hash of its copies."""
+        return _hash(await self._searches.of_central.list_searches(tenant))
+
+    async def _store(self, caller: Caller, given: _Searches) -> Nothing:
+        copies = self._searches.of_central
+        present = await copies.list_searches(caller.tenant)
+        for search in present:
+            if search not in given.items:
+                with suppress(EventsNotFound):  # a parallel call has removed it
+                    await copies.delete(caller.tenant, search.name)
+                    caller.audit("remove_search", detail=_audited(search))
+        for search in given.items:
+            if search not in present:
+                if search.hours:
+                    find_timezone(search.timezone)  # an unknown one would stop all searches
+                await copies.add(caller.tenant, search)
+                caller.audit("save_search", detail=_audited(search))
+        return Nothing()
+
+
+def _hash(searches: Sequence[SavedSearch]) -> str:
+    return hash_secret(repr(sorted(repr(replace(each, created_us=0)) for each in searches)))
+
+
+def _audited(search: SavedSearch) -> str:
+    return f"name={to_json(search.name).decode()} query={to_json(search.query).decode()}"

@@ -1,0 +1,45 @@
+"""The zones that rules and saved searches can name. Those of a region are stored there."""
+
+from collections.abc import Collection, Sequence
+
+from kilocam.api.catalogue import Caller, Nothing
+from kilocam.api.problems import Problem
+from kilocam.api.sites.regions import Regions
+from kilocam.fleet.rules import CameraRuleStore, CameraZone
+
+
+class AllZones:
+    """Reads the zones of this server and of its regions."""
+
+    def __init__(self, rules: CameraRuleStore, regions: Regions) -> None:
+        self._rules = rules
+        self._regions = regions
+        self._call = regions.share("list_zones", Nothing, list[CameraZone], self._visible)
+
+    async def load(
+        self, caller: Caller, cameras: Collection[str] = ()
+    ) -> tuple[Sequence[str], Sequence[CameraZone]]:
+        """As `CameraRuleStore.zones`; it asks the caller's regions that have one of `cameras`."""
+        ids, zones = await self._rules.zones(caller.tenant)
+        if sites := await self._regions.concerned(caller, cameras):
+            zones = [each for each in zones if not any(each.camera in s.cameras for s in sites)]
+            zones += await self.of_regions(caller, cameras)
+            zones.sort(key=lambda each: (each.name, each.camera))
+        return ids, zones
+
+    async def of_regions(self, caller: Caller, cameras: Collection[str] = ()) -> list[CameraZone]:
+        """Only the zones of those regions."""
+        sites = await self._regions.concerned(caller, cameras)
+        answers = await self._call.gather(caller, Nothing(), cameras) if sites else {}
+        return [e for site in sites for e in answers.get(site.name, ()) if e.camera in site.cameras]
+
+    async def _visible(self, caller: Caller, _given: Nothing) -> list[CameraZone]:
+        _, zones = await self._rules.zones(caller.tenant)
+        return [each for each in zones if caller.principal.sees(each.camera)]
+
+
+def check_zones_known(caller: Caller) -> None:
+    """Raise 503 if a zone that was not found may belong to a silent region."""
+    if silent := sorted(caller.silent_regions):
+        detail = f"region {silent[0]} did not answer, so its zones are unknown: try again later"
+        raise Problem(503, "unavailable", detail, silent_regions=silent)
