@@ -30,7 +30,8 @@ _MAX_ATTEMPTS = 12
 class NotificationSender:
     """Sends at least once.
 
-    `picture` gives a camera's JPEG of a moment, and `event` an event, as a user may see them.
+    `picture` gives a camera's JPEG of a moment, and `event` a camera's event, as a user may see
+    them. Both ask the region, if the camera has one.
     """
 
     documents: DocumentStore
@@ -40,7 +41,7 @@ class NotificationSender:
     cipher: AddressCipher
     picture: Callable[[Principal, str, int], Awaitable[bytes]]
     public_url: str
-    event: Callable[[Principal, str], Awaitable[Event]] | None = None
+    event: Callable[[Principal, str, str], Awaitable[Event]] | None = None
     services: ServiceSender = field(
         default_factory=lambda: ServiceSender(TenantNetworks({}).service_rule)
     )
@@ -49,9 +50,9 @@ class NotificationSender:
         """The stored form of a service's URL."""
         return self.cipher.seal(url, f"{tenant}/notification/service")
 
-    async def send_due(self, tenant: str) -> None:
-        """Send the new notifications, and those whose next attempt is due."""
-        while due := await self.inbox.claim_due(tenant, _AT_ONCE):
+    async def send_due(self, tenant: str, region: str = "") -> None:
+        """Send the new notifications of this server or a region, and those that are due again."""
+        while due := await self.inbox.claim_due(tenant, _AT_ONCE, region):
             await asyncio.gather(*(self._attempt(tenant, each) for each in due))
 
     async def _attempt(self, tenant: str, notification: Notification) -> None:
@@ -77,10 +78,7 @@ class NotificationSender:
         details = self.users.cameras(user.tenant).get(notification.camera)
         camera_name = (details.name if details else "") or notification.camera
         zone = self.users.zone(user.tenant)
-        plate = ""
-        if self.event is not None and notification.label in PLATE_LABELS:
-            with suppress(KilocamError):  # notifications store no plate, as it expires sooner
-                plate = describe_plate(await self.event(user, notification.event))
+        notification, plate = await self._read_event(user, notification)
         language = rule.other_language or rule.language
         message = compose_message(notification, camera_name, language, zone, plate)
         picture = b""
@@ -99,6 +97,14 @@ class NotificationSender:
             reached=[*notification.reached, *reached],
             problem="; ".join(sorted(set(problems) - {""})),
         )
+
+    async def _read_event(self, user: Principal, stored: Notification) -> tuple[Notification, str]:
+        """The notification with its label, and the plate, which expires too soon to be stored."""
+        if self.event is not None and (stored.region or stored.label in PLATE_LABELS):
+            with suppress(KilocamError):  # an intruder may have cut the line: do not wait for it
+                event = await self.event(user, stored.camera, stored.event)
+                return replace(stored, label=stored.label or event.label), describe_plate(event)
+        return replace(stored, label=stored.subject), ""
 
     async def _to_device(
         self, device: PushDevice, tenant: str, message: NotificationMessage

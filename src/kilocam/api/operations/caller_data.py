@@ -15,11 +15,11 @@ from kilocam.api.input_checks import check_time_order
 from kilocam.api.mask_access import redact_urls_for
 from kilocam.api.operations.cameras import UNREPORTED, CameraStatusSource
 from kilocam.api.operations.digest import DigestOperations
-from kilocam.api.operations.searches.saved_searches import visible_alerts
 from kilocam.api.operations.searches.similarity import RouteOf, SimilarityOperations, SimilarTo
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
+from kilocam.api.regions.alerts import visible_alerts
 from kilocam.core import CameraKey, GapCause, KilocamError, format_time, now_us
 from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span

@@ -8,10 +8,13 @@ from typing import Annotated, Literal
 from pydantic import AfterValidator, Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
 from kilocam.api.operations.events import check_labels
 from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.layouts import ChosenId
+from kilocam.api.regions.rule_previews import RulePreviews
+from kilocam.api.regions.zones import AllZones, check_zones_known
+from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import ENGLISH, language_codes
 from kilocam.core.types.api_model import ApiModel
@@ -28,7 +31,6 @@ from kilocam.notifications import (
     RuleConditions,
     check_service_url,
 )
-from kilocam.notifications.preview import RuleTrial
 from kilocam.notifications.rule_targets import Obstacle, RuleTargets
 from kilocam.notifications.rules import RuleLanguage
 
@@ -93,7 +95,7 @@ class ZoneOut(ApiModel):
     other_rules: Annotated[int, Field(description="Number of further rules.")]
 
 
-class ZoneList(ApiModel):
+class ZoneList(RegionalAnswer):
     """The zones of all cameras that you see, by name."""
 
     items: list[ZoneOut]
@@ -119,7 +121,7 @@ class PreviewNotificationRule(ApiModel):
     rule: RuleConditions
 
 
-class RulePreviewOut(ApiModel):
+class RulePreviewOut(RegionalAnswer):
     """The messages that you would have got in the last seven days, in either mode."""
 
     messages: int
@@ -145,10 +147,11 @@ class NotificationRuleOperations:
         camera_rules: CameraRuleStore,
         cameras: CameraLookup,
         hits: RuleHitStore,
+        regions: Regions,
     ) -> None:
-        self._hits = hits
+        self._previews = RulePreviews(service, hits, cameras, regions)
         self._cameras = cameras
-        self._camera_rules = camera_rules
+        self._zones = AllZones(camera_rules, regions)
         self._service = service
         self._documents = service.documents
 
@@ -197,7 +200,7 @@ class NotificationRuleOperations:
         rules = await self._documents.list(caller.tenant, NotificationRule)
         rules.sort(key=lambda rule: rule.name.casefold())
         rules = [rule for rule in rules if _may_change(caller, rule)]
-        targets = await self._targets(caller.tenant)
+        targets = await self._targets(caller)
         fired = await self._service.inbox.last_fired(caller.tenant, [rule.id for rule in rules])
         return NotificationRuleList(
             items=[self._out(caller, rule, targets, fired.get(rule.id)) for rule in rules],
@@ -206,7 +209,7 @@ class NotificationRuleOperations:
 
     async def zones(self, caller: Caller, _given: Nothing) -> ZoneList:
         """The zones of the caller's cameras."""
-        targets = await self._targets(caller.tenant)
+        targets = await self._targets(caller)
         naming: defaultdict[CameraZone, list[NotificationRule]] = defaultdict(list)
         for rule in await self._documents.list(caller.tenant, NotificationRule):
             if rule.zones and rule.trigger != "health":
@@ -234,7 +237,7 @@ class NotificationRuleOperations:
         conditions = {name: getattr(given, name) for name in RuleConditions.model_fields}
         new = NotificationRule(id=given.id, owner=caller.actor, **conditions)
         before = _checked(caller, await self._documents.get_or(caller.tenant, new))
-        targets = await self._targets(caller.tenant)
+        targets = await self._targets(caller)
         if given.services or given.user not in ("", caller.principal.user):
             caller.need(Role.ADMIN, "a rule with services or for another user")
         searches = await self._cameras.visible_searches(caller, targets.searches)
@@ -254,7 +257,7 @@ class NotificationRuleOperations:
         )
         # A rule whose zone was removed can still be paused or renamed.
         if before is new or _place(before) != _place(rule):
-            _check_zones(rule, targets.zones_of(rule, self._owner(caller, rule)))
+            _check_zones(caller, rule, targets.zones_of(rule, self._owner(caller, rule)))
         if given.services is not None:
             urls = [url.strip() for url in given.services]
             rule = rule.replace(
@@ -270,7 +273,7 @@ class NotificationRuleOperations:
         rule = NotificationRule(owner=caller.actor, **dict(given.rule))
         if rule.trigger == "health":
             raise InvalidField("rule.trigger", "not all faults are stored: choose event or search")
-        targets = await self._targets(caller.tenant)
+        targets = await self._targets(caller)
         searches = await self._cameras.visible_searches(caller, targets.searches)
         await check_labels(self._cameras, caller, "classes", rule.classes)
         _check_conditions(caller, rule, {each.name for each in searches})
@@ -281,9 +284,8 @@ class NotificationRuleOperations:
             return RulePreviewOut(messages=0, since=None)
         named = caller.narrow(sorted(cameras) if any(_place(rule)) else ())
         drawn_us = max((each.updated_us for each in zones), default=0)
-        found = await RuleTrial(self._service, self._hits, user, named, drawn_us).run(rule)
-        since = format_time(found.since_us) if found.since_us else None
-        return RulePreviewOut(messages=found.message_count, since=since)
+        count, since_us = await self._previews.count(caller, rule, named, drawn_us)
+        return RulePreviewOut(messages=count, since=format_time(since_us) if since_us else None)
 
     async def remove(self, caller: Caller, given: OneNotificationRule) -> RuleConditions:
         """Remove a rule; its notifications stay. The result is for the audit log."""
@@ -314,8 +316,9 @@ class NotificationRuleOperations:
         """The rule of a disabled user is judged by the caller's cameras."""
         return self._service.users.principal(caller.tenant, rule.user) or caller.principal
 
-    async def _targets(self, tenant: str) -> RuleTargets:
-        cameras, zones = await self._camera_rules.zones(tenant)
+    async def _targets(self, caller: Caller) -> RuleTargets:
+        tenant = caller.tenant
+        cameras, zones = await self._zones.load(caller)
         details = self._service.users.cameras(tenant)
         return RuleTargets(
             cameras={id_: details[id_].groups if id_ in details else () for id_ in cameras},
@@ -327,6 +330,8 @@ class NotificationRuleOperations:
         self, caller: Caller, rule: NotificationRule, targets: RuleTargets, fired_us: int | None
     ) -> NotificationRuleOut:
         is_paused = rule.active_from_us > now_us()
+        obstacle = targets.find_obstacle(rule, self._owner(caller, rule))
+        is_unknown = caller.silent_regions and obstacle in ("no_zone", "other_objects")
         return NotificationRuleOut(
             **rule.model_dump(include={*RuleConditions.model_fields, "id", "service_names"}),
             language=rule.language,
@@ -334,7 +339,7 @@ class NotificationRuleOperations:
             user=rule.user,
             paused_until=format_time(rule.active_from_us) if is_paused else None,
             last_fired=None if fired_us is None else format_time(fired_us),
-            obstacle=targets.find_obstacle(rule, self._owner(caller, rule)),
+            obstacle=None if is_unknown else obstacle,
         )
 
 
@@ -360,10 +365,11 @@ def _place(rule: RuleConditions) -> tuple[set[str], ...]:
     return set(rule.zones), set(rule.cameras), set(rule.groups)
 
 
-def _check_zones(rule: RuleConditions, zones: Sequence[CameraZone]) -> None:
+def _check_zones(caller: Caller, rule: RuleConditions, zones: Sequence[CameraZone]) -> None:
     known = sorted({zone.name for zone in zones})
     for name in rule.zones:
         if name not in known:
+            check_zones_known(caller)
             remedy = f"choose from {', '.join(known[:20])}" if known else "draw it first"
             raise InvalidField("zones", f"the cameras of this rule have no zone {name!r}: {remedy}")
 

@@ -7,7 +7,7 @@ from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.core.types.plates import looks_like_plate
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
-from kilocam.events.alerts.saved_searches import find_plate_keys
+from kilocam.events.alerts.search_terms import find_plate_keys
 from kilocam.events.alerts.types import SavedSearch
 from kilocam.events.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.events.picture_checks.questions import MAX_DESCRIPTION_LENGTH

@@ -392,12 +392,14 @@ class EventQueries:
         cameras = await self._cameras(transaction, tenant, now_us, context)
         zone = context.zone or self._zone
         parse = partial(parse_query, text, cameras=cameras, now_us=now_us, zone=zone)
-        if self._zone_names is None:
-            query = parse()
-        else:
-            query = parse(zone_names=await self._zone_names(transaction, only))
-            if query.zones and query.cameras:  # the name of a zone on another camera is only a word
-                query = parse(zone_names=await self._zone_names(transaction, query.cameras))
+
+        async def zones_of(ids: Sequence[str]) -> list[str]:
+            own = await self._zone_names(transaction, ids) if self._zone_names else ()
+            return [*own, *(name for id_, name in context.region_zones if not ids or id_ in ids)]
+
+        query = parse(zone_names=await zones_of(only))
+        if query.zones and query.cameras:  # the name of a zone on another camera is only a word
+            query = parse(zone_names=await zones_of(query.cameras))
         if query.exclusion_word:
             raise InvalidEventRequest(
                 "a search finds what it names and leaves nothing out: ask without "

@@ -128,6 +128,8 @@ class QueryContext:
     """The only cameras that the caller may name; None: all."""
     zone: tzinfo | None = None
     """The time zone of typed times; None: that of `EventQueries`."""
+    region_zones: Sequence[tuple[str, str]] = ()
+    """Camera and name of zones that this database lacks."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

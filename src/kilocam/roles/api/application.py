@@ -11,6 +11,7 @@ from kilocam.api import ApiServices, Catalogue, HealthSources, RateLimit, make_a
 from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.catalogue import Caller
+from kilocam.api.forwarding.cases import forward_cases_and_operations
 from kilocam.api.forwarding.operations import forward_to_sites
 from kilocam.api.forwarding.segments import SiteSegments
 from kilocam.api.forwarding.site_calls import SiteCalls
@@ -39,6 +40,8 @@ from kilocam.api.operations.settings.outputs import OutputSettingOperations
 from kilocam.api.operations.users import UserOperations
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import GuessLimit
+from kilocam.api.regions.notification_feed import RegionFollower
+from kilocam.api.regions.notified_events import NotifiedEvents
 from kilocam.api.request_tracing import TracingMiddleware
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_stream import EventStreamRoutes
@@ -54,6 +57,7 @@ from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.database.exclusive_work import ExclusiveLock
 from kilocam.events import (
+    CameraFaultStore,
     Event,
     RuleHitStore,
 )
@@ -111,6 +115,7 @@ class ApiApplication:
     health: CameraHealthMonitor
     alerts: AlertChecker
     overview: HealthOperations
+    follower: RegionFollower
 
 
 async def build_application(
@@ -130,11 +135,15 @@ async def build_application(
     sign_in = _user_sign_in(installation, stores, identity, GuessLimit(peers=peers))
     allowed = installation.settings.security.tenant_networks
     networks = TenantNetworks(allowed, stores.fleet.camera_hosts)
-    notifications = _notification_service(installation, stores, networks)
+    notified = NotifiedEvents(stores.events, stores.playback, stores.cameras, stores.regions)
+    notifications = _notification_service(installation, stores, networks, notified)
     stores.users.on_administrator = notifications.add_fault_rule
+    faults = CameraFaultStore(stores.database)
+    follower = RegionFollower(notifications, faults, stores.cameras, stores.regions)
     health = CameraHealthMonitor(
         stores.database, stores.statuses, tenants=stores.fleet.tenant_ids,
         footage=stores.playback.footage, is_checker=notifications.checks_health,
+        region_faults=follower.faults,
     )  # fmt: skip
     clips = open_clip_files(installation, stores.database)
     written, sites = OperationFiles(clips), SiteCameras(stores.database, stores.fleet)
@@ -192,9 +201,9 @@ async def build_application(
         ),
         NotificationRuleOperations(
             notifications, stores.fleet.rules, stores.cameras,
-            RuleHitStore(stores.database, load_camera_rules),
+            RuleHitStore(stores.database, load_camera_rules), stores.regions,
         ),
-        InboxOperations(notifications.sender),
+        InboxOperations(notifications.sender, notified),
         PlateListOperations(documents, stores.cameras.plates),
         servers,
         SiteListOperations(stores.site_links),
@@ -204,6 +213,7 @@ async def build_application(
     site_calls = SiteCalls(stores.site_links)
     segments = SiteSegments(site_calls, stores.cameras, media_url_keys(installation.keyring))
     forward_to_sites(catalogue, site_calls, stores.cameras, sites, segments)
+    forward_cases_and_operations(catalogue, site_calls, stores.regions, exports)
     app = make_app(services, site_calls)
     segments.mount(app, services.limit)
     if installation.settings.tracing.endpoint:
@@ -211,7 +221,8 @@ async def build_application(
     EventStreamRoutes(
         stores.feed, stores.cameras, identity, ProblemTranslator(PROBLEMS), regions=stores.regions
     ).mount(app)
-    AlertStreamRoute(stores.searches, stores.cameras, stores.feed, identity).mount(app)
+    route = AlertStreamRoute(stores.searches, stores.cameras, stores.feed, identity, stores.regions)
+    route.mount(app)
     TalkWebSocket(controls, identity, ProblemTranslator(PROBLEMS), peers, site_calls).mount(app)
     OperationSocket(catalogue, identity, ProblemTranslator(PROBLEMS)).mount(app)
     TunnelRoute(stores.site_links, identity, servers.process_count).mount(app)
@@ -223,7 +234,7 @@ async def build_application(
     ).mount(app)  # fmt: skip
     return ApiApplication(
         app, catalogue, https, notifications, services.limit, servers, clips, health, alerts,
-        overview,
+        overview, follower,
     )  # fmt: skip
 
 
@@ -266,7 +277,10 @@ def _user_sign_in(
 
 
 def _notification_service(
-    installation: Installation, stores: ApiStores, networks: TenantNetworks
+    installation: Installation,
+    stores: ApiStores,
+    networks: TenantNetworks,
+    notified: NotifiedEvents,
 ) -> NotificationService:
     async def visible(user: Principal, events: Sequence[Event]) -> Sequence[Event]:
         return await stores.cameras.redact_events(
@@ -277,18 +291,11 @@ def _notification_service(
         caller = Caller(tenant=user.tenant, principal=user)
         return await stores.cameras.shows_picture(caller, camera, box)
 
-    async def event(user: Principal, id_: str) -> Event:
-        found = await stores.events.event(user.tenant, id_)
-        return await stores.cameras.redact_event(Caller(tenant=user.tenant, principal=user), found)
-
-    async def picture(user: Principal, camera: str, at_us: int) -> bytes:
-        key, view = await stores.cameras.view(Caller(tenant=user.tenant, principal=user), camera)
-        return (await stores.playback.snapshot(key, at_us, max_width=1280, view=view)).data
-
     settings, keyring = installation.settings, installation.keyring
     documents, inbox = stores.fleet.documents, Inbox(stores.database)
     sender = NotificationSender(
-        documents=documents, users=stores.users, inbox=inbox, picture=picture, event=event,
+        documents=documents, users=stores.users, inbox=inbox,
+        picture=notified.picture, event=notified.event,
         push=PushSender(keyring, settings.push), cipher=AddressCipher(keyring),
         services=ServiceSender(networks.service_rule),
         public_url=settings.http.public_url,

@@ -108,6 +108,7 @@ async def main(child: RoleProcess) -> None:
             stores.audit_log.run(),
             stores.operations.worker.run(),
             application.notifications.run(),
+            application.follower.run(stores.fleet.tenant_ids),
             application.health.run(),
             application.overview.run(),
             _choose_decoder(stores.decoders),

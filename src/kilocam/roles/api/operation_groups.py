@@ -47,6 +47,7 @@ from kilocam.api.operations.streams import StreamOperations
 from kilocam.api.operations.time_zone import TimeZoneOperations
 from kilocam.api.operations.tokens import TokenOperations
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.regions.zones import AllZones
 from kilocam.camera_setup.discovery import discover_cameras, own_networks
 from kilocam.core import SystemClock
 from kilocam.events import (
@@ -182,8 +183,10 @@ async def event_operations(
             cameras,
             has_captions=settings.llm.describes,
             remove_rules=notifications.remove_alert_rules,
+            regions=stores.regions,
+            zones=AllZones(fleet.rules, stores.regions),
         ),
-        AlertPlanOperations(notifications, fleet.rules, cameras, pictures),
+        AlertPlanOperations(notifications, fleet.rules, cameras, pictures, stores.regions),
         similarity,
         AnalysisOperations(events, cameras, backfills, stores.regions),
         backfill := BackfillOperations(backfills, cameras),
@@ -210,7 +213,7 @@ async def event_operations(
             peers=server.peers,
             directory=stores.site_links.directory,
         ),
-        FetchOperations(stores.operations, SiteCameras(database, fleet)),
+        FetchOperations(stores.operations, SiteCameras(database, fleet), stores.regions),
         SkippedWindowOperations(stores.operations, fleet),
         AskOperations(answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of),
     ), pictures

@@ -1,16 +1,22 @@
 """Operations on saved searches and their alerts."""
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from typing import Annotated
 
 from pydantic import AfterValidator, Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
 from kilocam.api.operations.events import Limit
+from kilocam.api.regions.alerts import AlertReader, resume_number
+from kilocam.api.regions.search_copies import SearchCopies
+from kilocam.api.regions.zones import AllZones
+from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.zone_name import ZoneName
 from kilocam.events import Alert, SavedSearch, SavedSearchStore
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import Role
@@ -103,11 +109,17 @@ class AlertOut(ApiModel):
     ]
 
 
-class AlertList(ApiModel):
+class AlertList(RegionalAnswer):
     """Alerts in order of time."""
 
     items: list[AlertOut]
-    after: Annotated[int, Field(description="Send it as `after` with the next request.")]
+    after: Annotated[
+        int,
+        Field(
+            description="Send it as `after` with the next request. It stays before the alerts that "
+            "a silent region holds back, so later ones may come twice."
+        ),
+    ]
 
 
 class SavedSearchOperations:
@@ -116,6 +128,7 @@ class SavedSearchOperations:
     def __init__(
         self, searches: SavedSearchStore, cameras: CameraLookup, *, has_captions: bool = False,
         remove_rules: Callable[[str, str], Awaitable[None]] | None = None,
+        regions: Regions | None = None, zones: AllZones | None = None,
     ) -> None:  # fmt: skip
         """`has_captions`: a language model describes events, so alerts can match its words.
 
@@ -125,6 +138,10 @@ class SavedSearchOperations:
         self._has_captions = has_captions
         self._searches = searches
         self._cameras = cameras
+        self._zones = zones
+        regions = regions or Regions()
+        self._copies = SearchCopies(searches, regions)
+        self._reader = AlertReader(searches, cameras, regions)
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -153,10 +170,14 @@ class SavedSearchOperations:
     async def save(self, caller: Caller, given: SaveSearch) -> SavedOut:
         """Save a search."""
         context = await self._cameras.query_context(caller)
+        if self._zones and (zones := await self._zones.of_regions(caller)):
+            names = [(each.camera, ZoneName(each.name, each.title)) for each in zones]
+            context = replace(context, region_zones=names)
         saved = await self._searches.save(
             caller.tenant, given.name, given.query, context, has_captions=self._has_captions
         )
-        return saved_out(saved)
+        late = await self._copies.publish(caller, saved.cameras)
+        return saved_out(replace(saved, note=f"{saved.note} {late}".strip()))
 
     async def list(self, caller: Caller, given: Nothing) -> SavedList:
         """The saved searches, except those that name cameras that the caller may not see."""
@@ -170,6 +191,7 @@ class SavedSearchOperations:
         if self._remove_rules is not None:
             await self._remove_rules(caller.tenant, given.name)
         await self._searches.delete(caller.tenant, given.name)
+        await self._copies.publish(caller)
         return Nothing()
 
     async def alerts(self, caller: Caller, given: ListAlerts) -> AlertList:
@@ -177,26 +199,9 @@ class SavedSearchOperations:
         # The newest alerts may be those of cameras that the caller does not see.
         filtered = given.after is None and caller.principal.cameras is not None
         limit = _MAX_ALERTS if filtered else given.limit
-        found, after = await self._searches.alerts(caller.tenant, given.after, limit=limit)
-        visible = await visible_alerts(self._searches, self._cameras, caller, found)
-        return AlertList(items=[alert_out(each) for each in visible[-given.limit :]], after=after)
-
-
-async def visible_alerts(
-    searches: SavedSearchStore, cameras: CameraLookup, caller: Caller, alerts: Sequence[Alert]
-) -> Sequence[Alert]:
-    """The alerts whose event, checked picture and search the caller may see."""
-    alerts = [
-        each
-        for each in await cameras.redact_results(caller, alerts)
-        if each.checked_box is None
-        or await cameras.shows_picture(caller, each.event.camera, each.checked_box)
-    ]
-    if not alerts or caller.principal.cameras is None:
-        return alerts
-    visible = await cameras.visible_searches(caller, await searches.list_searches(caller.tenant))
-    names = {each.name for each in visible}
-    return [each for each in alerts if each.search in names]
+        found, unread, after = await self._reader.read(caller, given.after, limit)
+        items = [alert_out(each) for each in found[-given.limit :]]
+        return AlertList(items=items, after=resume_number(after, unread))
 
 
 def alert_out(alert: Alert) -> AlertOut:
