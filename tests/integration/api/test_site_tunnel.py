@@ -58,6 +58,12 @@ async def test_site_answers_within_its_tenant_and_gives_no_lasting_access(
         body = {"content": json.dumps(LEFT), "headers": {"Content-Type": "application/json"}}
         ok(await ask(linked, "/v1/cameras/gate/rules/left", method="PUT", **body))
 
+        similar = f"/v1/events/{await api.see()}/similar"
+        before = (await ask(linked, similar)).text
+        ok(await linked.centre.admin().put("/v1/privacy", json={"routes": False}))
+        refusal = (await ask(linked, similar)).text
+        assert (await api.admin().get(similar)).text == before != refusal
+
         header = CentralCaller(role=Role.ADMIN, subject="user/ann").headers()
         assert (await api.client().get("/v1/cameras", headers=header)).status_code == 401
 

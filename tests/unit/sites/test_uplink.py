@@ -5,6 +5,7 @@ import errno
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, cast
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -154,3 +155,21 @@ async def test_upload_ends_when_its_order_is_cancelled(tmp_path: Path) -> None:
     assert parts == [b"a"]
     assert not (tmp_path / "order").exists()
     assert sync.may_upload.is_set()
+
+
+@pytest.mark.asyncio
+async def test_site_with_defaults_reports_only_the_released_fields(tmp_path: Path) -> None:
+    centre = AsyncMock(**{"post.return_value": {"orders": []}})
+    await _site_sync(centre, None, tmp_path)._report()
+    assert centre.post.call_args.args[1].keys() == {"machine", "cameras", "orders"}
+
+
+@pytest.mark.asyncio
+async def test_region_refuses_orders_for_footage(tmp_path: Path) -> None:
+    centre, settings = FakeCentralClient(), EdgeSettings(allow="view", events="stay")
+    centre.refuses = False
+    centre.orders = [{"id": "1", "camera": "gate", "start_us": 0, "end_us": S}]
+    sync = SiteSync(centre, EmptySiteStatus(), None, tmp_path, "machine", settings=settings)
+    await sync._report()
+    await sync._fetch_requested_footage()
+    assert "stay" in centre.problems[0]

@@ -9,20 +9,27 @@ import logging
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from errno import ENOSPC
-from typing import Annotated, Any, Protocol
+from typing import Protocol
 from uuid import UUID
 
-from pydantic import AfterValidator, Field
-
-from kilocam.api.catalogue import Body, Caller, Catalogue, Nothing, Operation
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.operations.cameras import CameraStatusSource
+from kilocam.api.operations.site_messages import (
+    PartIn,
+    PartOut,
+    SiteAnswer,
+    SiteCameraIn,
+    SiteEvents,
+    SiteHours,
+    SiteMessage,
+    SiteOrderOut,
+    SiteReport,
+)
 from kilocam.api.operations.site_sharing import SiteSharing, SiteTurn, hash_masks
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, Clock, KilocamError, SystemClock, format_time, now_us
-from kilocam.core.settings.site import SiteAllowance, SiteEventMode
 from kilocam.core.types.analysis_results import TimedBox
-from kilocam.core.types.api_model import ApiModel, Ids, Micro
 from kilocam.core.types.event_attributes import attributes_of
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
@@ -42,117 +49,6 @@ _TAKEOVER_US = 12_000_000
 _PART_BYTES = 512 << 10
 _MAX_RUNS = 100
 """Runs of a site that are remembered: messages of an earlier run may still arrive."""
-
-Count = Annotated[int, Field(ge=0, le=2**53)]
-Why = Annotated[str, AfterValidator(lambda text: text[:500])]
-"""Cut, not refused: a long address in the text must not stop the reports of a site."""
-
-
-class SiteCameraIn(ApiModel):
-    """One of a site's cameras."""
-
-    id: Ids
-    state: Annotated[
-        str,
-        Field(
-            max_length=40,
-            description="`removed`: the camera was removed, and its masks still apply.",
-        ),
-    ] = "unknown"
-    since_us: Micro = 0
-    reason: Why = ""
-    bitrate_bps: Count = 0
-    fps: Annotated[float, Field(ge=0, le=1000)] = 0.0
-    last_packet_us: Micro = 0
-    hides: Annotated[
-        list[dict[str, Any]] | None,
-        Field(max_length=64, description="Masks and blurs. Null: unknown at the moment."),
-    ] = None
-
-
-class OrderProgress(ApiModel):
-    """Progress of a site with an order."""
-
-    id: UUID
-    come: Count
-    size: Count
-    ended: bool = False
-    problem: Why = ""
-
-
-class SiteMessage(ApiModel):
-    """A message of a site."""
-
-    run: Annotated[UUID | None, Field(description="Random id of this run of the site.")] = None
-    turn: Annotated[Count, Field(description="Number that grows with each message of a run.")] = 0
-
-
-class SiteReport(SiteMessage):
-    """The state of a site."""
-
-    machine: Annotated[UUID, Field(description="Random id of the machine.")]
-    cameras: Annotated[list[SiteCameraIn], Field(max_length=2000)]
-    # A site gets 100 orders at most, but one of an earlier release also reports cancelled ones.
-    orders: Annotated[tuple[OrderProgress, ...], Field(max_length=2000)] = ()
-    allow: Annotated[SiteAllowance, Field(description="The site's `edge.allow`.")] = "none"
-    events: Annotated[SiteEventMode, Field(description="The site's `edge.events`.")] = "send"
-
-
-class SiteOrderOut(ApiModel):
-    """Footage that a site has to send."""
-
-    id: str
-    camera: Annotated[str, Field(description="Id of the camera at the site.")]
-    start_us: int
-    end_us: int
-
-
-class SiteAnswer(ApiModel):
-    """Orders for a site."""
-
-    orders: list[SiteOrderOut]
-
-
-class HourIn(ApiModel):
-    """Windows of one hour with the same outcome."""
-
-    camera: Ids
-    hour_us: Micro
-    outcome: Annotated[str, Field(max_length=40)]
-    windows: Count
-    last_us: Micro
-
-
-class SiteHours(SiteMessage):
-    """Analysed windows of a site."""
-
-    hours: Annotated[list[HourIn], Field(max_length=10_000)]
-
-
-class SiteEvents(SiteMessage):
-    """Events of a site, in order of their changes."""
-
-    events: Annotated[list[SiteEventIn], Field(max_length=500)]
-
-
-class PartIn(ApiModel):
-    """A part of a file with footage."""
-
-    name: UUID
-    at: Annotated[Count, Field(description="Offset of this part in the file.")]
-    size: Annotated[Count, Field(description="Bytes of the whole file.")]
-    body: Body
-
-
-class PartOut(ApiModel):
-    """Received bytes of a file."""
-
-    have: Annotated[
-        int,
-        Field(
-            description="Bytes that have arrived: continue there. All bytes: the footage is stored."
-        ),
-    ]
 
 
 class FootageReceiver(Protocol):

@@ -1,0 +1,122 @@
+"""What a site and its central server tell each other. Give each new field a default."""
+
+from typing import Annotated, Any
+from uuid import UUID
+
+from pydantic import AfterValidator, Field
+
+from kilocam.api.catalogue import Body
+from kilocam.core.settings.site import SiteAllowance, SiteEventMode
+from kilocam.core.types.api_model import ApiModel, Ids, Micro
+from kilocam.events.public_event import SiteEventIn
+
+Count = Annotated[int, Field(ge=0, le=2**53)]
+Why = Annotated[str, AfterValidator(lambda text: text[:500])]
+"""Cut, not refused: a long address in the text must not stop the reports of a site."""
+
+
+class SiteCameraIn(ApiModel):
+    """One of a site's cameras."""
+
+    id: Ids
+    state: Annotated[
+        str,
+        Field(
+            max_length=40,
+            description="`removed`: the camera was removed, and its masks still apply.",
+        ),
+    ] = "unknown"
+    since_us: Micro = 0
+    reason: Why = ""
+    bitrate_bps: Count = 0
+    fps: Annotated[float, Field(ge=0, le=1000)] = 0.0
+    last_packet_us: Micro = 0
+    hides: Annotated[
+        list[dict[str, Any]] | None,
+        Field(max_length=64, description="Masks and blurs. Null: unknown at the moment."),
+    ] = None
+
+
+class OrderProgress(ApiModel):
+    """Progress of a site with an order."""
+
+    id: UUID
+    come: Count
+    size: Count
+    ended: bool = False
+    problem: Why = ""
+
+
+class SiteMessage(ApiModel):
+    """A message of a site."""
+
+    run: Annotated[UUID | None, Field(description="Random id of this run of the site.")] = None
+    turn: Annotated[Count, Field(description="Number that grows with each message of a run.")] = 0
+
+
+class SiteReport(SiteMessage):
+    """The state of a site."""
+
+    machine: Annotated[UUID, Field(description="Random id of the machine.")]
+    cameras: Annotated[list[SiteCameraIn], Field(max_length=2000)]
+    # A site gets 100 orders at most, but one of an earlier release also reports cancelled ones.
+    orders: Annotated[tuple[OrderProgress, ...], Field(max_length=2000)] = ()
+    allow: Annotated[SiteAllowance, Field(description="The site's `edge.allow`.")] = "none"
+    events: Annotated[SiteEventMode, Field(description="The site's `edge.events`.")] = "send"
+
+
+class SiteOrderOut(ApiModel):
+    """Footage that a site has to send."""
+
+    id: str
+    camera: Annotated[str, Field(description="Id of the camera at the site.")]
+    start_us: int
+    end_us: int
+
+
+class SiteAnswer(ApiModel):
+    """Orders for a site."""
+
+    orders: list[SiteOrderOut]
+
+
+class HourIn(ApiModel):
+    """Windows of one hour with the same outcome."""
+
+    camera: Ids
+    hour_us: Micro
+    outcome: Annotated[str, Field(max_length=40)]
+    windows: Count
+    last_us: Micro
+
+
+class SiteHours(SiteMessage):
+    """Analysed windows of a site."""
+
+    hours: Annotated[list[HourIn], Field(max_length=10_000)]
+
+
+class SiteEvents(SiteMessage):
+    """Events of a site, in order of their changes."""
+
+    events: Annotated[list[SiteEventIn], Field(max_length=500)]
+
+
+class PartIn(ApiModel):
+    """A part of a file with footage."""
+
+    name: UUID
+    at: Annotated[Count, Field(description="Offset of this part in the file.")]
+    size: Annotated[Count, Field(description="Bytes of the whole file.")]
+    body: Body
+
+
+class PartOut(ApiModel):
+    """Received bytes of a file."""
+
+    have: Annotated[
+        int,
+        Field(
+            description="Bytes that have arrived: continue there. All bytes: the footage is stored."
+        ),
+    ]
