@@ -16,8 +16,11 @@ const RENEW_MS = 60_000; // also keeps the server's connection to the camera ope
 
 export function CameraControls({ id, isMasked }: { id: string; isMasked: boolean }) {
   const { cameras, session } = useShared();
-  const isOnvif = cameras.some((each) => each.id === id && each.onvif_url && each.enabled);
-  return isOnvif && operates(session, id) ? <Controls key={id} {...{ id, isMasked }} /> : null;
+  const camera = cameras.find((each) => each.id === id);
+  if (!camera?.enabled || !operates(session, id)) return null;
+  if (camera.site_allows === "view")
+    return <p class="dim">{t("Site {0} allows only watching: no turning or talking (edge.allow).", camera.site!)}</p>;
+  return camera.onvif_url || camera.site ? <Controls key={id} {...{ id, isMasked }} /> : null;
 }
 
 function Controls({ id, isMasked }: { id: string; isMasked: boolean }) {

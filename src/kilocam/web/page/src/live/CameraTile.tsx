@@ -37,10 +37,10 @@ export function CameraTile(given: TileProps) {
   const [fault] = faultsOf(camera);
   const repair = fault && repairOf(session, fault.kind, id);
   const plays = isRecording(camera);
-  const small = plays && hasSubStream(camera) && cellWidth <= MAX_SMALL_PX;
+  const small = plays && (!!camera.site || (hasSubStream(camera) && cellWidth <= MAX_SMALL_PX));
   const mainShape = useMainShape(id, small);
   const tile = useShape(mainShape, onShape);
-  const isSharpened = isLarge && mayPlay && (stillsMs > 0 || small);
+  const isSharpened = isLarge && mayPlay && (stillsMs > 0 || (small && !camera.site));
   const states = { ill: fault, greyed: GREYED.includes(fault?.kind ?? ""), large: isLarge, active: isActive };
   return (
     <div

@@ -8,10 +8,11 @@ import { IconButton } from "../ui/IconButton";
 import { SnapshotView } from "./Stills";
 import { faultText, faultsOf, idleText, isAtSite, isRecording } from "./cameraState";
 import { formatMoment, formatBitrate, humanise } from "../format";
+import { useShared } from "../session";
 import { t } from "../i18n";
 
-export { SnapshotView, isAtSite, isRecording };
-export { matches } from "./cameraState";
+export { SnapshotView, isRecording };
+export { hasOnlyStills, matches } from "./cameraState";
 
 type Live = {
   id: string;
@@ -22,19 +23,21 @@ type Live = {
   onPlaying?: (playing: boolean) => void;
 };
 
-function streamUrl(usual: string, small: boolean, mainStream = false): string {
+function streamUrl(usual: string, small: boolean, isRemote: boolean, mainStream = false): string {
   const url = new URL(usual);
   if (small) url.searchParams.set("stream", "auto");
   if (mainStream) for (const name of ["stream", "quality"]) url.searchParams.delete(name);
+  if (isRemote && !url.searchParams.has("stream")) url.searchParams.set("stream", "main"); // not a site's default
   return url.href;
 }
 
 export function LiveVideo({ id, near = false, sound = false, small = false, mainStream, onPlaying }: Live) {
   const video = useRef<HTMLVideoElement>(null);
   const [trouble, setTrouble] = useState(t("Connecting…"));
-  const [nearer, setNearer] = useState(near && !WebrtcPlayer.blocked);
+  const isRemote = useShared().cameras.some((each) => each.id === id && each.site);
+  const [nearer, setNearer] = useState(near && !isRemote && !WebrtcPlayer.blocked);
   const possible = nearer || MsePlayer.possible;
-  const url = nearer ? whepUrl(id) : streamUrl(liveUrl(id, sound), small, mainStream);
+  const url = nearer ? whepUrl(id) : streamUrl(liveUrl(id, sound), small, isRemote, mainStream);
   useEffect(() => {
     if (!possible) return;
     const player = nearer

@@ -5,10 +5,11 @@ import { CameraTile } from "./CameraTile";
 import { PHONE, TURNED_PHONE, useMedia } from "../ui/useMedia";
 import { SLOW_STILLS_MS } from "./Stills";
 import { Size, WIDE, arrange } from "./arrangement";
-import { hasFault, isAtSite, isRecording } from "./cameraState";
+import { hasFault, hasOnlyStills, isRecording } from "./cameraState";
 
 const MAX_VIDEOS = 23; // and the large one; more would choke browser and network
 const MAX_PHONE_VIDEOS = 6;
+const MAX_SITE_VIDEOS = 6; // the cameras of a site share its link
 const MAX_TILES_WITH_VIDEO = 36;
 const HOLD_MS = 10_000;
 const MAX_HOLD_MS = 30_000; // a busy street must not keep the large place for ever
@@ -38,8 +39,10 @@ export function Tiles({ cameras, room, active, enlarges, saves, isHeld }: Given)
   const { places, cell } = arrange(room, own, order.indexOf(large));
 
   const most = isPhone ? MAX_PHONE_VIDEOS : MAX_VIDEOS + Number(!enlarges);
-  const mayPlay = (camera: Camera) => !saves && !isAtSite(camera);
-  const videos = playing.filter(mayPlay).slice(0, cameras.length > MAX_TILES_WITH_VIDEO ? 0 : most);
+  const mayPlay = (camera: Camera) => !saves && !hasOnlyStills(camera);
+  const fitsLink = (camera: Camera) =>
+    !camera.site || playing.filter(({ site }) => site === camera.site).indexOf(camera) < MAX_SITE_VIDEOS;
+  const videos = cameras.length > MAX_TILES_WITH_VIDEO ? [] : playing.filter(mayPlay).filter(fitsLink).slice(0, most);
   const stillCount = playing.length - videos.length;
   const everyMs = saves || stillCount > 32 ? SLOW_STILLS_MS : SLOW_STILLS_MS / (stillCount > 16 ? 2 : 4);
   const learn = (id: string, shape: number) => {

@@ -9,6 +9,9 @@ const STARTING_MS = 30_000;
 /** It is recorded at another place. */
 export const isAtSite = (camera: Camera): boolean => camera.status.state === "at_site";
 
+/** Its site lets this server ask for nothing, and only sends a picture now and then. */
+export const hasOnlyStills = (camera: Camera): boolean => isAtSite(camera) && !camera.site;
+
 export const isRecording = (camera: Camera): boolean =>
   camera.status.state === "recording" || isAtSite(camera);
 

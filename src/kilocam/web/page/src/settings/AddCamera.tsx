@@ -6,6 +6,7 @@ import { openDialog } from "../ui/Dialog";
 import { DiscoverCameras } from "./DiscoverCameras";
 import { Field, Form, Values, plain } from "../ui/Form";
 import { Address, NameCameras, NewCamera, previous } from "./NameCameras";
+import { SiteField } from "./cameras/SiteField";
 import { useCameraName } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
@@ -29,6 +30,7 @@ function AddCamera() {
   const [isDiscovering, setDiscovering] = useState(false);
   const [tested, setTested] = useState<NewCamera>();
   const [failed, setFailed] = useState<Address>();
+  const [site, setSite] = useState("");
   const brands = useLoad(() => api("list_brands", {})).data?.items ?? [];
   const nameOf = useCameraName();
   const test = async ({ text }: Values) => {
@@ -38,7 +40,7 @@ function AddCamera() {
     const hasPath = /:\/\/[^/]+\/./.test(whole.url);
     previous.brand = brand;
     try {
-      const found = await api("find_streams", { url, brand, ...login });
+      const found = await api("find_streams", { url, brand, site, ...login });
       const [same] = found.same_as;
       if (same)
         throw ApiError.at("url", t("This camera is here already, as “{0}”. Check the address.", nameOf(same)));
@@ -50,8 +52,8 @@ function AddCamera() {
       throw error;
     }
   };
-  if (tested) return <NameCameras cameras={[tested]} />;
-  if (isDiscovering) return <DiscoverCameras onBack={() => setDiscovering(false)} />;
+  if (tested) return <NameCameras cameras={[tested]} site={site} />;
+  if (isDiscovering) return <DiscoverCameras site={site} onBack={() => setDiscovering(false)} />;
   return (
     <Form
       submit={t("Test the camera")}
@@ -64,6 +66,7 @@ function AddCamera() {
         )
       }
     >
+      <SiteField site={site} onSite={setSite} />
       <div class="bar">
         <button type="button" onClick={() => setDiscovering(true)}>
           {t("Find cameras in the network")}

@@ -15,12 +15,14 @@ const placeOf = ({ onvif_url }: DiscoveredCameraOut): string => new URL(onvif_ur
 const titleOf = ({ brand, name, model }: DiscoveredCameraOut): string =>
   (brand || name).includes(model) ? brand || name : `${brand || name} ${model}`.trim();
 
-export function DiscoverCameras({ onBack }: { onBack: () => void }) {
-  const offered = useLoad(() => api("discover_cameras", {})); // without a network nothing is sent
+type Props = { site: string; onBack: () => void };
+
+export function DiscoverCameras({ site, onBack }: Props) {
+  const offered = useLoad(() => api("discover_cameras", { site })); // without a network nothing is sent
   const [network, setNetwork] = useState<string>();
   const [devices, setDevices] = useState<DiscoveredCameraOut[]>();
   const search = async ({ text }: Values) => {
-    const { items } = await api("discover_cameras", { network: text("network") });
+    const { items } = await api("discover_cameras", { site, network: text("network") });
     setNetwork(text("network"));
     if (items.length) return setDevices(items);
     throw ApiError.at("network", t("No camera answers here. Switch ONVIF on in the camera, or type its address."));
@@ -30,7 +32,7 @@ export function DiscoverCameras({ onBack }: { onBack: () => void }) {
       {t("Type an address")}
     </button>
   );
-  if (devices) return <ChooseCameras devices={devices} onBack={() => setDevices(undefined)} />;
+  if (devices) return <ChooseCameras devices={devices} site={site} onBack={() => setDevices(undefined)} />;
   if (!offered.data)
     return (
       <div class="form">
@@ -53,12 +55,12 @@ export function DiscoverCameras({ onBack }: { onBack: () => void }) {
   );
 }
 
-async function testCamera(device: DiscoveredCameraOut, login: Login): Promise<NewCamera> {
-  const found = await api("find_streams", { url: device.onvif_url, onvif: true, ...login });
+async function testCamera(device: DiscoveredCameraOut, login: Login, site: string): Promise<NewCamera> {
+  const found = await api("find_streams", { url: device.onvif_url, onvif: true, site, ...login });
   return { address: { url: found.url, ...login }, found, name: `${titleOf(device)} ${placeOf(device)}`.trim() };
 }
 
-function ChooseCameras({ devices, onBack }: { devices: DiscoveredCameraOut[]; onBack: () => void }) {
+function ChooseCameras({ devices, site, onBack }: Props & { devices: DiscoveredCameraOut[] }) {
   const nameOf = useCameraName();
   const [progress, setProgress] = useState("");
   const [tested, setTested] = useState<{ cameras: NewCamera[]; failures: string[] }>();
@@ -72,7 +74,7 @@ function ChooseCameras({ devices, onBack }: { devices: DiscoveredCameraOut[]; on
       setProgress(t("Tested: {0} of {1}", done, chosen.length));
       // Cameras lock accounts, so the others get the login only after one has accepted it.
       const batch = chosen.slice(done, done + (cameras.length ? PARALLEL_TESTS : 1));
-      const results = await Promise.allSettled(batch.map((device) => testCamera(device, login)));
+      const results = await Promise.allSettled(batch.map((device) => testCamera(device, login, site)));
       setProgress("");
       for (const [n, result] of results.entries()) {
         if (result.status === "fulfilled") cameras.push(result.value);
@@ -84,7 +86,7 @@ function ChooseCameras({ devices, onBack }: { devices: DiscoveredCameraOut[]; on
     if (!cameras.length) throw new Error(failures[0]);
     setTested({ cameras, failures });
   };
-  if (tested) return <NameCameras {...tested} />;
+  if (tested) return <NameCameras {...tested} site={site} />;
   return (
     <Form
       submit={t("Test the chosen cameras")}

@@ -11,11 +11,13 @@ import {
   optionsOf,
 } from "./CameraFields";
 import { announce, attempt } from "../ui/Dialog";
-import { Field, Form, Option, Values } from "../ui/Form";
+import { Field, Form, Option, Trouble, Values } from "../ui/Form";
 import { CameraOut, Operations } from "../operations";
 import { useShared } from "../session";
 import { CardFills } from "./CardFills";
-import { confirmLoss } from "./footageLoss";
+import { siteRefusal } from "./cameras/SiteField";
+import { useLoad } from "../ui/useLoad";
+import { confirmLoss, confirmSiteLoss } from "./footageLoss";
 import { StreamCosts } from "./StreamCosts";
 import { t } from "../i18n";
 import { DeviceStatus } from "./DeviceStatus";
@@ -81,7 +83,8 @@ const retentionChanges = (cameras: CameraOut[], change: Change, valuesOf: (camer
       }))
     : [];
 
-const restore = ({ id, version }: CameraOut) => api("restore_camera", { id, version });
+const restore = ({ id, version, site, url }: CameraOut) =>
+  api("restore_camera", { id, version, site: url.startsWith("site:") ? "" : site });
 
 /** Undo only these fields. The server restores an address, because the page lacks its password. */
 async function undo(camera: CameraOut, change: Change): Promise<void> {
@@ -91,11 +94,29 @@ async function undo(camera: CameraOut, change: Change): Promise<void> {
   await api("change_camera", { ...Object.fromEntries(before), id: camera.id });
 }
 
+const isSetUpAtSite = (camera: CameraOut): boolean => camera.site_allows === "admin";
+
+/** The list lacks the settings that sites keep. */
+async function withSiteSettings(cameras: CameraOut[]): Promise<CameraOut[]> {
+  const loaded: CameraOut[] = [];
+  for (const each of cameras) loaded.push(isSetUpAtSite(each) ? await api("get_camera", { id: each.id }) : each);
+  return loaded;
+}
+
 export function EditCameras({ cameras }: { cameras: CameraOut[] }) {
+  const { data, trouble } = useLoad(() => withSiteSettings(cameras));
+  const shown = cameras.some(isSetUpAtSite) ? data : cameras;
+  if (shown) return <CameraForm cameras={shown} />;
+  return trouble ? <Trouble text={trouble} /> : <p class="dim">{t("Loading…")}</p>;
+}
+
+function CameraForm({ cameras }: { cameras: CameraOut[] }) {
   const { reloadCameras } = useShared();
   const single = cameras.length === 1;
   const initial = single ? textsOf(cameras[0]!) : {};
   const declared = cameras.some((camera) => camera.declared);
+  const closed = cameras.find(({ site, url }) => site && url.startsWith("site:"));
+  const isFixed = declared || !!closed;
   const forAll = async (action: (camera: CameraOut) => Promise<unknown>) => {
     try {
       for (const camera of cameras) await action(camera);
@@ -105,9 +126,12 @@ export function EditCameras({ cameras }: { cameras: CameraOut[] }) {
   };
   const save = async (values: Values) => {
     const change = changeOf(values, initial);
+    const changesSiteKeep = "keep" in change && cameras.some(isSetUpAtSite);
+    if (changesSiteKeep) confirmSiteLoss();
     await confirmLoss(retentionChanges(cameras, change, () => change));
     await forAll(({ id, version }) => api("change_camera", { ...change, id, version }));
     announce(t("Change saved"), async () => {
+      if (changesSiteKeep) confirmSiteLoss();
       await confirmLoss(retentionChanges(cameras, change, ({ keep, groups }) => ({ keep, groups })));
       await forAll((camera) => undo(camera, change));
     });
@@ -145,7 +169,9 @@ export function EditCameras({ cameras }: { cameras: CameraOut[] }) {
       {!cameras.some(({ url }) => url.startsWith("site:")) && (
         <Field label={t("Objects to detect")} {...choice("classes", CLASSES)} />
       )}
-      {declared ? (
+      {closed ? (
+        <small>{siteRefusal(closed.site!, closed.site_allows)}</small>
+      ) : declared ? (
         <small>{t("For cameras of the settings file, change everything else there.")}</small>
       ) : (
         <>
@@ -157,7 +183,7 @@ export function EditCameras({ cameras }: { cameras: CameraOut[] }) {
           <Field label={t("If the machine is overloaded, analyse")} {...choice("weight", WEIGHTS)} />
         </>
       )}
-      {single && !declared && (
+      {single && !isFixed && (
         <>
           <Field
             name="url"
@@ -169,7 +195,7 @@ export function EditCameras({ cameras }: { cameras: CameraOut[] }) {
           <LoginFields />
         </>
       )}
-      {!declared && <OptionFields initial={initial} single={single} />}
+      {!isFixed && <OptionFields initial={initial} single={single} />}
       {single && !cameras[0]!.url.startsWith("site:") && (
         <details>
           <summary>{t("What its streams cost")}</summary>

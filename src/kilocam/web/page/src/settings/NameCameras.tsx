@@ -98,8 +98,10 @@ function KeepWithForecast({ bytesPerDay }: { bytesPerDay: number }) {
   );
 }
 
+type Props = { cameras: NewCamera[]; site: string; failures?: string[] };
+
 /** `failures` has a line for each chosen camera that does not play. */
-export function NameCameras({ cameras, failures = [] }: { cameras: NewCamera[]; failures?: string[] }) {
+export function NameCameras({ cameras, site, failures = [] }: Props) {
   const { reloadCameras } = useShared();
   const added = useRef(new Map<number, { id: string; name: string }>()).current; // survives a refusal
   const single = cameras.length === 1;
@@ -115,6 +117,7 @@ export function NameCameras({ cameras, failures = [] }: { cameras: NewCamera[]; 
       ...camera.address,
       ...streamsOf(camera),
       ...optionsOf(values),
+      site,
       name: values.text(fieldOf(n)),
       groups: values.list("groups"),
       keep: keepOf(values.text("keep")),
@@ -155,7 +158,7 @@ export function NameCameras({ cameras, failures = [] }: { cameras: NewCamera[]; 
         </>
       ))}
       <GroupsField />
-      <KeepWithForecast bytesPerDay={bytesPerDay} />
+      {site ? <KeepField hint={t("Empty: the default of the site")} /> : <KeepWithForecast bytesPerDay={bytesPerDay} />}
       <OptionFields initial={{ ...NEW_OPTIONS, ...streamsOf(cameras[0]!) }} single={single} />
     </Form>
   );

@@ -39,6 +39,10 @@ export async function confirmDefaultLoss(change: Operations["preview_default_ret
   ask(`${describeLoss(loss)} ${bySize}`.trim());
 }
 
+/** A site applies its retention itself, so the amount is not known here. */
+export const confirmSiteLoss = (): void =>
+  ask(t("The site deletes footage that is older than the new time. Undo does not bring it back."));
+
 function ask(loss: string): void {
   if (loss && !confirm(`${loss}\n\n${t("Delete this footage?")}`)) throw new Error(t("Nothing was changed."));
 }

@@ -5,7 +5,7 @@ import {
   LiveVideo,
   PicturePlaceholder,
   SnapshotView,
-  isAtSite,
+  hasOnlyStills,
   isRecording,
   reasonOf,
 } from "../../live/LiveView";
@@ -60,6 +60,8 @@ export function Videos({
 /** The substitute for a camera that has no live video. */
 function withoutLiveVideo(camera: Camera | undefined, listed: boolean) {
   if (!listed) return <PicturePlaceholder text={t("Loading…")} />;
-  if (camera && isAtSite(camera)) return <SnapshotView id={camera.id} />;
+  if (camera && hasOnlyStills(camera))
+    return <SnapshotView id={camera.id} why={t("Its site allows no live view (edge.allow)")} />;
+  if (camera?.status.state === "site_away") return <PicturePlaceholder text={t("Its site does not answer.")} />;
   return camera && !isRecording(camera) && <PicturePlaceholder text={reasonOf(camera)} />;
 }
