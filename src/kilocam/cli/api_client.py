@@ -85,20 +85,22 @@ class ApiClient:
         *,
         query: Mapping[str, object] | None = None,
         body: Mapping[str, object] | None = None,
+        csv: bytes | None = None,
         wait_s: float = _TIMEOUT_S,
     ) -> Any:
-        """Send a request; returns the JSON answer, or None if it is empty.
+        """Send a request with `body` or `csv`; returns the JSON answer, or None if it is empty.
 
         Raises:
             ServerError: the server refused, or cannot be reached.
         """
         wanted = {k: v for k, v in (query or {}).items() if v is not None}
         url = self.address(path) + (f"?{urlencode(wanted, doseq=True)}" if wanted else "")
+        media_type = "application/json" if csv is None else "text/csv"
         request = urllib.request.Request(  # noqa: S310 - the scheme was checked
             url,
             method=method,
-            data=None if body is None else json.dumps(body).encode(),
-            headers={"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"},
+            data=csv if body is None else json.dumps(body).encode(),
+            headers={"Authorization": f"Bearer {self.token}", "Content-Type": media_type},
         )
         try:
             with self._opener.open(request, timeout=wait_s) as answer:

@@ -59,5 +59,8 @@ async def test_detection_keeps_its_footage_and_fault_only_its_start(env: EventsF
 
     await store.save([replace(FROZEN, end_us=T0 + 500 * S, ongoing=True)])
     assert await event_footage(0, 500) == [20]
+    till = replace(VEHICLE, source=EventSource.EXTERNAL, label="till", start_us=T0 + 200 * S)
+    await store.save([replace(till, end_us=T0 + 210 * S)])
+    assert await event_footage(190, 220) == [210]
     await store.save([replace(VEHICLE, end_us=T0 + 500 * S)])
     assert await event_footage(400, 500) == [500]

@@ -1,0 +1,116 @@
+"""Finds the addresses of a camera itself, behind variables and go2rtc's restreams."""
+
+import re
+from collections.abc import Mapping
+from urllib.parse import quote, unquote, urlsplit
+
+from kilocam.camera_setup.frigate.settings_file import Setting
+from kilocam.core import ConfigError, is_loopback
+from kilocam.core.types.camera_url import REMOTE_SCHEMES, url_scheme
+from kilocam.fleet import InvalidField, check_camera_url
+
+_PLACEHOLDER = re.compile(r"\{\{|\}\}|\{(FRIGATE_\w+)\}")
+_PASSWORD = re.compile(r"^(\w+://[\w-]+:)(\S+)@")
+_RESTREAM = re.compile(r"rtsp://(?:.*@)?([^/]+):(\d+)/([^?#]+)")
+_OPTIONS = re.compile(r"#[^@]*$")
+_ONVIF_PORT = 8000
+
+
+class FrigateAddresses:
+    """The addresses of one file. Methods raise `ConfigError`, and add to `notes`."""
+
+    def __init__(self, top: Setting, environment: Mapping[str, str]) -> None:
+        own = top["environment_vars"].items()
+        self._variables = {
+            **environment,
+            **{name: each.text() for name, each in own.items() if name.startswith("FRIGATE_")},
+        }
+        self._streams = top["go2rtc"]["streams"].items()
+        self._port = top["go2rtc"]["rtsp"]["listen"].text().rpartition(":")[2] or "8554"
+
+    def of_camera(self, camera: Setting, notes: list[str]) -> dict[str, str]:
+        """`url`, `detect_url`, `record` and `onvif_url`."""
+        inputs = camera["ffmpeg"]["inputs"].items().values()
+        if not inputs:
+            raise ConfigError("it has no ffmpeg.inputs: add its address there")
+        paths = {role: each["path"] for each in inputs for role in each["roles"].texts()}
+        mains = (paths[role] for role in ("record", "clips", "detect") if role in paths)
+        main = next(mains, next(iter(inputs))["path"])
+        url = sub = self._stream(main, notes)
+        sub_path = paths.get("record_sub") or paths.get("detect") or main
+        try:
+            sub = self._stream(sub_path, notes)
+        except _NoCameraStream as error:
+            notes.append(f"the sub stream is left out: {error}")
+        return {
+            "url": url,
+            "detect_url": "" if sub == url else sub,
+            "record": "both" if sub != url and "record_sub" in paths else "main",
+            "onvif_url": self._onvif_url(camera["onvif"], url, notes),
+        }
+
+    def _stream(self, path: Setting, notes: list[str]) -> str:
+        url = self._fill(path.text())
+        if "://*:*@" in url or "user=*&password=*" in url:
+            raise ConfigError("Frigate's API has hidden the login: import config.yml itself")
+        # Frigate encodes the passwords of inputs itself, but not those for go2rtc.
+        url = _PASSWORD.sub(lambda found: f"{found[1]}{quote(found[2], safe='')}@", url)
+        visited = set[str]()
+        while (name := self._restream_name(url)) and name not in visited:
+            visited.add(name)
+            path = self._streams[name]
+            url = self._source(path, notes)
+        if name or url_scheme(url) not in REMOTE_SCHEMES:
+            raise _NoCameraStream(f"{path} is no stream that Kilocam reads: write an RTSP address")
+        try:
+            check_camera_url("", url)
+        except InvalidField:  # a part of a malformed address may be the password
+            raise ConfigError(
+                f"{path} is not valid: write it as rtsp://user:password@host:554/path"
+            ) from None
+        if is_loopback(urlsplit(url).hostname or ""):
+            notes.append("its stream comes from a program beside Frigate: check the address")
+        if url_scheme(url) not in ("rtsp", "rtsps"):
+            notes.append("its stream is not RTSP, and may need GStreamer: check that it plays")
+        return url
+
+    def _restream_name(self, url: str) -> str:
+        if (found := _RESTREAM.match(url)) is None:
+            return url if url in self._streams else ""
+        host, port, name = found[1], found[2], unquote(found[3])
+        if port != self._port or name not in self._streams:
+            return ""
+        # Another bridge on this port may call its stream as go2rtc does.
+        is_source = f"{host}:{port}/" in self._source(self._streams[name], [])
+        return "" if is_source and not is_loopback(host) else name
+
+    def _source(self, stream: Setting, notes: list[str]) -> str:
+        """The first source; further ones add sound or a back channel."""
+        source = self._fill(next(iter(stream.texts()), "")).removeprefix("ffmpeg:")
+        if re.search("#(video=(?!copy)|rotate=|width=|height=|raw=)", source):
+            notes.append(f"{stream} converts the picture, and Kilocam does not: check the zones")
+        return re.sub("^rtspx:", "rtsps:", _OPTIONS.sub("", source))
+
+    def _onvif_url(self, onvif: Setting, url: str, notes: list[str]) -> str:
+        scheme, _, host = self._fill(onvif["host"].text()).lower().rpartition("://")
+        if not host:
+            return ""
+        stream = urlsplit(url)
+        if host.strip("[]") != stream.hostname:
+            notes.append("ONVIF is left out: its host is not that of the stream")
+            return ""
+        login = self._fill(onvif["user"].text()), self._fill(onvif["password"].text())
+        if any(login) and login != (unquote(stream.username or ""), unquote(stream.password or "")):
+            notes.append("ONVIF is left out: its login is not that of the stream")
+            return ""
+        port = onvif["port"].number(_ONVIF_PORT)
+        return f"{scheme or 'http'}://{host}:{port:.0f}/onvif/device_service"
+
+    def _fill(self, text: str) -> str:
+        if missing := sorted({*_PLACEHOLDER.findall(text)} - {"", *self._variables}):
+            raise ConfigError(f"{', '.join(missing)}: not set; export it, or use --env-file")
+        return _PLACEHOLDER.sub(lambda e: self._variables[e[1]] if e[1] else e[0][0], text)
+
+
+class _NoCameraStream(ConfigError):
+    """A file, a device, a command or a protocol that only go2rtc knows."""

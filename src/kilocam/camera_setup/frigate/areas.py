@@ -1,0 +1,167 @@
+"""Converts zones and masks to rules of a camera.
+
+Frigate's masks hide nothing: they keep objects from counting. So they become the zone of all the
+rest of the picture, to which alerts can be limited.
+"""
+
+from collections.abc import Sequence
+from contextlib import suppress
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from kilocam.camera_setup.frigate.settings_file import Setting
+from kilocam.core import ConfigError, check_id
+from kilocam.core.types.camera_rules import MAX_SECONDS, parse_rule
+from kilocam.core.types.geometry import Point
+from kilocam.core.types.object_classes import KIND_OF, OBJECT_GROUPS
+from kilocam.fleet import id_from_name
+
+Rules = dict[str, dict[str, object]]
+"""Bodies of `put_rule` by name."""
+_Polygon = list[Point]
+_UNMASKED = "unmasked"
+_GRID = 1000
+_MIN_WIDTH = 15
+"""On the grid. Masks drawn by hand leave thinner strips at the border."""
+
+
+def convert_id(name: str) -> str:
+    """The name itself in lower case if that is a valid id, so that automations keep working."""
+    with suppress(ConfigError):
+        return check_id("camera", name.lower())
+    return id_from_name(name)
+
+
+def convert_classes(objects: Setting, notes: list[str]) -> list[str]:
+    """The objects that Kilocam detects, too."""
+    if unknown := [each for each in objects.texts() if each not in OBJECT_GROUPS]:
+        notes.append(f"these objects are left out: {', '.join(unknown)}")
+    return [each for each in objects.texts() if each in OBJECT_GROUPS]
+
+
+def convert_zones(camera: Setting, notes: list[str]) -> Rules:
+    """Zones and their loitering rules."""
+    rules: Rules = {}
+    for name, zone in camera["zones"].items().items():
+        try:
+            found = _zone_rules(name, zone, camera, notes)
+            if found.keys() & rules.keys():
+                raise ConfigError("its name is too close to another one: rename it")
+            rules |= found
+        except ConfigError as error:
+            zone.mark_used()
+            notes.append(f"zone {name} is left out: {error}")
+    return rules
+
+
+def _zone_rules(name: str, zone: Setting, camera: Setting, notes: list[str]) -> Rules:
+    if not zone["enabled"].switch(default=True):
+        raise ConfigError("it is switched off")
+    id_, classes = convert_id(name), convert_classes(zone["objects"], notes)
+    if zone["objects"].texts() and not classes:
+        raise ConfigError("Kilocam detects none of its objects")
+    polygon = _read_polygon(zone["coordinates"].text(), camera)
+    if not _is_valid(polygon):
+        outlines = _outlines(_draw([polygon]), min_width=3)
+        if len(outlines) != 1:
+            raise ConfigError("it is not one area: draw it again")
+        polygon = outlines[0]
+        notes.append(f"zone {name} was simplified: check it")
+    title = zone["friendly_name"].text() or name.replace("_", " ")
+    rules: Rules = {id_: {"kind": "zone", "polygon": polygon, "classes": classes, "title": title}}
+    if seconds := min(zone["loitering_time"].number(), MAX_SECONDS):
+        loitering = {"kind": "loitering", "zone": id_, "seconds": seconds, "classes": classes}
+        rules[f"{id_[:53]}-loitering"] = loitering
+    return rules
+
+
+def convert_masks(camera: Setting, classes: Sequence[str], notes: list[str]) -> Rules:
+    """The zone `unmasked`, and one such as `unmasked-car` for each class with further masks."""
+    objects, rules = camera["objects"], Rules()
+    labels = [label for each in classes for label in OBJECT_GROUPS[each]] or list(KIND_OF)
+    try:
+        common = _read_masks(camera["motion"]["mask"], camera)
+        common += _read_masks(objects["mask"], camera)
+        own = {e: _read_masks(objects["filters"][e]["mask"], camera) for e in labels}
+        zones = {f"{_UNMASKED}-{e}": ([e], common + masks) for e, masks in own.items() if masks}
+        others = [label for label, masks in own.items() if not masks]
+        if others and (common or zones):
+            zones[_UNMASKED] = (others if zones else [], common)
+        for name, (counted, masks) in sorted(zones.items()):
+            for number, polygon in enumerate(_outlines(1 - _draw(masks), _MIN_WIDTH), 1):
+                id_ = name if number == 1 else f"{name}-{number}"
+                rules[id_] = {"kind": "zone", "polygon": polygon, "classes": counted}
+    except ConfigError as error:
+        notes.append(f"the masks are left out: {error}")
+        return {}
+    if rules:
+        notes.append(f"to ignore what its masks cover, limit alerts to: {', '.join(rules)}")
+    elif zones:
+        notes.append("the masks are left out: they cover the whole picture")
+    return rules
+
+
+def _read_masks(masks: Setting, camera: Setting) -> list[_Polygon]:
+    if isinstance(masks.effective.value, dict):  # since 0.18
+        active = [each for each in masks.items().values() if each["enabled"].switch(default=True)]
+        return [_read_polygon(each["coordinates"].text(), camera) for each in active]
+    return [_read_polygon(each, camera) for each in masks.texts()]
+
+
+def _read_polygon(text: str, camera: Setting) -> _Polygon:
+    """Coordinates are shares of the picture since 0.14, and were pixels of the detect stream."""
+    try:
+        points = np.array(text.split(","), dtype=float).reshape(-1, 2)
+    except ValueError:
+        points = np.empty((0, 2))
+    if len(points) < 3 or not np.isfinite(points).all():
+        raise ConfigError("write the coordinates as x,y of at least three corners")
+    if points.max() >= 2:
+        size = [camera[e].number() or camera["detect"][e].number() for e in ("width", "height")]
+        if not all(size) or (points / size).max() > 1.05:
+            raise ConfigError(
+                "the coordinates are pixels: set detect.width and detect.height to the size that "
+                "they were drawn for"
+            )
+        points /= size
+    corners = [(x, y) for x, y in points.clip(0, 1).round(4).tolist()]
+    return [each for at, each in enumerate(corners) if each != corners[at - 1]] or corners
+
+
+def _is_valid(polygon: _Polygon) -> bool:
+    try:
+        parse_rule("zone", {"kind": "zone", "polygon": polygon})
+    except ConfigError:
+        return False
+    return True
+
+
+def _draw(polygons: Sequence[_Polygon]) -> NDArray[np.uint8]:
+    picture = np.zeros((_GRID + 1, _GRID + 1), np.uint8)
+    for each in polygons:
+        cv2.fillPoly(picture, [(np.array(each) * _GRID).round().astype(np.int32)], (1,))
+    return picture
+
+
+def _outlines(picture: NDArray[np.uint8], min_width: int) -> list[_Polygon]:
+    """The areas of a picture, the largest first. A zone has no holes, so a slit leads to each."""
+    kernel = np.ones((min_width, min_width), np.uint8)
+    area = cv2.morphologyEx(picture, cv2.MORPH_OPEN, kernel, borderValue=(0,))
+    contours, tree = cv2.findContours(area, cv2.RETR_CCOMP, cv2.CHAIN_APPROX_SIMPLE)
+    for hole in (each for at, each in enumerate(contours) if tree[0][at][3] >= 0):
+        x, y = min(hole[:, 0].tolist(), key=lambda point: point[1])
+        top = max(np.flatnonzero(area[:y, x] == 0).tolist(), default=0)
+        area[top : y + 2, x - 1 : x + 2] = 0
+    contours, _ = cv2.findContours(area, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
+    large = [each for each in contours if cv2.contourArea(each) > _GRID]
+    return [_simplify(each) for each in sorted(large, key=cv2.contourArea, reverse=True)]
+
+
+def _simplify(contour: cv2.typing.MatLike) -> _Polygon:
+    for tolerance in (1.5, 1, 2, 3, 4, 6, 8):
+        corners = cv2.approxPolyDP(contour, tolerance, closed=True)[:, 0].tolist()
+        if _is_valid(polygon := [(x / _GRID, y / _GRID) for x, y in corners]):
+            return polygon
+    raise ConfigError("the shape has too many corners: draw a simpler zone")

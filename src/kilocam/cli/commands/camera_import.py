@@ -1,0 +1,168 @@
+"""`kilocam camera import`: adds the cameras of a CSV list, or of Frigate's settings file."""
+
+import os
+import re
+from collections import Counter
+from collections.abc import Mapping
+from functools import partial
+from http import HTTPStatus
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from kilocam.cli.api_client import ApiClient, ServerError, one_line
+from kilocam.cli.options import client_options
+from kilocam.core import ConfigError, format_duration, parse_duration, redact_camera_url
+
+if TYPE_CHECKING:
+    from kilocam.camera_setup.frigate.conversion import FrigateCamera
+
+_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_CAMERAS_KEY = re.compile(rb'^cameras:|"cameras"\s*:', re.MULTILINE)
+_VARIABLE = re.compile(
+    r"""^\s*(?:export\s+)?(FRIGATE_\w+) *= *(["']?)(.*?)\2(?: +#.*)? *$""", re.MULTILINE
+)
+_CSV_S = 600.0
+_REFUSALS = (HTTPStatus.CONFLICT, HTTPStatus.UNPROCESSABLE_ENTITY)
+_RETENTION = "/v1/retention/rules"
+
+
+@click.command(name="import", epilog="\b\nExample:\n  kilocam camera import config.yml --dry-run")
+@click.argument("file", type=_FILE)
+@click.option("--dry-run", is_flag=True, help="Only show what would change.")
+@click.option(
+    "--env-file", type=_FILE, help="File with lines such as FRIGATE_RTSP_PASSWORD=secret."
+)
+@click.option(
+    "--shorten-retention",
+    is_flag=True,
+    help="Let the file delete footage of existing cameras by a shorter retention.",
+)
+@click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
+@client_options
+def import_(
+    file: Path, *, dry_run: bool, env_file: Path | None, shorten_retention: bool,
+    tenant: str | None, client: ApiClient,
+) -> None:  # fmt: skip
+    """Add the cameras of FILE: Frigate's settings file (YAML or JSON), or a CSV list.
+
+    From Frigate come streams, groups, zones, masks and retention; the command lists what it leaves
+    out. You can repeat it. The exit status is 1 if a camera is refused.
+    """
+    data = file.read_bytes()
+    importer = _Importer(client, tenant, dry_run=dry_run, may_shorten=shorten_retention)
+    if file.suffix.lower() in (".yml", ".yaml", ".json") or _CAMERAS_KEY.search(data):
+        lines = env_file.read_text("utf-8-sig", "replace") if env_file else ""
+        variables = {name: value for name, _, value in _VARIABLE.findall(lines)}
+        importer.import_frigate(data, {**os.environ, **variables})
+    else:
+        importer.import_csv(data)
+    counts = ", ".join(f"{count} {result}" for result, count in sorted(importer.results.items()))
+    click.echo(f"\n{counts or 'no cameras'}{'; dry run, nothing was stored' if dry_run else ''}")
+    if importer.results["refused"]:
+        raise click.exceptions.Exit(1)
+
+
+class _Importer:
+    """Prints a line for each camera. `Any` is JSON of the API."""
+
+    def __init__(
+        self, client: ApiClient, tenant: str | None, *, dry_run: bool, may_shorten: bool
+    ) -> None:
+        self._client = client
+        self._tenant = tenant
+        self._call = partial(client.call, query={"tenant": tenant})
+        self._dry_run = dry_run
+        self._may_shorten = may_shorten
+        self.results = Counter[str]()
+
+    def import_csv(self, data: bytes) -> None:
+        send = partial(self._call, "POST", "/v1/cameras.csv", csv=data, wait_s=_CSV_S)
+        report = send(query={"tenant": self._tenant, "dry_run": "true"})
+        if not self._dry_run:
+            if (loss := report["loss"]["text"]) and not self._may_shorten:
+                raise ConfigError(f"{loss} To import it all the same, add --shorten-retention")
+            report = send()
+        for row in report["rows"]:
+            self._report(
+                row["id"] or f"line {row['line']}", row["result"], row["problem"], row["loss"]
+            )
+        for note in report["notes"]:
+            click.echo(one_line(note))
+        _print_left_out(report["ignored_columns"])
+
+    def import_frigate(self, data: bytes, environment: Mapping[str, str]) -> None:
+        from kilocam.camera_setup.frigate.conversion import convert_settings  # loads OpenCV
+
+        cameras, left_out = convert_settings(data, environment)
+        urls = {e["id"]: e["url"] for e in self._client.pages("/v1/cameras", tenant=self._tenant)}
+        named = {each.id for each in cameras}
+        other_ids = {url: id_ for id_, url in urls.items() if id_ not in named}
+        retention = self._call("GET", _RETENTION)
+        rules = {each["camera"]: each["rule"] for each in retention["items"]}
+        for camera in cameras:
+            url = redact_camera_url(str(camera.fields.get("url", "")))
+            id_ = camera.id if camera.id in urls else other_ids.get(url, camera.id)
+            try:
+                if camera.problem or urls.get(id_, url) != url:
+                    taken = "a camera with another address has this id: rename one"
+                    self._report(id_, "refused", camera.problem or taken)
+                elif id_ in urls:
+                    self._complete(id_, camera, rules.get(id_, retention["default"]))
+                else:
+                    self._add(camera)
+            except ServerError as error:
+                if error.status not in _REFUSALS:
+                    raise
+                self._report(id_, "refused", str(error))
+        _print_left_out(left_out)
+
+    def _add(self, camera: "FrigateCamera") -> None:
+        fields = camera.fields
+        if not self._dry_run:
+            self._call("POST", "/v1/cameras", body={"id": camera.id, **fields})
+        self._report(
+            camera.id, "added", redact_camera_url(str(fields["url"])),
+            "" if fields["enabled"] else "switched off",
+            *(f"{name}: {redact_camera_url(str(fields[name]))}"
+              for name in ("detect_url", "onvif_url") if fields[name]),
+            *self._store(camera.id, camera.retention_us, camera.rules), *camera.notes,
+        )  # fmt: skip
+
+    def _complete(self, id_: str, camera: "FrigateCamera", present: Mapping[str, str]) -> None:
+        """Add what an existing camera lacks; its settings and its rules stay."""
+        changes, kept = {}, []
+        for name, wanted_us in camera.retention_us.items():
+            present_us = parse_duration(present[name])
+            if wanted_us < present_us and not self._may_shorten:
+                kept.append(f"{name} stays {present[name]}: shorten it with --shorten-retention")
+            elif wanted_us != present_us:
+                changes[name] = wanted_us
+        known = {each["name"] for each in self._call("GET", f"/v1/cameras/{id_}/rules")["items"]}
+        rules = {name: rule for name, rule in camera.rules.items() if name not in known}
+        stored = self._store(id_, changes, rules)
+        self._report(id_, "changed" if stored else "unchanged", "", *stored, *kept, *camera.notes)
+
+    def _store(
+        self, id_: str, retention_us: Mapping[str, int], rules: Mapping[str, Any]
+    ) -> list[str]:
+        times = {name: format_duration(us) if us else "0s" for name, us in retention_us.items()}
+        if not self._dry_run:
+            if times:
+                self._call("PATCH", _RETENTION, body={"camera": id_, **times})
+            for name, rule in rules.items():
+                self._call("PUT", f"/v1/cameras/{id_}/rules/{name}", body=rule)
+        lists = {"retention": [*map(" ".join, times.items())], "zones and rules": [*rules]}
+        return [f"{title}: {', '.join(parts)}" for title, parts in lists.items() if parts]
+
+    def _report(self, id_: str, result: str, text: str, *details: str) -> None:
+        self.results[result] += 1
+        click.echo(one_line(f"{id_:24} {result:10} {text}").rstrip())
+        for each in filter(None, details):
+            click.echo(f"  {one_line(each)}")
+
+
+def _print_left_out(names: list[str]) -> None:
+    if names:
+        click.echo(f"\nleft out of the whole file: {one_line(', '.join(names))}")

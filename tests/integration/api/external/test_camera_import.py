@@ -1,0 +1,56 @@
+"""`kilocam camera import` against the API."""
+
+import asyncio
+from pathlib import Path
+
+import pytest
+import pytest_asyncio
+from click.testing import CliRunner
+from tests.fakes.linked_sites import serving
+from tests.fakes.whole_api import ok
+
+from kilocam.cli.commands.camera import camera
+from kilocam.fleet import Role
+
+pytestmark = pytest.mark.asyncio
+SAMPLE = Path(__file__).parents[3] / "fakes/frigate.yml"
+
+
+@pytest_asyncio.fixture
+async def run(api):
+    token = await api.stores.fleet.tokens.create("default", Role.OPERATOR, actor="test", name="a")
+    async with serving(api.application.app) as url:
+
+        async def run(*arguments, status=0) -> str:
+            given = ["import", *map(str, arguments), "--server", url, "--token", token.secret]
+            result = await asyncio.to_thread(CliRunner().invoke, camera, given)
+            text = f"{result.output}{result.exception or ''}"
+            assert result.exit_code == status, text
+            assert "hidden" not in text
+            return text
+
+        yield run
+
+
+async def retention(api):
+    items = ok(await api.admin().get("/v1/retention/rules"))["items"]
+    return {each["camera"]: (each["rule"]["keep"], each["rule"]["keep_events"]) for each in items}
+
+
+async def test_import_can_be_tried_and_repeated_and_shortens_nothing_unasked(api, run, tmp_path):
+    assert "FRIGATE_PASSWORD" in await run(SAMPLE, "--dry-run", status=1)
+    (tmp_path / ".env").write_bytes(b'A=1\r\nFRIGATE_PASSWORD="hidden" # door\r\n')
+    frigate = SAMPLE, "--env-file", tmp_path / ".env"
+    assert "1 added, 1 changed" in await run(*frigate, "--dry-run")
+    assert not await retention(api)
+    assert "1 added, 1 changed" in await run(*frigate)
+    assert await retention(api) == {"front_door": ("3d", "30d"), "yard": ("7d", "30d")}
+    assert len(ok(await api.admin().get("/v1/cameras/front_door/rules"))["items"]) == 4
+    assert "2 unchanged" in await run(*frigate)
+    await run(*frigate, "--shorten-retention")
+    assert (await retention(api))["yard"] == ("3d", "30d")
+
+    (tmp_path / "list.csv").write_text("id,keep\ngate,1s\n")
+    assert "--shorten-retention" in await run(tmp_path / "list.csv", status=1)
+    assert "gate" not in await retention(api)
+    assert "1 changed" in await run(tmp_path / "list.csv", "--shorten-retention")

@@ -1,0 +1,105 @@
+"""The conversion of Frigate's settings, of old and new versions."""
+
+import json
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+import yaml
+
+from kilocam.camera_setup.frigate.conversion import convert_settings
+from kilocam.core import ConfigError
+from kilocam.core.units import DAY_US
+
+SAMPLE = (Path(__file__).parents[2] / "fakes/frigate.yml").read_bytes()
+VARIABLES = {"FRIGATE_PASSWORD": "hidden"}
+
+
+def convert(camera="", top="", path="rtsp://cam.test/1"):
+    text = f"{top}\ncameras: {{off: {{ffmpeg: {{inputs: [{{path: '{path}'}}]}}, {camera}}}}}"
+    return convert_settings(text.encode(), {})[0][0]
+
+
+def contains(rule, *point) -> bool:
+    return cv2.pointPolygonTest(np.float32(rule["polygon"]), point, measureDist=False) >= 0
+
+
+def test_yaml_and_json_give_streams_zones_and_what_is_left_out():
+    (door, _), left_out = converted = convert_settings(SAMPLE, VARIABLES)
+    assert door.fields == {
+        "url": "rtsp://admin:hidden@127.0.0.1:9/main", "record": "main", "name": "Haustür",
+        "detect_url": "rtsp://admin:hidden@127.0.0.1:9/sub", "groups": ["Outside"], "enabled": True,
+        "onvif_url": "http://127.0.0.1:9/onvif/device_service", "classes": ["person", "car"],
+    }  # fmt: skip
+    assert door.rules["porch"]["polygon"] == [(0, 0.5), (0.5, 0.5), (0.5, 1)]
+    assert door.rules["porch-loitering"]["seconds"] == 20
+    assert left_out == ["mqtt"]
+    assert all(each in str(door.notes) for each in ("umbrella", "zones.porch.inertia"))
+    as_json = json.dumps(yaml.safe_load(SAMPLE), indent="\t").encode("utf-16")
+    assert convert_settings(as_json, VARIABLES) == converted
+
+
+def test_masks_hide_nothing_and_become_the_zone_around_them():
+    rules = convert_settings(SAMPLE, VARIABLES)[0][0].rules
+    assert "mask" not in {each["kind"] for each in rules.values()}
+    for name, label, inside in (("unmasked", "person", True), ("unmasked-car", "car", False)):
+        assert rules[name]["classes"] == [label]
+        assert [contains(rules[name], 0.5, y) for y in (0.1, 0.6, 1)] == [False, inside, True]
+
+
+@pytest.mark.parametrize(
+    ("camera", "days"),
+    [
+        ("record: {retain_days: 5}, clips: {enabled: true, retain: {default: 7}}", (5, 7)),
+        ("record: {retain: {days: 4}, events: {retain: {default: 2}}}", (4, 0)),
+        ("record: {events: {retain: {default: 2, objects: {dog: 20}}}}", (1, 20)),
+        ("record: {retain: {days: 14, mode: motion}}", (1, 14)),
+        ("record: {continuous: {days: 0.5}, alerts: {retain: {days: 3}}}", (0.5, 10)),
+    ],
+)
+def test_retention_of_each_version(camera, days):
+    found = convert(camera, "record: {enabled: yes}").retention_us
+    assert (found["keep"] / DAY_US, found["keep_events"] / DAY_US) == days
+
+
+def test_camera_that_frigate_does_not_record_is_switched_off():
+    camera = convert("record: {enabled: false}", "record: {enabled: true}")
+    assert (camera.id, camera.fields["enabled"]) == ("off", False)
+
+
+def test_password_of_an_input_is_encoded():
+    top = "environment_vars: {FRIGATE_PIN: 0123}"
+    camera = convert(top=top, path="rtsp://a:{FRIGATE_PIN}#/@%{{@cam.test/1")
+    assert camera.fields["url"] == "rtsp://a:0123%23%2F%40%25%7B@cam.test/1"
+
+
+@pytest.mark.parametrize(
+    ("source", "keyword"),
+    [
+        ("rtsp://a:{FRIGATE_X}@cam.test/", "FRIGATE_X"),
+        ("rtsp://a:hidden word@cam.test/", "not valid"),
+        ("exec:tool --password hidden", "no stream"),
+        ("ffmpeg:a", "no stream"),
+    ],
+)
+def test_unusable_source_is_refused_without_its_password(source, keyword):
+    camera = convert(top=f"go2rtc: {{streams: {{a: '{source}'}}}}", path="rtsp://nvr.test:8554/a")
+    assert keyword in camera.problem
+    assert "hidden" not in camera.problem
+
+
+@pytest.mark.parametrize(
+    "corners", ["0,0,640,0,640,480", "0,0,1", "0,0,1,1,1,0,0,1", "0,0,0,0,0,0"]
+)
+def test_doubtful_zone_is_named_and_left_out(corners):
+    camera = convert(f"zones: {{lawn: {{coordinates: '{corners}'}}}}")
+    assert not camera.rules
+    assert "zone lawn is left out" in str(camera.notes)
+
+
+@pytest.mark.parametrize("data", [b"", b"- a", b"a: 'hidden\nb: [", b"a: !secret hidden", b"\xe4"])
+def test_broken_file_is_refused_without_a_quotation(data):
+    with pytest.raises(ConfigError) as raised:
+        convert_settings(data, {})
+    assert "hidden" not in str(raised.value)
