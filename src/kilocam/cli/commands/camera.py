@@ -10,6 +10,7 @@ import click
 
 from kilocam.cli.api_client import ApiClient, ServerError, one_line
 from kilocam.cli.camera_options import CAMERA_OPTIONS
+from kilocam.cli.commands.camera_import import import_
 from kilocam.cli.discover_command import discover
 from kilocam.cli.login_prompt import brand_option, prompt_password, user_option
 from kilocam.cli.options import client_options
@@ -28,6 +29,7 @@ def camera() -> None:
 
 
 camera.add_command(discover)
+camera.add_command(import_)
 camera.add_command(sub_stream)
 
 
