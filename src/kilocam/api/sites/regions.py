@@ -26,6 +26,8 @@ CALL_PATH = "/v1/site/calls/"
 SILENT_S = 2.5
 """A region that works on an answer sends heartbeats. After so long without one, it is silent."""
 _MAX_ANSWER_BYTES = 32 << 20
+_FIRST_US, _LAST_US = -2_208_988_800_000_000, 253_402_214_400_000_000
+"""The years 1900 to 9999, as for input."""
 _log = logging.getLogger(__name__)
 In = TypeVar("In")
 Out = TypeVar("Out")
@@ -169,7 +171,7 @@ class RegionCall(Generic[In, Out]):
 
     def _parse(self, body: bytes, site: LinkedSite) -> Out:
         try:
-            content = json.loads(body)
+            content = json.loads(body, object_hook=_checked_times)
             if "answer" in content:
                 answer = json.dumps(from_site(content["answer"], site))
                 return self.output_type.validate_json(answer, extra="ignore")
@@ -181,6 +183,18 @@ class RegionCall(Generic[In, Out]):
             raise _silent(site)
         kind = problem.type.rpartition(":")[2]
         raise Problem(problem.status, kind, f"region {site.name}: {problem.detail[:500]}")
+
+
+def _checked_times(members: dict[str, object]) -> dict[str, object]:
+    """A time that cannot be shown would fail the whole answer, also for the other regions."""
+    for name, value in members.items():
+        if (
+            name.endswith("_us")
+            and isinstance(value, int | float)
+            and not _FIRST_US <= value <= _LAST_US
+        ):
+            raise ValueError(name)
+    return members
 
 
 def _silent(site: LinkedSite, what: str = "did not answer: try again later") -> Problem:
