@@ -131,14 +131,15 @@ async def check_live(centre: Centre, north: RemoteSite, seconds: float) -> list[
     begun_s, first = time.monotonic(), Viewer(users[0])
     assert await first.sees_more(), "no live view"
     first_s = seconds_since(begun_s)
-    await asyncio.sleep(3)  # the pictures since the last key frame come at once
+    await asyncio.sleep(3)  # until the rate is steady
     settled = len(first.parts)
     one_kbps = await link_kbps(north, seconds)
     others = [Viewer(user) for user in users[1:]]
     ten_kbps = await link_kbps(north, seconds)
 
+    user = (await users[0].http.get("/v1/session")).json()["user"]
     begun_s = time.monotonic()
-    (await centre.http.delete("/v1/users/viewer0")).raise_for_status()
+    (await centre.http.delete(f"/v1/users/{user}")).raise_for_status()
     await asyncio.wait({first.task}, timeout=30)
     ended_s = seconds_since(begun_s)
     watching = sum([await each.sees_more() for each in others])

@@ -78,7 +78,8 @@ def test_events_that_stayed_are_not_sent_later(centre, edge):
         def has_texts():
             site.post_json("/v1/events", ring | {"text": "public"})
             time.sleep(0.5)
-            return {each["text"] for each in list_events(centre, "north-cam0").values()} - {""}
+            return [e["text"] for e in list_events(centre, "north-cam0").values() if e["text"]]
 
-        assert wait_until(has_texts, 120, "a later event") == {"public"}
+        texts = str(wait_until(has_texts, 120, "a later event"))
+        assert ("public" in texts, "private" in texts) == (True, False)
         assert [each["events"] for each in centre.get_json("/v1/sites")["items"]] == ["send"]

@@ -36,6 +36,7 @@ _MAX_DIALS_AT_ONCE = 8
 _QUICK_ROUNDS = 10
 """Rounds of dialling that may meet no new process before the pauses grow."""
 _HANDSHAKE_BYTES = 1500
+_REMEDY = ": check edge.token, and that a proxy in front of the server passes WebSockets on"
 _log = logging.getLogger(__name__)
 
 
@@ -135,10 +136,8 @@ class TunnelDialler:
             )  # fmt: skip
             server = await _read_hello(socket)
         except InvalidStatus as error:
-            return (
-                f"{shown} answered with status {error.response.status_code}: check edge.token, "
-                "and that a proxy in front of the server passes WebSockets on"
-            )
+            status = error.response.status_code
+            return f"{shown} answered with status {status}{_REMEDY if status < 500 else ''}"
         except (OSError, EOFError, WebSocketException) as error:
             return f"{shown} cannot be connected to: {str(error) or 'no answer'}"
         if server in self._needed_by:

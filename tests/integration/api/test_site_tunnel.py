@@ -2,17 +2,25 @@
 
 import asyncio
 import json
+from contextlib import AsyncExitStack
 from dataclasses import replace
 
 import pytest
-from tests.fakes.linked_sites import linked_sites, until
+from bench.harness.load_balancer import load_balancer
+from fastapi import FastAPI
+from tests.fakes.linked_sites import linked_sites, serving, until
 from tests.fakes.whole_api import SPAN, ok
 
+from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.catalogue import Caller
+from kilocam.api.draining import Drain, DrainMiddleware
 from kilocam.api.problems import Problem
+from kilocam.api.rate_limit import RateLimit
 from kilocam.api.sites.identity import CentralCaller
-from kilocam.api.sites.links import SiteSilent
+from kilocam.api.sites.links import SiteLinks, SiteSilent
+from kilocam.api.sites.tunnel_route import TunnelRoute
 from kilocam.fleet import SYSTEM, Principal, Role
+from kilocam.sites.tunnel_dialler import TunnelDialler
 
 pytestmark = pytest.mark.asyncio
 
@@ -112,3 +120,38 @@ async def test_view_applies_the_masks_of_both_sides_until_the_site_retires(
         await until(lambda: "403" in north.dialler.problem)
         await links.directory.reload("default")
         assert (await north.linked()).events == "send"
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("kind", "balance"), [("haproxy", "balance source"), ("nginx", "hash")])
+async def test_site_reaches_both_servers_behind_a_sticky_balancer_and_after_a_drain(
+    postgres, tmp_path, ten_seconds, kind, balance
+):
+    async with AsyncExitStack() as stack:
+        enter = stack.enter_async_context
+        linked = await enter(linked_sites(postgres, tmp_path, ten_seconds, north={}))
+        north, stores, drain = linked.sites["north"], linked.centre.stores, Drain(0)
+        identity = CallerAuthenticator(stores.fleet.tokens, stores.sessions, RateLimit())
+        servers = [SiteLinks(stores.site_links.directory, stores.masks) for _ in range(2)]
+        addresses = []
+        for links in servers:
+            app = FastAPI()
+            app.add_api_route("/servingz", lambda: "ok")
+            TunnelRoute(links, identity, lambda: 2).mount(app)
+            url = await enter(serving(DrainMiddleware(app, drain)))
+            addresses.append(url.removeprefix("http://"))
+        url = stack.enter_context(load_balancer(kind, tmp_path, addresses, balance))
+        dialler = TunnelDialler(
+            north.settings.model_copy(update={"centre": url}),
+            north.api.installation.data.tunnel_socket, north.limiter, north.limiter.thawed.wait,
+        )  # fmt: skip
+        stack.callback(asyncio.create_task(dialler.run()).cancel)
+        await until(lambda: all(each.idle_count for each in servers))
+        with north.frozen():
+            await drain.close()
+            await until(lambda: not any(each.idle_count for each in servers))
+        await until(lambda: all(each.idle_count for each in servers))
+        caller, site = Caller(tenant="default", principal=VIEWER), await north.linked()
+        for links in servers:
+            async with links.request(caller, site, "GET", PICTURE) as answer:
+                assert answer.status_code == 200
