@@ -3,8 +3,9 @@
     sudo python -m bench.image
 
 It needs root, `debootstrap` and the package registries, and no container engine. Kilocam runs as
-the image's user, with a read-only root folder and a key file as Kubernetes mounts it. It gets one
-simulated camera. The exit status is 1 if it finds no people there, or does not stop cleanly.
+the image's user, with a read-only root folder and a key file as Kubernetes mounts it. It gets two
+simulated cameras, one through GStreamer. The exit status is 1 if it finds no people on either, or
+does not stop cleanly.
 """
 
 import json
@@ -66,8 +67,8 @@ def use(image: Image, work: Path) -> list[Check]:
     def execute(*argv: str) -> str:
         return subprocess.check_output(image.command(argv, {}, data), text=True, timeout=120)
 
-    def people() -> int:
-        found = json.loads(execute("kilocam", "search", "person", "--json"))
+    def people(camera: str) -> int:
+        found = json.loads(execute("kilocam", "search", "person", "--camera", camera, "--json"))
         return len(found["items"] if isinstance(found, dict) else found)
 
     execute("kilocam", "keys", "create", "/data/new-keys.json")
@@ -76,7 +77,8 @@ def use(image: Image, work: Path) -> list[Check]:
     keys.chmod(0o440)
     env = {"KILOCAM_HTTP__LISTEN": "127.0.0.1:0", "KILOCAM_SECURITY__KEY_FILE": "/etc/keys.json"}
     command = image.command([*image.entrypoint, *image.cmd], env, data)
-    with simulated_cameras([CameraGroup(source=street())], work) as cameras, log.open("w") as out:
+    groups = [CameraGroup(count=2, source=street())]
+    with simulated_cameras(groups, work) as cameras, log.open("w") as out:
         running = psutil.Popen(command, stdout=out, stderr=out)
         try:
             wait_until(lambda: running.poll() is not None or is_ready(log), 180, "ready")
@@ -84,10 +86,11 @@ def use(image: Image, work: Path) -> list[Check]:
             with urllib.request.urlopen(url, timeout=30) as answer:
                 page = answer.read()
             execute("kilocam", "camera", "add", "street", cameras.url(0))
-            wait_until(lambda: people() > 0, 120, "an event")
+            execute("kilocam", "camera", "add", "gst", f"gst+{cameras.url(1)}")
+            wait_until(lambda: people("street") > 0 and people("gst") > 0, 120, "events")
             execute("python", "-c", EXTRAS)
             users = {each.uids().effective for each in running.children(recursive=True)}
-            events, link = people(), execute("kilocam", "link")
+            events, link = min(people("street"), people("gst")), execute("kilocam", "link")
             running.children()[0].terminate()
             status = running.wait(120)
         except BaseException:
@@ -101,7 +104,7 @@ def use(image: Image, work: Path) -> list[Check]:
         Check("users of all processes", sorted(users), str([USER_ID]), users == {USER_ID}),
         Check("page is served", b"<script" in page, "True", b"<script" in page),
         Check("sign-in link", "link=" in link, "True", "link=" in link),
-        at_least("events of people", events, 1),
+        at_least("events of people on each camera", events, 1),
         Check("errors in the log", problems, "[]", not problems),
         Check("exit status after SIGTERM", status, "0", status == 0),
     ]

@@ -30,8 +30,11 @@ RUN pip install --quiet --no-deps --no-build-isolation . \
 FROM debian:bookworm-slim
 LABEL org.opencontainers.image.title=Kilocam
 # Postgres refuses a user id without a name. tini collects processes whose parent was killed.
+# GStreamer reads cameras without RTSP. Some of its plug-ins are under the GPL: see NOTICE.
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends ca-certificates python3 tini tzdata \
+      python3-gi gir1.2-gst-rtsp-server-1.0 glib-networking gstreamer1.0-plugins-good \
+      gstreamer1.0-plugins-bad gstreamer1.0-plugins-ugly gstreamer1.0-libav \
  && rm -rf /var/lib/apt/lists/* \
  && groupadd --gid 10001 kilocam \
  && useradd --uid 10001 --gid 10001 --home-dir /tmp --shell /usr/sbin/nologin kilocam \

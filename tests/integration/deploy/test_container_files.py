@@ -1,0 +1,49 @@
+"""Image, compose file and workflow, without a container engine."""
+
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+from bench.harness.dockerfile import instructions
+
+from kilocam.analysis import cache_directory
+from kilocam.media.gstreamer_process import INSTALL_COMMAND
+
+ROOT = Path(__file__).parents[3]
+RECIPE = ROOT / "deploy/Dockerfile"
+
+
+@pytest.fixture(scope="module")
+def programs() -> Path:
+    prefix, names = cache_directory() / "container-tools", ["docker-compose", "actionlint"]
+    if not all((prefix / "bin" / name).exists() for name in names):
+        subprocess.run([
+            "micromamba", "create", "--quiet", "--yes", "--prefix", prefix, "--override-channels",
+            "--channel", "conda-forge", "shellcheck", *names,
+        ], check=True)  # fmt: skip
+    return prefix / "bin"
+
+
+def test_image_has_the_gstreamer_packages_that_kilocam_asks_for():
+    assert set(INSTALL_COMMAND.split()) <= set(dict(instructions(RECIPE))["RUN"].split())
+
+
+@pytest.mark.full
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize(("volume", "kind"), [("", "volume"), ("/srv/kilocam", "bind")])
+def test_compose_file_is_valid_and_fits_the_image(programs, volume, kind):
+    command = [programs / "docker-compose", "config", "--format", "json"]
+    text = subprocess.check_output(command, cwd=RECIPE.parent, env={"KILOCAM_VOLUME": volume})
+    service, image = json.loads(text)["services"]["kilocam"], dict(instructions(RECIPE))
+    assert Path(service["build"]["context"], service["build"]["dockerfile"]) == RECIPE
+    assert [(e["type"], e["target"]) for e in service["volumes"]] == [(kind, image["VOLUME"])]
+    http = service["ports"][0]
+    assert (http["host_ip"], http["target"]) == ("127.0.0.1", int(image["EXPOSE"]))
+
+
+@pytest.mark.full
+@pytest.mark.timeout(900)
+def test_workflow_is_valid(programs):
+    command = [programs / "actionlint", "-shellcheck", programs / "shellcheck"]
+    subprocess.run([*command, ROOT / ".github/workflows/image.yml"], check=True)
