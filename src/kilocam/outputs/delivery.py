@@ -166,6 +166,8 @@ class Delivery:
         refused: tuple[OutputDeadLetter, ...] | None = ()
         if batch.items:
             refused = await self._deliver(cursor.at, batch)
+        else:
+            await self._receiver.idle()
         if refused is None:
             return True
         accepted = len(batch.items) - len(refused)

@@ -1,18 +1,19 @@
-"""MQTT output with quality of service 1, and sensors that Home Assistant discovers.
+"""MQTT output with quality of service 1, and entities that Home Assistant discovers.
 
 kilocam/<tenant>/<camera>/event      each version of an event, JSON
-kilocam/<tenant>/<camera>/person     ON, OFF (retained); also `vehicle` (`home_assistant.py`)
+kilocam/<tenant>/<camera>/…          states and pictures (retained; see `home_assistant/`)
 kilocam/<tenant>/<stream>/status     online, offline (retained; offline is our last will)
 """
 
 import asyncio
 import json
+import logging
 import secrets
 import ssl
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterable, Sequence
+from collections.abc import AsyncIterator, Iterable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
-from itertools import product
+from functools import partial
 from typing import Any, Self
 from urllib.parse import urlsplit
 
@@ -22,24 +23,16 @@ from typing_extensions import override
 from kilocam.core import Clock
 from kilocam.core.settings import StreamSettings
 from kilocam.outputs.errors import OutputUnavailable
-from kilocam.outputs.home_assistant import (
-    PREFIX,
-    SENSORS,
-    Presence,
-    config_topic,
-    configured_camera,
-    sensor_config,
-    state_topic,
-)
+from kilocam.outputs.home_assistant.bridge import HomeBridge
+from kilocam.outputs.home_assistant.entities import CONFIG_TOPICS
+from kilocam.outputs.home_assistant.interfaces import Home
 from kilocam.outputs.interfaces import OpenAddress, OutgoingEvent
 
 ACKNOWLEDGED_S = 20.0
-REMOVED_EVERY_US = 30_000_000
-"""Interval of checks for deleted cameras."""
+_MAX_INCOMING = 100_000
+"""Further messages are dropped. The retained entities of all cameras arrive at once."""
 _PORTS = {"mqtt": 1883, "mqtts": 8883}
-
-Cameras = Callable[[], Awaitable[Collection[str]]]
-"""The tenant's cameras."""
+_log = logging.getLogger(__name__)
 
 
 class _BrokerTls(ssl.SSLContext):
@@ -67,7 +60,7 @@ class MqttOutput:
     Args:
         stream: the output's settings.
         clock: decides which events are recent.
-        cameras: the existing cameras; sensors of others are removed. None: no sensor is removed.
+        home: the tenant, for Home Assistant. None: only events are published.
         acknowledged_s: time limit for the broker's answers.
         open_address: keeps the connection within a tenant's networks.
     """
@@ -79,7 +72,7 @@ class MqttOutput:
         self,
         stream: StreamSettings,
         clock: Clock,
-        cameras: Cameras | None = None,
+        home: Home | None = None,
         *,
         acknowledged_s: float = ACKNOWLEDGED_S,
         open_address: OpenAddress | None = None,
@@ -92,33 +85,29 @@ class MqttOutput:
         self._tls = _broker_tls(self._host) if parts.scheme == "mqtts" else None
         self._shown = f"MQTT broker at {parts.netloc}"
         self._status = f"kilocam/{stream.tenant}/{stream.name}/status"
-        self._clock = clock
         self._acknowledged_s = acknowledged_s
         self._connection = AsyncExitStack()
         self._client: aiomqtt.Client | None = None
-        self._watching: asyncio.Task[None] | None = None
-        self._cameras = cameras
-        self._presence = Presence()
-        self._configured: set[str] = set()
-        """Cameras whose sensors the broker has retained."""
-        self._states: dict[tuple[str, str], str] = {}
-        """By camera and kind of sensor, as published over this connection."""
+        self._tasks: list[asyncio.Task[None]] = []
+        """They last as long as the connection."""
+        self._bridge = HomeBridge(stream, home, clock, self._status) if home else None
         self._subscribes = True
         """False if the broker disconnects clients that subscribe; retained sensors are then
         unknown."""
-        self._compared_us: int | None = None
-        """When deleted cameras were last checked."""
 
     async def __aenter__(self) -> Self:
         """The connection is made with the first batch."""
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        """Publish the status `offline` and disconnect quickly."""
+        """Publish the status `offline`, remove the pictures, and disconnect quickly."""
+        await self._end_tasks()
         try:
             async with asyncio.timeout(2):
                 if self._client is not None:
                     await self._client.publish(self._status, "offline", qos=1, retain=True)
+                    if self._bridge and self._bridge.pictures:
+                        await self._bridge.pictures.remove_all()
         except (aiomqtt.MqttError, TimeoutError):
             pass  # the broker publishes our last will
         await self._leave()
@@ -130,8 +119,7 @@ class MqttOutput:
 
     async def idle(self) -> None:
         """Stay connected, or Home Assistant shows all sensors as unavailable."""
-        async with self._acknowledged():
-            await self._update_sensors(await self._connected())
+        await self.deliver((), "")
 
     async def deliver(self, items: Sequence[OutgoingEvent], after: str) -> None:
         """Return once the broker has acknowledged all."""
@@ -142,10 +130,10 @@ class MqttOutput:
                 (f"kilocam/{each.tenant}/{each.camera}/event", json.dumps(dict(each.body)), False)
                 for each in items
             ])  # fmt: skip
-            for item in items:
-                self._presence.update(item, self._clock.wall_us())
-                self._configured.add(item.camera)
-            await self._update_sensors(client)
+        if self._bridge:
+            changes = await self._bridge.update(items)
+            async with self._acknowledged():
+                await self._publish(client, [(topic, text, True) for topic, text in changes])
 
     @asynccontextmanager
     async def _acknowledged(self) -> AsyncIterator[None]:
@@ -172,41 +160,6 @@ class MqttOutput:
             for topic, payload, retain in messages
         ))  # fmt: skip
 
-    async def _update_sensors(self, client: aiomqtt.Client) -> None:
-        """Publish new sensors and changed states; remove sensors of deleted cameras."""
-        await self._remove_sensors(client)
-        tenant, now_us = self._stream.tenant, self._clock.wall_us()
-        messages: list[tuple[str, str, bool]] = []
-        states: dict[tuple[str, str], str] = {}
-        for camera, sensor in product(sorted(self._configured), SENSORS):
-            at = camera, sensor.kind
-            state = "ON" if self._presence.is_on(*at, now_us) else "OFF"
-            if at not in self._states:
-                config = sensor_config(tenant, camera, sensor, self._status)
-                messages.append((config_topic(tenant, camera, sensor), config, True))
-            if self._states.get(at) != state:
-                messages.append((state_topic(tenant, camera, sensor), state, True))
-                states[at] = state
-        await self._publish(client, messages)
-        self._states |= states
-
-    async def _remove_sensors(self, client: aiomqtt.Client) -> None:
-        now_us = self._clock.monotonic_us()
-        waits = self._compared_us is not None and now_us - self._compared_us < REMOVED_EVERY_US
-        if self._cameras is None or not self._configured or waits:
-            return
-        removed = self._configured.difference(await self._cameras())
-        await self._publish(client, [
-            (topic(self._stream.tenant, camera, sensor), "", True)
-            for camera, sensor in product(removed, SENSORS)
-            for topic in (config_topic, state_topic)
-        ])  # fmt: skip
-        for camera in removed:
-            self._presence.forget(camera)
-        self._states = {at: state for at, state in self._states.items() if at[0] not in removed}
-        self._configured -= removed
-        self._compared_us = now_us
-
     async def _new_client(
         self, suffix: str = "", will: aiomqtt.Will | None = None
     ) -> aiomqtt.Client:
@@ -218,10 +171,11 @@ class MqttOutput:
             identifier=f"kilocam-{self._stream.tenant}-{self._stream.name}{suffix}",
             tls_context=self._tls,
             will=will,
+            max_queued_incoming_messages=_MAX_INCOMING,
         )
 
     async def _connected(self) -> aiomqtt.Client:
-        if self._watching is not None and self._watching.done():
+        if any(task.done() for task in self._tasks):
             await self._leave()
         if self._client is None:
             client = await self._new_client(
@@ -231,23 +185,35 @@ class MqttOutput:
             client.pending_calls_threshold = sys.maxsize
             await self._connection.enter_async_context(client)
             self._client = client
-            self._watching = asyncio.create_task(self._listen(client))
-            self._states.clear()
-            self._compared_us = None
-            if self._subscribes:
-                self._subscribes = False
-                await client.subscribe(f"{PREFIX}/+/+/config", qos=1)
-                self._subscribes = True
+            self._tasks.append(asyncio.create_task(self._listen(client)))
+            if self._bridge:
+                await self._connect_bridge(client, self._bridge)
             await client.publish(self._status, "online", qos=1, retain=True)
         return self._client
 
+    async def _connect_bridge(self, client: aiomqtt.Client, bridge: HomeBridge) -> None:
+        bridge.connect(partial(client.publish, qos=1, retain=True))
+        if self._subscribes:
+            self._subscribes = False
+            await client.subscribe(CONFIG_TOPICS, qos=1)
+            self._subscribes = True
+        for topic in bridge.command_topics:
+            await client.subscribe(topic, qos=1)
+        if bridge.pictures:
+            self._tasks.append(asyncio.create_task(bridge.pictures.run()))
+
+    async def _end_tasks(self) -> None:
+        tasks, self._tasks = self._tasks, []
+        for task in tasks:
+            task.cancel()
+        for result in await asyncio.gather(*tasks, return_exceptions=True):
+            if isinstance(result, Exception):
+                _log.warning("%s: the connection ends: %r", self._shown, result)
+
     async def _leave(self) -> None:
         connection, self._connection = self._connection, AsyncExitStack()
-        watching, self._watching = self._watching, None
         self._client = None
-        if watching is not None:
-            watching.cancel()
-            await asyncio.wait([watching])
+        await self._end_tasks()
         try:
             async with asyncio.timeout(2):
                 await connection.aclose()
@@ -255,11 +221,9 @@ class MqttOutput:
             pass  # the connection is closed already
 
     async def _listen(self, client: aiomqtt.Client) -> None:
-        """Read retained sensors until the connection ends."""
+        """Read retained entities and commands until the connection ends."""
         with suppress(aiomqtt.MqttError):
             async for message in client.messages:
-                if isinstance(message.payload, bytes):
+                if self._bridge and isinstance(message.payload, bytes):
                     topic = str(message.topic)
-                    camera = configured_camera(self._stream.tenant, topic, message.payload)
-                    if camera is not None:
-                        self._configured.add(camera)
+                    await self._bridge.receive(topic, message.payload, is_retained=message.retain)

@@ -1,13 +1,14 @@
 """Checks the settings of outputs and creates them."""
 
 import re
-from collections.abc import Awaitable, Callable, Collection, Iterable
+from collections.abc import Callable, Iterable
 from importlib.util import find_spec
 from pathlib import Path
 from urllib.parse import SplitResult, urlsplit
 
 from kilocam.core import Clock, ConfigError
 from kilocam.core.settings import HOST_FORM, StreamSettings
+from kilocam.outputs.home_assistant.interfaces import Home
 from kilocam.outputs.interfaces import ConfiguredOutput, OpenAddress
 
 _NEEDS = {
@@ -44,12 +45,12 @@ def check_outputs(streams: Iterable[StreamSettings]) -> None:
 def create_output(
     stream: StreamSettings,
     clock: Clock,
-    cameras: Callable[[], Awaitable[Collection[str]]] | None = None,
+    home: Home | None = None,
     open_address: OpenAddress | None = None,
 ) -> ConfiguredOutput:
     """Create an output whose settings passed `check_outputs`.
 
-    `cameras` returns the cameras of its tenant. `open_address` is for `RESTRICTABLE_KINDS`.
+    `home` is for `mqtt`. `open_address` is for `RESTRICTABLE_KINDS`.
     """
     match stream.kind:
         case "kafka":
@@ -63,7 +64,7 @@ def create_output(
         case "mqtt":
             from kilocam.outputs.mqtt import MqttOutput
 
-            return MqttOutput(stream, clock, cameras, open_address=open_address)
+            return MqttOutput(stream, clock, home, open_address=open_address)
         case "parquet":
             from kilocam.outputs.parquet import ParquetOutput
 

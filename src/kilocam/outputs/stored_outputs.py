@@ -46,7 +46,8 @@ class StoredOutput(Document):
 
     def with_settings(self, stream: StreamSettings, cipher: AddressCipher) -> Self:
         """The output with other settings; it keeps its cursor."""
-        sealed = cipher.seal(stream.model_dump_json(), self._context(stream.tenant))
+        text = stream.model_dump_json(exclude_defaults=True)  # earlier releases refuse newer keys
+        sealed = cipher.seal(text, self._context(stream.tenant))
         return self.replace(sealed=sealed, alerts=stream.alerts, changed_us=now_us())
 
     def settings(self, tenant: str, cipher: AddressCipher, data: DataDir) -> StreamSettings:

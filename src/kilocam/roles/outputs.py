@@ -1,13 +1,12 @@
 """The role `streams`: sends events to the outputs of the settings file and of the database.
 
 Each output has its own task, so a receiver that hangs delays only its own output. Events have the
-same format as in the API. The role needs only the database.
+same format as in the API. The role needs the database, and footage for pictures.
 """
 
 import asyncio
 import logging
 import random
-from collections.abc import Collection
 from functools import partial
 
 from kilocam.core import Clock, RetryDelay, SystemClock
@@ -20,7 +19,7 @@ from kilocam.events import (
     EventQueries,
     SavedSearchStore,
 )
-from kilocam.fleet import AddressCipher, Fleet
+from kilocam.fleet import AddressCipher, AuditLog, Fleet
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
@@ -71,6 +70,7 @@ class OutputRunner:
         self._clock = clock
         self._events = EventQueries(database)
         self._fleet = Fleet(database, installation.keyring)
+        self._audit_log = AuditLog(database)
         allowed = installation.settings.security.tenant_networks
         self._networks = TenantNetworks(allowed, self._fleet.camera_hosts)
         self._tasks: dict[tuple[str, StoredOutput], asyncio.Task[None]] = {}
@@ -84,10 +84,17 @@ class OutputRunner:
         """Send until cancelled."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._worker.run())
+            group.create_task(self._store_audit_entries())
             for stream in self._installation.settings.stream:
                 group.create_task(self._send(stream))
             retry = RetryDelay(_log, "reading the outputs", first_s=1, longest_s=15)
             await retry.repeat(partial(self._follow, control, group), every_s=follow_s)
+
+    async def _store_audit_entries(self) -> None:
+        try:
+            await self._audit_log.run()
+        finally:
+            await self._audit_log.close()
 
     async def _follow(self, control: ControlDatabase, group: asyncio.TaskGroup) -> None:
         in_file = {(each.tenant, each.name) for each in self._installation.settings.stream}
@@ -115,7 +122,12 @@ class OutputRunner:
     def _output(self, stream: StreamSettings, stored: StoredOutput | None) -> Output:
         tenant = stream.tenant
         guard = partial(self._open_address, tenant) if stored and stored.restricted else None
-        return create_output(stream, self._clock, partial(_cameras, self._fleet, tenant), guard)
+        home = None
+        if stream.kind == "mqtt":
+            from kilocam.installation.tenant_home import TenantHome
+
+            home = TenantHome(self._installation, self._database, self._audit_log, stream)
+        return create_output(stream, self._clock, home, guard)
 
     async def _second_output(self, tenant: str, cursor: str) -> Output:
         """A further connection to the receiver of an output, with its present settings."""
@@ -169,17 +181,6 @@ async def run_output(installation: Installation, stream: StreamSettings, output:
         return
     url, name = installation.database_url, f"output {stream.tenant}/{stream.name}"
     await output.run(partial(run_exclusively, url, installation.database_secrets, name))
-
-
-async def _cameras(fleet: Fleet, tenant: str) -> Collection[str]:
-    """All cameras of a tenant."""
-    found: set[str] = set()
-    cursor: str | None = None
-    while True:
-        page = await fleet.cameras(tenant, cursor=cursor, limit=500)
-        found |= {camera.id for camera in page.items}
-        if (cursor := page.next_cursor) is None:
-            return found
 
 
 def _register_metrics(child: RoleProcess, outputs: list[Delivery], clock: Clock) -> None:

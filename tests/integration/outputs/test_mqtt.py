@@ -14,14 +14,16 @@ import pytest
 from bench.harness.clock import FakeClock
 from bench.harness.ports import free_ports
 from tests.fakes.listening import listening
+from tests.fakes.memory_home import MemoryHome
 from tests.fakes.memory_output import outgoing
 from tests.integration.outputs.conftest import OutputsFixture, caught_up, running, until
 
 from kilocam.core.settings import StreamSettings
 from kilocam.engines.nats import find_server
 from kilocam.outputs import OutgoingEvent, OutputUnavailable
-from kilocam.outputs.home_assistant import MOVING_S, RECENT_S, STILL_S
-from kilocam.outputs.mqtt import REMOVED_EVERY_US, MqttOutput
+from kilocam.outputs.home_assistant.bridge import RELOAD_US
+from kilocam.outputs.home_assistant.sensor_states import MOVING_S, RECENT_S, STILL_S
+from kilocam.outputs.mqtt import MqttOutput
 
 pytestmark = pytest.mark.asyncio
 PASSWORD = "nobody-may-see-this"
@@ -68,7 +70,7 @@ class Broker:
             "127.0.0.1", self.port, username="kilocam", password=PASSWORD, identifier=name
         )
 
-    def stream(self, **more: str) -> StreamSettings:
+    def stream(self, **more: object) -> StreamSettings:
         login = {"user": "kilocam", "secret": PASSWORD, **more}
         return StreamSettings.model_validate(
             {"name": "home", "kind": "mqtt", "url": f"mqtt://127.0.0.1:{self.port}", **login}
@@ -122,25 +124,27 @@ async def test_home_assistant_discovers_cameras_and_presence(broker: Broker) -> 
         subscribed(broker, "homeassistant/#") as found,
         subscribed(broker, "kilocam/#", "other-ear") as heard,
     ):
-        async with MqttOutput(broker.stream(), clock) as receiver:
+        async with MqttOutput(broker.stream(), clock, MemoryHome("gate")) as receiver:
             old = at(clock, 2, ago_s=RECENT_S + 1)
             gone = replace(at(clock, 3), withdrawn=True)
             seen = at(clock, 4, label="truck"), at(clock, 5, label="dog")
             await receiver.deliver([at(clock, 1), old, gone, *seen], "")
             await receiver.deliver([at(clock, 6)], "")
         # The last it says, on leaving, reaches a subscriber after the broker has taken it.
-        await until(lambda: len(heard) >= 10 and len(found) >= 2)
+        await until(lambda: b"offline" in dict(heard).values() and len(found) >= 2)
     events = [json.loads(body)["id"] for topic, body in heard if topic.endswith("/event")]
     assert events == [f"event-{n}" for n in range(1, 7)]
-    assert [t for t, body in heard if body == b"ON"] == [
-        "kilocam/default/gate/person", "kilocam/default/gate/vehicle"
-    ]  # fmt: skip
+    assert sorted(t for t, body in heard if body == b"ON") == [
+        f"kilocam/default/gate/{each}"
+        for each in ("animal", "class/dog", "class/truck", "person", "vehicle")
+    ]
     assert [body for topic, body in heard if topic.endswith("/status")] == [b"online", b"offline"]
-    assert [topic for topic, _ in found] == [
+    assert [topic for topic, _ in found[:2]] == [
         "homeassistant/binary_sensor/kilocam_default_gate/person/config",
         "homeassistant/binary_sensor/kilocam_default_gate/vehicle/config",
     ]
     person = json.loads(found[0][1])
+    assert person["unique_id"] == "kilocam_default_gate_person"
     assert person["state_topic"] == "kilocam/default/gate/person"
     assert person["availability_topic"] == "kilocam/default/home/status"
     assert (person["payload_on"], person["payload_off"]) == ("ON", "OFF")
@@ -167,7 +171,7 @@ async def test_sensor_is_on_during_presence_and_retained(broker: Broker) -> None
     def still(number: int, label: str) -> OutgoingEvent:
         return replace(at(clock, number, label=label), body={"still": True})
 
-    async with MqttOutput(broker.stream(), clock) as receiver:
+    async with MqttOutput(broker.stream(), clock, MemoryHome("gate")) as receiver:
         await receiver.deliver([still(1, "person"), at(clock, 2, label="car")], "")
         states = await retained(broker)
         assert (states[person], states[vehicle]) == (b"ON", b"ON")
@@ -180,9 +184,7 @@ async def test_sensor_is_on_during_presence_and_retained(broker: Broker) -> None
         await receiver.idle()
         assert (await retained(broker))[person] == b"OFF"
         await receiver.deliver([at(clock, 3)], "")
-    async with MqttOutput(broker.stream(), clock) as successor:
-        await successor.idle()
-        await until(lambda: bool(successor._configured))
+    async with MqttOutput(broker.stream(), clock, MemoryHome("gate")) as successor:
         await successor.idle()
         assert (await retained(broker))[person] == b"OFF"
 
@@ -190,19 +192,15 @@ async def test_sensor_is_on_during_presence_and_retained(broker: Broker) -> None
 async def test_sensors_of_deleted_cameras_are_removed(broker: Broker) -> None:
     await broker.serves()
     clock = FakeClock()
-    cameras = {"gate", "yard"}
-
-    async def there() -> set[str]:
-        return cameras
-
-    async with MqttOutput(broker.stream(), clock, there) as receiver:
+    home = MemoryHome("gate", "yard")
+    async with MqttOutput(broker.stream(), clock, home) as receiver:
         await receiver.deliver([at(clock, 1), replace(at(clock, 2), camera="yard")], "")
-        assert len(await retained(broker)) == 8
-        cameras.remove("yard")
-        clock.advance(REMOVED_EVERY_US)
+        assert len(await retained(broker)) == 60
+        del home.cameras["yard"]
+        clock.advance(RELOAD_US)
         await receiver.idle()
         left = await retained(broker)
-        assert len(left) == 4
+        assert len(left) == 30
         assert not any("yard" in topic for topic in left)
 
 
@@ -232,7 +230,7 @@ async def test_broker_without_subscribe_permission_gets_events() -> None:
     async with listening(_hangs_up_on_subscribers) as port:
         stream = StreamSettings(name="home", kind="mqtt", url=f"mqtt://127.0.0.1:{port}")
         clock = FakeClock()
-        async with MqttOutput(stream, clock, acknowledged_s=5) as receiver:
+        async with MqttOutput(stream, clock, MemoryHome("gate"), acknowledged_s=5) as receiver:
             with pytest.raises(OutputUnavailable):
                 await receiver.deliver([at(clock, 1)], "")
             await receiver.deliver([at(clock, 1)], "")

@@ -12,7 +12,7 @@ from kilocam.core.settings.fields import DurationUs, Section, checked_id
 _OUTPUT_KEYS: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
     "kafka": (("url",), ("user", "secret")),
     "webhook": (("url", "secret"), ("alerts",)),
-    "mqtt": (("url",), ("user", "secret")),
+    "mqtt": (("url",), ("user", "secret", "pictures", "switches")),
     "parquet": (("path",), ("every",)),
 }
 """Required and optional keys for each kind of output."""
@@ -35,6 +35,11 @@ class StreamSettings(Section):
     """Classes or groups of objects whose events are sent. Default: all."""
     alerts: bool = False
     """Send only alerts of saved searches. Only for `webhook`."""
+    pictures: bool = False
+    """Publish the picture of each camera's last event, with its masks. Only for `mqtt`."""
+    switches: bool = False
+    """Let clients of the broker switch the mode and each camera's notifications. Only for
+    `mqtt`."""
     user: str = ""
     """Login at the receiver. Only for `kafka` and `mqtt`."""
     secret: Annotated[str, Field(repr=False)] = ""
@@ -51,7 +56,7 @@ class StreamSettings(Section):
         for key in needed:
             if not getattr(self, key):
                 raise ValueError(f"{key} is missing; an output of kind {self.kind!r} needs it")
-        for key in ("url", "path", "user", "secret", "every", "alerts"):
+        for key in ("url", "path", "user", "secret", "every", "alerts", "pictures", "switches"):
             if getattr(self, key) and key not in (*needed, *known):
                 raise ValueError(f"{key} does not belong to kind {self.kind!r}; leave it out")
         if "user" in known and bool(self.user) != bool(self.secret):

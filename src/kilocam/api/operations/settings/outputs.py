@@ -48,6 +48,8 @@ class SetOutput(OneOutput):
     ] = ""
     classes: _Classes = Field(default_factory=list)
     alerts: Annotated[bool, Field(description="Send only alerts; for `webhook`.")] = False
+    pictures: Annotated[bool, Field(description="Publish pictures; for `mqtt`.")] = False
+    switches: Annotated[bool, Field(description="Accept commands; for `mqtt`.")] = False
     since: Literal["", "all", "now"] = ""
     every: Annotated[str | None, Field(max_length=30, description="For `parquet`.")] = None
 
@@ -63,6 +65,8 @@ class OutputOut(ApiModel):
     user: str = ""
     classes: _Classes = Field(default_factory=list)
     alerts: bool = False
+    pictures: bool = False
+    switches: bool = False
     every: str | None = None
 
 
@@ -224,5 +228,7 @@ def _with_settings(item: OutputOut, stream: StreamSettings | None) -> OutputOut:
     if stream is None:
         return item
     every = format_duration(stream.every) if stream.every else None
-    shown = stream.model_dump(mode="json", include={"kind", "user", "classes", "alerts"})
+    shown = stream.model_dump(
+        mode="json", include={"kind", "user", "classes", "alerts", "pictures", "switches"}
+    )
     return item.model_copy(update={**shown, "target": shown_target(stream), "every": every})

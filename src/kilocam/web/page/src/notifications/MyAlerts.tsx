@@ -11,6 +11,7 @@ import { IconButton } from "../ui/IconButton";
 import { isOperator, useCameraName, useShared } from "../session";
 import { Menu } from "../ui/Menu";
 import { MODES, OBSTACLES, RuleForm, putRuleAgain } from "./RuleForm";
+import { MutedCameras, SWITCHES_EVERY_MS } from "./MutedCameras";
 import { NotificationOut, NotificationRuleOut } from "../operations";
 import { Trouble } from "../ui/Form";
 import { useLoad } from "../ui/useLoad";
@@ -25,10 +26,15 @@ const PAUSES: [number, string][] = [
 
 export function MyAlerts({ newest }: { newest?: NotificationOut }) {
   const { session } = useShared();
-  const { data, trouble, reload } = useLoad(() => api("list_notification_rules", {}), [newest?.id, newest?.count]);
+  const { data, trouble, reload } = useLoad(() => api("list_notification_rules", {}), [newest?.id, newest?.count], SWITCHES_EVERY_MS);
   const add = () => openDialog(t("New alert"), <RuleForm reload={reload} />);
   if (!session.user)
-    return <p class="dim">{t("Alerts are personal. Sign in with your name to set one up.")}</p>;
+    return (
+      <div class="form">
+        <p class="dim">{t("Alerts are personal. Sign in with your name to set one up.")}</p>
+        <MutedCameras />
+      </div>
+    );
   return (
     <div class="form">
       <div class="bar">
@@ -55,6 +61,7 @@ export function MyAlerts({ newest }: { newest?: NotificationOut }) {
             <AlertCard key={rule.id} {...{ rule, reload }} />
           ))}
       </ul>
+      <MutedCameras />
       <PushSwitch />
     </div>
   );

@@ -25,6 +25,8 @@ const valuesOf = ({ text, all }: Values) => ({
   secret: text("secret"),
   classes: all("classes"),
   alerts: !!text("alerts"),
+  pictures: !!text("pictures"),
+  switches: !!text("switches"),
   since: text("since") ? ("all" as const) : ("now" as const),
   every: text("every").trim().replace(/\d$/, "$&m") || null,
 });
@@ -55,6 +57,12 @@ export function OutputForm({ output, kinds, reload }: Given) {
       <ReceiverFields key={kind} {...{ kind, output }} />
       <Choices name="classes" label={t("Only these events")} options={CLASSES} initial={output?.classes} />
       {kind === "webhook" && <Check name="alerts" label={t("Only matches of alerts from Search")} initial={output?.alerts} />}
+      {kind === "mqtt" && (
+        <>
+          <Check name="pictures" label={t("Send each camera's last picture to everybody on this broker")} initial={output?.pictures} />
+          <Check name="switches" label={t("Let everybody on this broker switch the mode and mute cameras")} initial={output?.switches} />
+        </>
+      )}
       {!output && (
         <Check
           key={`since-${kind}`}

@@ -1,0 +1,136 @@
+"""A tenant as Home Assistant sees and switches it through an MQTT output."""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from kilocam.core import CameraKey
+from kilocam.core.settings import StreamSettings
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.database import TenantDatabase
+from kilocam.events import Event, EventFilter, EventQueries, stored_labels
+from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
+from kilocam.events.store.camera_faults import CameraFaultStore
+from kilocam.fleet import AuditEntry, AuditLog, Fleet
+from kilocam.fleet.linked_sites import SiteDirectory
+from kilocam.installation.installation import Installation
+from kilocam.notifications import Presence
+from kilocam.notifications.muted_cameras import load_muted_cameras, set_muted
+from kilocam.outputs import OutgoingEvent
+from kilocam.outputs.home_assistant.interfaces import EventMoments, HomeCamera, HomeState
+from kilocam.outputs.home_assistant.sensor_states import is_shown
+
+if TYPE_CHECKING:
+    from kilocam.playback.footage_cache import FootageCache
+
+_PICTURE_WIDTH = 1280
+
+
+class TenantHome:
+    """The `Home` of an output; that protocol describes the methods."""
+
+    def __init__(
+        self,
+        installation: Installation,
+        database: TenantDatabase,
+        audit_log: AuditLog,
+        stream: StreamSettings,
+    ) -> None:
+        self._installation = installation
+        self._database = database
+        self._audit_log = audit_log
+        self._stream = stream
+        self._tenant = stream.tenant
+        self._fleet = Fleet(database, installation.keyring)
+        self._events = EventQueries(database)
+        self._sites = SiteDirectory(database)
+        self._faults = CameraFaultStore(database)
+
+    async def load_state(self) -> HomeState:
+        """Read cameras and mode."""
+        tenant, rules, documents = self._tenant, self._fleet.rules, self._fleet.documents
+        zones = defaultdict[str, list[tuple[str, str]]](list)
+        faults = defaultdict[str, set[str]](set)
+        for zone in (await rules.zones(tenant))[1]:
+            zones[zone.camera].append((zone.name, zone.title))
+        for fault in await self._faults.lasting(tenant):
+            faults[fault.camera].add(fault.label)
+        muted = await load_muted_cameras(documents, tenant)
+        masks = await rules.masks_by_camera(tenant) if self._stream.pictures else {}
+        sites = await self._sites.sites(tenant)
+        in_regions = {camera for site in sites if site.events == "stay" for camera in site.cameras}
+        cameras = {
+            each.id: HomeCamera(
+                name=each.name or each.id,
+                zones=tuple(zones[each.id]),
+                faults=frozenset(faults[each.id]),
+                is_muted=each.id in muted,
+                masks=masks.get(each.id, ()),
+                is_in_region=each.id in in_regions,
+            )
+            for each in await self._fleet.camera_names(tenant)
+        }
+        presence = await documents.get_or(tenant, Presence())
+        return HomeState(cameras=cameras, is_away=presence.mode == "away")
+
+    async def zone_visits(self, items: Sequence[OutgoingEvent]) -> ZoneVisits:
+        """When these events were in which zones."""
+        starts_us = {each.id: each.start_us for each in items}
+        async with self._database.for_tenant(self._tenant) as transaction:
+            return await load_zone_visits(transaction, self._tenant, starts_us)
+
+    async def last_event(self, camera: str) -> EventMoments | None:
+        """The newest event of the output's classes."""
+        wanted = EventFilter(cameras=(camera,), labels=tuple(stored_labels(self._stream.classes)))
+        page = await self._events.events(self._tenant, wanted, limit=1, access_filter=_only_shown)
+        return next((EventMoments(each.start_us, each.best_us) for each in page.items), None)
+
+    async def picture(self, camera: str, at_us: int) -> bytes:
+        """The picture as a viewer sees it."""
+        masks = await self._fleet.rules.masks(self._tenant, camera)
+        return await asyncio.to_thread(self._jpeg, CameraKey(self._tenant, camera), at_us, masks)
+
+    async def set_away(self, *, away: bool) -> None:
+        """Switch the mode."""
+        presence = Presence(mode="away" if away else "home")
+        await self._fleet.documents.put(self._tenant, presence)
+        self._audit("set_mode", f'mode="{presence.mode}"')
+
+    async def set_muted(self, camera: str, *, muted: bool) -> None:
+        """Switch a camera's notifications; raises `FleetNotFound`."""
+        found = await self._fleet.camera(self._tenant, camera)
+        await set_muted(self._fleet.documents, self._tenant, found.id, muted=muted)
+        self._audit("mute_camera" if muted else "unmute_camera", f'id="{found.id}"')
+
+    def _audit(self, action: str, detail: str) -> None:
+        """MQTT does not tell who sent a message, so the entry names output and broker."""
+        name, broker = self._stream.name, urlsplit(self._stream.url).hostname or ""
+        self._audit_log.add(AuditEntry(
+            tenant=self._tenant, actor=f"output/{name}", actor_name=f"{name} (MQTT)",
+            address=broker, action=action, detail=detail,
+        ))  # fmt: skip
+
+    def _jpeg(self, key: CameraKey, at_us: int, masks: Redactions) -> bytes:
+        from kilocam.playback import masked_view
+        from kilocam.playback.snapshot import snapshot
+
+        taken = snapshot(self._footage, key, at_us, masked_view(masks))
+        return taken.picture.jpeg(max_width=_PICTURE_WIDTH)
+
+    @cached_property
+    def _footage(self) -> "FootageCache":
+        """Imports late: only an output with pictures needs decoders and a detector in memory."""
+        from kilocam.analysis import RedactionDetector, models_directory
+        from kilocam.installation.archives import open_archive
+        from kilocam.playback.browser_transcoding import TranscoderPool
+        from kilocam.playback.footage_cache import FootageCache
+
+        transcoders = TranscoderPool(find=RedactionDetector(models_directory()).find)
+        return FootageCache(open_archive(self._installation), transcoders)
+
+
+async def _only_shown(events: Sequence[Event]) -> Sequence[Event]:
+    return [each for each in events if is_shown(each.label, each.source)]

@@ -1,0 +1,1 @@
+"""What the MQTT output shows in Home Assistant, and what that may switch."""

@@ -1,0 +1,116 @@
+"""Compares the entities that a tenant has with those that the broker has. Does no I/O."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
+
+from kilocam.core.settings import StreamSettings
+from kilocam.fleet import DEFAULT_TENANT
+from kilocam.outputs.home_assistant.entities import (
+    ANY_FAULT,
+    AWAY,
+    FAULT_SENSORS,
+    GROUP_SENSORS,
+    NOTIFICATIONS,
+    OFF,
+    ON,
+    PICTURE,
+    HomeDevice,
+    HomeEntity,
+    class_sensor,
+    parse_config,
+    zone_sensor,
+)
+from kilocam.outputs.home_assistant.interfaces import HomeCamera, HomeState
+
+MAX_CLASS_SENSORS = 50
+"""Of one camera: other programs can report any number of classes."""
+MAX_MESSAGES = 500
+"""Of one turn, roughly. So events do not wait until a thousand cameras are announced."""
+
+
+class HomeDevices:
+    """The retained messages of one output. The camera "" stands for the tenant's own device."""
+
+    def __init__(self, stream: StreamSettings, availability_topic: str) -> None:
+        self._stream = stream
+        self._availability_topic = availability_topic
+        self._class_sensors = defaultdict[str, set[HomeEntity]](set)
+        """By camera. They come with their first event, and stay."""
+        self._retained = defaultdict[str, dict[str, str | None]](dict)
+        """By camera and topic: what the broker has. None: unknown, or a picture."""
+        self._compared: dict[str, object] = {}
+        """By camera: what its retained messages were made of."""
+
+    def reset(self) -> None:
+        """Publish everything again, since a restarted broker may have lost it."""
+        self._compared.clear()
+        for camera, topics in self._retained.items():
+            self._retained[camera] = dict.fromkeys(topics)
+
+    def note_retained(self, topic: str, payload: bytes) -> None:
+        """Take over an entity of an earlier run, to update or remove it."""
+        if found := parse_config(self._stream.tenant, topic, payload):
+            camera, entity = found
+            for each in (topic, HomeDevice(self._stream.tenant, camera).topic(entity)):
+                self._retained[camera].setdefault(each)
+            self._add_class_sensor(camera, entity.path)
+            self._compared.pop(camera, None)
+
+    def take_changes(
+        self, state: HomeState, active: Mapping[str, Collection[str]]
+    ) -> list[tuple[str, str]]:
+        """The next topics and payloads to publish; call `reset` if that fails."""
+        changes: list[tuple[str, str]] = []
+        for id_ in dict.fromkeys(("", *self._compared, *active, *state.cameras, *self._retained)):
+            paths = frozenset(active.get(id_, ()))
+            inputs = (state.cameras.get(id_), paths) if id_ else state.is_away
+            if self._compared.get(id_) == inputs:
+                continue
+            wanted, before = dict(self._messages(id_, state, paths)), self._retained.pop(id_, {})
+            changes += [(topic, "") for topic in before if topic not in wanted]
+            changes += [(t, text) for t, text in wanted.items() if text and text != before.get(t)]
+            if wanted:
+                self._retained[id_], self._compared[id_] = wanted, inputs
+            else:
+                self._compared.pop(id_, None)
+                self._class_sensors.pop(id_, None)
+            if len(changes) >= MAX_MESSAGES:
+                break
+        return changes
+
+    def _messages(
+        self, id_: str, state: HomeState, paths: Collection[str]
+    ) -> Iterator[tuple[str, str | None]]:
+        tenant = self._stream.tenant
+        if camera := state.cameras.get(id_):
+            name, entities = camera.name, self._entities(id_, camera, paths)
+        elif not id_ and self._stream.switches:
+            name = "Kilocam" if tenant == DEFAULT_TENANT else f"Kilocam {tenant}"
+            entities = {AWAY: state.is_away}
+        else:
+            return
+        device = HomeDevice(tenant, id_)
+        for entity, is_on in entities.items():
+            yield device.config_topic(entity), device.config(entity, name, self._availability_topic)
+            yield device.topic(entity), None if entity is PICTURE else ON if is_on else OFF
+
+    def _entities(
+        self, id_: str, camera: HomeCamera, paths: Collection[str]
+    ) -> dict[HomeEntity, bool]:
+        """A camera's entities, and whether they are on."""
+        found = {NOTIFICATIONS: not camera.is_muted} if self._stream.switches else {}
+        if camera.is_in_region:
+            return found
+        for path in paths:
+            self._add_class_sensor(id_, path)
+        zones = (zone_sensor(*each) for each in camera.zones)
+        found |= {e: e.path in paths for e in (*GROUP_SENSORS, *zones, *self._class_sensors[id_])}
+        found[ANY_FAULT] = bool(camera.faults)
+        found |= {sensor: label in camera.faults for label, sensor in FAULT_SENSORS.items()}
+        if self._stream.pictures:
+            found[PICTURE] = True
+        return found
+
+    def _add_class_sensor(self, camera: str, path: str) -> None:
+        if (sensor := class_sensor(path)) and len(self._class_sensors[camera]) < MAX_CLASS_SENSORS:
+            self._class_sensors[camera].add(sensor)

@@ -1,0 +1,117 @@
+"""The entities of Home Assistant, with their topics and discovery messages.
+
+See https://www.home-assistant.io/integrations/mqtt/#mqtt-discovery
+"""
+
+import json
+import re
+from dataclasses import dataclass
+from typing import Literal
+
+from kilocam.core.types.analysis_results import SOUND
+from kilocam.core.types.reported_events import FAULT_LABELS
+
+CONFIG_TOPICS = "homeassistant/+/+/+/config"
+ON, OFF = "ON", "OFF"
+COMMAND_SUFFIX = "/set"
+
+
+@dataclass(frozen=True, slots=True)
+class HomeEntity:
+    """An entity; `path` is the end of its topic, and its id within the device."""
+
+    path: str
+    name: str
+    device_class: str = ""
+    platform: Literal["binary_sensor", "switch", "image"] = "binary_sensor"
+
+
+GROUP_SENSORS = (
+    HomeEntity("person", "person", "occupancy"),
+    HomeEntity("vehicle", "vehicle", "motion"),
+    HomeEntity("cycle", "cycle", "motion"),
+    HomeEntity("animal", "animal", "occupancy"),
+    HomeEntity(SOUND, SOUND, "sound"),
+)
+"""Each path is also the word with which a search finds the sensor's events."""
+ANY_FAULT = HomeEntity("fault", "fault", "problem")
+FAULT_SENSORS: dict[str, HomeEntity] = {
+    label: HomeEntity(f"fault/{label}", label.replace("_", " "), "problem")
+    for label in FAULT_LABELS
+}
+PICTURE = HomeEntity("picture", "last event", platform="image")
+NOTIFICATIONS = HomeEntity("notifications", "notifications", platform="switch")
+AWAY = HomeEntity("away", "away", platform="switch")
+
+
+def zone_sensor(name: str, title: str = "") -> HomeEntity:
+    """The sensor of a zone."""
+    return HomeEntity(f"zone/{name}", f"zone {title or name}", "occupancy")
+
+
+def class_sensor(path: str) -> HomeEntity | None:
+    """The sensor for `class/NAME` or `sound/NAME`; None for other paths."""
+    kind, _, name = path.partition("/")
+    words = name.replace("-", " ")
+    if kind == SOUND and name:
+        return HomeEntity(path, f"sound {words}", "sound")
+    return HomeEntity(path, words) if kind == "class" else None
+
+
+@dataclass(frozen=True, slots=True)
+class HomeDevice:
+    """A camera, or without one the tenant itself."""
+
+    tenant: str
+    camera: str = ""
+
+    @property
+    def _id(self) -> str:
+        return f"kilocam_{self.tenant}_{self.camera}" if self.camera else f"kilocam-{self.tenant}"
+
+    def topic(self, entity: HomeEntity) -> str:
+        """The topic of an entity's state or picture."""
+        return "/".join(filter(None, ("kilocam", self.tenant, self.camera, entity.path)))
+
+    def config_topic(self, entity: HomeEntity) -> str:
+        """The discovery topic of an entity; an empty message removes the entity."""
+        return f"homeassistant/{entity.platform}/{self._id}/{entity.path.replace('/', '_')}/config"
+
+    def config(self, entity: HomeEntity, device_name: str, availability_topic: str) -> str:
+        """The discovery message of an entity."""
+        object_id = re.sub("[^a-z0-9]+", "_", f"{self.camera or device_name.lower()} {entity.path}")
+        config: dict[str, object] = {
+            "name": entity.name,
+            "unique_id": f"{self._id}_{entity.path}",
+            "default_entity_id": f"{entity.platform}.{object_id}",
+            "availability_topic": availability_topic,
+            "device": {"identifiers": [self._id], "name": device_name, "manufacturer": "Kilocam"},
+        }
+        if entity.platform == "image":
+            config |= {"image_topic": self.topic(entity), "content_type": "image/jpeg"}
+        else:
+            config |= {"state_topic": self.topic(entity), "payload_on": ON, "payload_off": OFF}
+        if entity.platform == "switch":
+            config["command_topic"] = self.topic(entity) + COMMAND_SUFFIX
+        if entity.device_class:
+            config["device_class"] = entity.device_class
+        if entity in FAULT_SENSORS.values():
+            config["entity_category"] = "diagnostic"
+        return json.dumps(config)
+
+
+def parse_config(tenant: str, topic: str, payload: bytes) -> tuple[str, HomeEntity] | None:
+    """Camera and entity of a discovery message; None unless Kilocam sent it for this tenant."""
+    if topic == HomeDevice(tenant).config_topic(AWAY):
+        return "", AWAY
+    try:
+        config = json.loads(payload)
+        state = str(config.get("state_topic") or config["image_topic"])
+    except (ValueError, KeyError, AttributeError, RecursionError):
+        return None
+    name = "[a-z0-9_-]{1,63}"
+    if not (found := re.fullmatch(f"kilocam/{tenant}/({name})/({name}(?:/{name})?)", state)):
+        return None
+    camera, path = found.groups()
+    entity = next((e for e in (PICTURE, NOTIFICATIONS) if e.path == path), HomeEntity(path, path))
+    return (camera, entity) if HomeDevice(tenant, camera).config_topic(entity) == topic else None

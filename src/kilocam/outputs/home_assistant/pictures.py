@@ -1,0 +1,88 @@
+"""Publishes the picture of each camera's last event. No event waits for a picture."""
+
+import asyncio
+import logging
+import time
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass
+
+from kilocam.core import KilocamError
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.outputs.home_assistant.interfaces import EventMoments, Home, HomeCamera
+from kilocam.outputs.interfaces import OutgoingEvent
+
+PAUSE_S = 2.0
+"""Between two pictures of a camera."""
+MAX_TRIES = 10
+"""Footage may come after its event, such as that of a site."""
+_POLL_S = 0.2
+_log = logging.getLogger(__name__)
+
+
+@dataclass(slots=True)
+class _CameraPicture:
+    masks: Redactions
+    delivered: EventMoments | None = None
+    """The newest event; a read replica may not have it yet."""
+    shown: EventMoments | None = None
+    tries: int = MAX_TRIES
+    """That are left; 0: there is nothing to do."""
+    next_s: float = 0.0
+
+
+class LastPictures:
+    """The pictures of one connection; `publish` takes a camera and its JPEG, or none."""
+
+    def __init__(self, home: Home, publish: Callable[[str, bytes], Awaitable[None]]) -> None:
+        self._home = home
+        self._publish = publish
+        self._cameras: dict[str, _CameraPicture] = {}
+
+    def follow(self, cameras: Mapping[str, HomeCamera]) -> None:
+        """Begin again for each camera that is new or has other masks."""
+        before, self._cameras = self._cameras, {}
+        for id_, camera in cameras.items():
+            is_same = id_ in before and before[id_].masks == camera.masks
+            self._cameras[id_] = before[id_] if is_same else _CameraPicture(camera.masks)
+
+    def update(self, item: OutgoingEvent) -> None:
+        """Apply a new version of an event."""
+        if picture := self._cameras.get(item.camera):
+            picture.tries = MAX_TRIES
+            if item.withdrawn:
+                picture.delivered = None
+            elif picture.delivered is None or item.start_us >= picture.delivered.start_us:
+                picture.delivered = EventMoments(item.start_us, item.best_us)
+
+    async def run(self) -> None:
+        """Work until cancelled, for half of the time at most."""
+        while True:
+            for id_, picture in self._cameras.items():
+                if picture.tries and picture.next_s <= (begun_s := time.monotonic()):
+                    await self._renew(id_, picture)
+                    picture.next_s = begun_s + PAUSE_S
+                    await asyncio.sleep(time.monotonic() - begun_s)
+            await asyncio.sleep(_POLL_S)
+
+    async def remove_all(self) -> None:
+        """Take the pictures off the broker."""
+        shown = [id_ for id_, picture in self._cameras.items() if picture.shown]
+        await asyncio.gather(*(self._publish(id_, b"") for id_ in shown))
+
+    async def _renew(self, id_: str, picture: _CameraPicture) -> None:
+        tries, picture.tries = picture.tries, 0
+        try:
+            known = filter(None, (await self._home.last_event(id_), picture.delivered))
+            event = max(known, key=lambda each: each.start_us, default=None)
+            if event and event == picture.shown:
+                return
+            jpeg = await self._home.picture(id_, event.best_us) if event else b""
+        except (KilocamError, OSError) as error:
+            _log.debug("camera %s: no picture for Home Assistant: %s", id_, error)
+            picture.tries = picture.tries or tries - 1
+            # The broker's picture is of another event, or lacks a new mask.
+            event, jpeg = None, b""
+        is_first = not picture.next_s
+        if self._cameras.get(id_) is picture and (jpeg or picture.shown or is_first):
+            picture.shown = event
+            await self._publish(id_, jpeg)
