@@ -1,7 +1,7 @@
 """Sends notifications to the devices of a user and to the services of a rule."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -17,7 +17,7 @@ from kilocam.fleet import AddressCipher, DecryptionFailed, DocumentStore, Princi
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.notifications.apprise_services import ServiceSender
 from kilocam.notifications.inbox import Inbox, Notification
-from kilocam.notifications.message import NotificationMessage, compose_message
+from kilocam.notifications.message import NotificationMessage, Receiver, compose_message
 from kilocam.notifications.rules import NotificationRule
 from kilocam.notifications.web_push import GONE, PushDevice, PushSender
 
@@ -45,6 +45,10 @@ class NotificationSender:
     services: ServiceSender = field(
         default_factory=lambda: ServiceSender(TenantNetworks({}).service_rule)
     )
+    actions: Callable[[Principal, NotificationRule, Notification], dict[str, Receiver]] = field(
+        default=lambda *_: {}
+    )
+    """Further receivers by id: the webhook and the camera of a rule."""
 
     def seal_service(self, tenant: str, url: str) -> str:
         """The stored form of a service's URL."""
@@ -85,10 +89,12 @@ class NotificationSender:
         if rule.services and notification.event:
             with suppress(KilocamError):  # a message without a picture is better than none
                 picture = await self.picture(user, notification.camera, notification.at_us)
+        receivers: Mapping[str, Receiver]
         receivers = {e.id: partial(self._to_device, e) for e in await self.devices(user)} | {
             hash_secret(sealed)[:16]: partial(self._to_service, sealed, name, picture)
             for sealed, name in zip(rule.services, rule.service_names, strict=True)
         }
+        receivers = {**receivers, **self.actions(user, rule, notification)}
         waiting = [id_ for id_ in receivers if id_ not in notification.reached]
         problems = await asyncio.gather(*(receivers[id_](user.tenant, message) for id_ in waiting))
         reached = [id_ for id_, problem in zip(waiting, problems, strict=True) if not problem]

@@ -16,14 +16,14 @@ import hmac
 import json
 import logging
 import ssl
-from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
 from typing import Self
 from urllib.parse import urlsplit
 
 import httpx2
 
-from kilocam.core import Clock, parse_retry_after
+from kilocam.core import Clock, now_us, parse_retry_after
 from kilocam.core.settings import StreamSettings
 from kilocam.outputs.errors import OutputRefused, OutputUnavailable
 from kilocam.outputs.interfaces import SCHEMA, VERSION, OpenAddress, OutgoingEvent
@@ -96,27 +96,48 @@ class WebhookOutput:
         assert self._client is not None
         moment = self._clock.wall_us() // 1_000_000
         headers = {
-            "Content-Type": "application/json",
             "Kilocam-Stream": self._name,
             "Kilocam-Signature": f"t={moment},v1={signature(self._secret, moment, body)}",
         }
-        url, extensions = httpx2.URL(self._url), {}
-        if self._open_address:  # a second lookup could give another address than the checked one
-            host = url.raw_host.decode()
-            headers["Host"], extensions["sni_hostname"] = url.netloc.decode(), host
-            url = url.copy_with(host=await self._open_address(host))
-        async with (
-            map_http_errors(self._shown, self._answer_s),
-            self._client.stream(
-                "POST", url, content=body, headers=headers, extensions=extensions
-            ) as answer,
-        ):
-            status, wait = answer.status_code, answer.headers.get("retry-after", "")
-        if status in PERMANENT_STATUSES:
-            raise OutputRefused(f"{self._shown} refused (status {status})")
-        if not 200 <= status < 300:
-            wait_us = parse_retry_after(wait, self._clock.wall_us())
-            raise OutputUnavailable(f"{self._shown} answered with status {status}", wait_us=wait_us)
+        await post_json(
+            self._client, self._url, body, headers,
+            answer_s=self._answer_s, open_address=self._open_address, now=self._clock.wall_us,
+        )  # fmt: skip
+
+
+def webhook_host(address: str) -> str:
+    """The host of an address that `post_json` can call; empty for any other text."""
+    with suppress(httpx2.InvalidURL, ValueError):
+        url = httpx2.URL(address)
+        host = url.raw_host.decode()
+        has_port = url.port is None or 0 < url.port < 1 << 16
+        if url.scheme in ("http", "https") and url.host and host.encode("idna") and has_port:
+            return host
+    return ""
+
+
+async def post_json(
+    client: httpx2.AsyncClient, address: str, body: bytes, headers: dict[str, str], *,
+    answer_s: float, open_address: OpenAddress | None, now: Callable[[], int] = now_us,
+) -> None:  # fmt: skip
+    """Send one request; raises `OutputRefused` or `OutputUnavailable` unless the status is 2xx."""
+    shown = f"webhook at {httpx2.URL(address).netloc.decode()}"
+    headers = {"Content-Type": "application/json", **headers}
+    url, extensions = httpx2.URL(address), {}
+    if open_address:  # a second lookup could give another address than the checked one
+        host = url.raw_host.decode()
+        headers["Host"], extensions["sni_hostname"] = url.netloc.decode(), host
+        url = url.copy_with(host=await open_address(host))
+    async with (
+        map_http_errors(shown, answer_s),
+        client.stream("POST", url, content=body, headers=headers, extensions=extensions) as answer,
+    ):
+        status, wait = answer.status_code, answer.headers.get("retry-after", "")
+    if status in PERMANENT_STATUSES:
+        raise OutputRefused(f"{shown} refused (status {status})")
+    if not 200 <= status < 300:
+        wait_us = parse_retry_after(wait, now())
+        raise OutputUnavailable(f"{shown} answered with status {status}", wait_us=wait_us)
 
 
 @asynccontextmanager

@@ -10,6 +10,7 @@ from bench.harness.page_user import Person
 from playwright.sync_api import expect
 from tests.acceptance.page.screen import PHONE, WIDER, eventually
 from tests.acceptance.page.shared_system import see
+from tests.fakes.push_receiver import push_receiver
 
 from kilocam.core import format_time, now_us
 
@@ -116,3 +117,38 @@ def test_viewer_cannot_open_saved_but_tries_an_alert_before_saving_it(join, syst
     tom.click("Mark all as seen", "More for Parcels", "Pause for a day")
     tom.sees("Paused until")
     expect(tom.page.get_by_label("Mark as seen")).to_have_count(0)
+
+
+@pytest.mark.full
+def test_alert_for_a_class_from_outside_gets_actions(join, system):
+    ida = join("Ida", "admin")
+    start = format_time(system.hour.truth.shots[0].wall_us)
+    event = {"camera": "cam-1", "class": "door_contact", "start": start}
+    assert ida.page.request.post(f"{system.url}/v1/events", data=event).ok
+
+    def with_onvif(route):
+        listed = route.fetch().json()
+        listed["items"][0]["onvif_url"] = "http://127.0.0.1:9/"
+        route.fulfill(json=listed)
+
+    presets = {"items": [{"preset": "1", "name": "Gate"}]}
+    ida.page.route(re.compile(r"/v1/cameras(\?|$)"), with_onvif)
+    ida.page.route(re.compile("/presets"), lambda route: route.fulfill(json=presets))
+    ida.page.goto(f"{system.url}/#/notifications")
+    ida.click("New alert")
+    ida.field("Door contact").check()
+    ida.front.get_by_text("Actions", exact=True).click()
+    ida.field("Turn a camera").select_option(index=1)
+    expect(ida.field("To the position")).to_have_text("Gate")
+    with push_receiver() as server:
+        ida.field("Call a webhook").fill(f"http://127.0.0.1:{server.server_port}/chat")
+        ida.check("actions")
+        ida.field("Turn a camera").select_option(index=0)
+        ida.submit("Save", {"Name": "Door"})
+        ida.sees("Calls the webhook at 127.0.0.1")
+        ida.click("More for Door", "Pause for a day")
+        ida.sees("Paused until")
+        ida.click("More for Door", "Test message and actions")
+        ida.sees("The test was sent")
+        assert server.received["/chat"]
+    ida.page.unroute_all(behavior="ignoreErrors")

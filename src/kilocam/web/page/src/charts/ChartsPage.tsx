@@ -14,6 +14,7 @@ import { groupsOf, useCameraName, useRegionCameras } from "../session";
 import { inRegion } from "../regions/chosenRegion";
 import { setQuery } from "../route";
 import { titleZone } from "../rules/useZoneTitle";
+import { useExternalClasses } from "../events/useExternalClasses";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 
@@ -87,8 +88,9 @@ function FilterChoices({ filters, rules, choose }: Choosing & { rules: RuleOut[]
       nameOf: (line) => rules.find(({ name }) => name === line)?.title ?? line,
     },
   ];
+  const labels = useExternalClasses(CLASSES);
   const classes: Kind[] = [
-    { filter: "class", title: t("Objects"), values: CLASSES, nameOf: (label) => className(label, 2) },
+    { filter: "class", title: t("Objects"), values: labels, nameOf: (label) => className(label, 2) },
   ];
   const choosePlace = (change: Partial<Filters>) => choose({ ...change, zone: "", line: "" });
   return (

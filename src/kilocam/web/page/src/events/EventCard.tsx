@@ -140,6 +140,7 @@ function Facts({ card, title, words }: { card: Card; title: string; words?: stri
       </div>
       <PlateLabel {...card} />
       {card.source === "camera" && <small>{t("Detected by the camera")}</small>}
+      {card.source === "external" && <small>{t("Reported by another system")}</small>}
       {label === "speech" && !card.text.length && <small>{t("No transcript. Play it to listen.")}</small>}
       {card.remark && <small>{card.remark}</small>}
     </footer>

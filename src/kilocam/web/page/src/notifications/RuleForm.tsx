@@ -1,6 +1,8 @@
 // An alert, which the API calls a notification rule: what, where, when, and to which services.
 import { useState } from "preact/hooks";
 import { api } from "../api";
+import { ActionFields, readActions } from "./ActionFields";
+import { className } from "../ui/classes";
 import { AlertPreview } from "./AlertPreview";
 import { announce, attempt } from "../ui/Dialog";
 import { Check, Choices, Field, Form, Option, Values, cameraOptions, newId, plain } from "../ui/Form";
@@ -10,6 +12,7 @@ import { ActiveHours, NotificationRuleOut, Operations } from "../operations";
 import { FAULT_NAMES } from "../player/CameraFaults";
 import { groupsOf, isOperator, useShared } from "../session";
 import { titleZone } from "../rules/useZoneTitle";
+import { useExternalClasses } from "../events/useExternalClasses";
 import { useLoad } from "../ui/useLoad";
 
 type Given = Operations["put_notification_rule"][0];
@@ -30,16 +33,18 @@ const TRIGGERS: Option[] = [
   ["search", t("A saved search finds something")],
   ["health", t("A camera has a fault")],
 ];
-export const CLASSES: Option[] = [
+const CLASSES: Option[] = [
   ["person", t("People")],
   ["vehicle", t("Vehicles")],
   ["animal", t("Animals")],
   ["motion", t("The camera’s motion alarm")],
   ["line", t("The camera’s line alarm")],
   ["input", t("The camera’s alarm input")],
-  ["doorbell", t("The camera’s doorbell")],
+  ["doorbell", t("Doorbell")],
   ["package", t("The camera’s package alarm")],
 ];
+export const classOption = (label: string): Option =>
+  CLASSES.find(([each]) => each === label) ?? [label, className(label, 2)];
 export const PLATES: Option[] = [
   ["listed", t("A plate on the list")],
   ["unlisted", t("A plate that is not on the list")],
@@ -56,8 +61,8 @@ export const OBSTACLES: Record<NonNullable<NotificationRuleOut["obstacle"]>, str
   no_search: t("This alert cannot fire: its saved search is gone."),
 };
 
-/** Store a rule as the server has listed it; its services stay. */
-export const putRuleAgain = ({ service_names, last_fired, obstacle, ...rule }: NotificationRuleOut) =>
+/** Store a rule as the server has listed it; its services and its webhook stay. */
+export const putRuleAgain = ({ service_names, webhook_host, last_fired, obstacle, ...rule }: NotificationRuleOut) =>
   api("put_notification_rule", rule);
 
 export const readHours = ({ text, all }: Values): Required<ActiveHours> => ({
@@ -143,23 +148,26 @@ export function RuleForm({
   const searches = useLoad(() => api("list_searches", {})).data?.items.map(({ name }) => name);
   const [places, setPlaces] = useState({ cameras: rule.cameras ?? [], groups: rule.groups ?? [] });
   const zones = useZoneOptions(places.cameras, places.groups);
+  const classes = useExternalClasses(CLASSES.map(([label]) => label));
   const { id = newId(), service_names: services = [], hours } = rule;
   const undo = () =>
     (rule.id ? putRuleAgain(rule as NotificationRuleOut) : api("remove_notification_rule", { id })).then(
       reload,
     );
-  // The page never gets the addresses of services, so it cannot bring them back.
+  // The page never gets the addresses of services and webhooks, so it cannot bring them back.
   const save = async (values: Values) => {
-    const given = ruleOf(values);
+    const given = { ...ruleOf(values), ...readActions(values) };
     const { obstacle } = await api("put_notification_rule", { ...given, id, paused_until: rule.paused_until });
     reload?.();
     const changesServices = rule.id && given.services && given.services.length + services.length;
-    announce(obstacle ? OBSTACLES[obstacle] : t("Change saved"), changesServices ? undefined : undo);
+    const changesWebhook = rule.id && given.webhook !== null && (given.webhook || rule.webhook_host);
+    announce(obstacle ? OBSTACLES[obstacle] : t("Change saved"), changesServices || changesWebhook ? undefined : undo);
   };
   const remove = async () => {
-    if (services.length && !confirm(t("Remove {0}?", rule.name))) return;
+    const isFinal = services.length || rule.webhook_host;
+    if (isFinal && !confirm(t("Remove {0}?", rule.name))) return;
     await api("remove_notification_rule", { id }).then(reload);
-    announce(t("{0} was removed", rule.name), services.length ? undefined : undo);
+    announce(t("{0} was removed", rule.name), isFinal ? undefined : undo);
   };
   return (
     <Form
@@ -185,7 +193,7 @@ export function RuleForm({
         <Choices
           name="classes"
           label={t("Objects (none chosen: all)")}
-          options={CLASSES}
+          options={classes.map(classOption)}
           initial={rule.classes ?? ["person"]}
         />
       )}
@@ -260,6 +268,7 @@ export function RuleForm({
         <Check name="per_camera" label={t("A message for each camera")} initial={rule.per_camera} />
       </details>
       <DeliveryFields {...rule} />
+      <ActionFields {...rule} />
       <AlertPreview read={(values) => conditionsOf(values)} />
     </Form>
   );

@@ -1,7 +1,7 @@
 // An alert in words: what it waits for, where and when, and whether it can fire.
 import { cameraZone, formatWhen, zoneLabel } from "../format";
 import { ActiveHours, NotificationRuleOut } from "../operations";
-import { CLASSES, DAYS, FAULTS, MODES, PLATES } from "./RuleForm";
+import { DAYS, FAULTS, MODES, PLATES, classOption } from "./RuleForm";
 import { Option } from "../ui/Form";
 import { t } from "../i18n";
 
@@ -19,7 +19,7 @@ function what({ trigger, search, plates, classes = [], faults = [] }: Notificati
   if (trigger === "search") return t("Matches of “{0}”", search);
   if (trigger === "health") return listed(labelsOf([...faults, ...classes], FAULTS)) || t("Any fault");
   if (plates) return labelsOf([plates], PLATES)[0]!;
-  return listed(labelsOf(classes, CLASSES)) || t("Any object");
+  return listed(classes.map((each) => classOption(each)[1])) || t("Any object");
 }
 
 /** `Sat, Sun 20:00 to 08:00`; empty if that is always. */

@@ -12,6 +12,7 @@ import { formatDate } from "../format";
 import { groupsOf, useRegionCameras } from "../session";
 import { t } from "../i18n";
 import { titleZone } from "../rules/useZoneTitle";
+import { useExternalClasses } from "../events/useExternalClasses";
 import { useLoad } from "../ui/useLoad";
 
 const CLASSES = ["person", "vehicle", "animal", "bicycle", "speech"];
@@ -59,6 +60,7 @@ export function FilterBar(given: Given) {
 function Choices({ filters, change, classes }: Given) {
   const cameras = useRegionCameras();
   const { data: zones = [] } = useLoad(async () => (await api("list_zones", {})).items);
+  const labels = useExternalClasses([...CLASSES, ...classes]);
   const inGroup = cameras.filter(({ groups }) => !filters.group || groups.includes(filters.group));
   const names = new Map(inGroup.map(({ id, name }) => [id, name]));
   const drawn = zones.filter(({ camera }) => names.has(camera) && ["", camera].includes(filters.camera));
@@ -94,7 +96,7 @@ function Choices({ filters, change, classes }: Given) {
     <>
       {select("group", t("Group"), t("All groups"), several ? groupsOf(cameras) : [])}
       {select("camera", t("Camera"), t("All cameras"), several ? [...names.keys()] : [])}
-      {select("class", t("Class"), t("All classes"), [...CLASSES, ...classes])}
+      {select("class", t("Class"), t("All classes"), labels)}
       {select("zone", t("Zone"), t("All zones"), zoneNames)}
     </>
   );
