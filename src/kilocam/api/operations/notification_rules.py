@@ -10,6 +10,7 @@ from pydantic import AfterValidator, Field
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
 from kilocam.api.operations.events import check_labels
+from kilocam.api.operations.external.rule_actions import ActionChanges, RuleActions
 from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.layouts import ChosenId
 from kilocam.api.regions.rule_previews import RulePreviews
@@ -32,7 +33,7 @@ from kilocam.notifications import (
     check_service_url,
 )
 from kilocam.notifications.rule_targets import Obstacle, RuleTargets
-from kilocam.notifications.rules import RuleLanguage
+from kilocam.notifications.rules import PresetTurn, RuleLanguage
 
 
 def _check_language(code: str) -> str:
@@ -50,7 +51,7 @@ class OneNotificationRule(ApiModel):
     id: ChosenId
 
 
-class PutNotificationRule(RuleConditions, OneNotificationRule):
+class PutNotificationRule(ActionChanges, RuleConditions, OneNotificationRule):
     """A new or changed rule. It notifies its user of what the user may see."""
 
     user: Annotated[str, Field(description="Id of the user, for administrators. Default: you.")] = (
@@ -70,11 +71,13 @@ class PutNotificationRule(RuleConditions, OneNotificationRule):
 
 
 class NotificationRuleOut(RuleLanguage, RuleConditions, OneNotificationRule):
-    """A rule without the addresses of its services."""
+    """A rule without the addresses of its services and of its webhook."""
 
     user: str
     paused_until: str | None
     service_names: list[str]
+    webhook_host: str = ""
+    turn: PresetTurn | None = None
     last_fired: Annotated[str | None, Field(description="Null: not within 30 days.")]
     obstacle: Annotated[
         Obstacle | None,
@@ -134,7 +137,7 @@ class RulePreviewOut(RegionalAnswer):
 class DeliveryOut(ApiModel):
     """The result of a test message."""
 
-    reached: Annotated[int, Field(description="Number of devices and services that took it.")]
+    reached: Annotated[int, Field(description="Number of receivers and actions that took it.")]
     problem: str
 
 
@@ -148,7 +151,10 @@ class NotificationRuleOperations:
         cameras: CameraLookup,
         hits: RuleHitStore,
         regions: Regions,
+        *,
+        actions: RuleActions,
     ) -> None:
+        self._actions = actions
         self._previews = RulePreviews(service, hits, cameras, regions)
         self._cameras = cameras
         self._zones = AllZones(camera_rules, regions)
@@ -174,7 +180,7 @@ class NotificationRuleOperations:
             takes=OneNotificationRule, gives=RuleConditions, call=self.remove,
         ))  # fmt: skip
         add(Operation(
-            name="send_test_notification", summary="Send a test to the receivers of a rule.",
+            name="send_test_notification", summary="Test the receivers and actions of a rule.",
             method="POST", path=f"{one}/test", needs=Role.VIEWER, reach=Reach.PERMITTED,
             takes=OneNotificationRule, gives=DeliveryOut, call=self.send_test,
         ))  # fmt: skip
@@ -250,9 +256,10 @@ class NotificationRuleOperations:
         language = given.language or self._service.language
         if given.other_language and given.language in ("", ENGLISH):
             language = given.other_language
+        user = self._service.receiver(caller.tenant, given.user or before.user)
         rule = before.with_language(language).replace(
             **conditions,
-            owner=self._service.receiver(caller.tenant, given.user or before.user).subject,
+            owner=user.subject,
             active_from_us=given.paused_until or min(before.active_from_us, now_us()),
         )
         # A rule whose zone was removed can still be paused or renamed.
@@ -264,6 +271,7 @@ class NotificationRuleOperations:
                 service_names=[await asyncio.to_thread(check_service_url, url) for url in urls],
                 services=[self._service.sender.seal_service(caller.tenant, url) for url in urls],
             )
+        rule = await self._actions.change(user, rule, given, is_new_user=rule.owner != before.owner)
         await self._service.put_rule(caller.tenant, rule)
         fired = await self._service.inbox.last_fired(caller.tenant, [rule.id])
         return self._out(caller, rule, targets, fired.get(rule.id))
@@ -334,6 +342,8 @@ class NotificationRuleOperations:
         is_unknown = caller.silent_regions and obstacle in ("no_zone", "other_objects")
         return NotificationRuleOut(
             **rule.model_dump(include={*RuleConditions.model_fields, "id", "service_names"}),
+            webhook_host=rule.webhook_host,
+            turn=rule.turn,
             language=rule.language,
             other_language=rule.other_language,
             user=rule.user,

@@ -5,6 +5,7 @@ Texts from cameras are only quoted. Models only say which pictures fit a descrip
 
 from dataclasses import replace
 
+from kilocam.core.ids import EventSource
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.types.analysis_results import SPEECH
 from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
@@ -82,7 +83,11 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
     found = found_by_plan = await finder.find(plan)
     if not found.events:
         found = await _find_in_texts(finder, found)
-    if judged := await judge_pictures(finder, found_by_plan, pictures_s):
+    if label := _external_class(found):  # no doubt is left, and no picture could add anything
+        found = await finder.with_coverage(found, found.events)
+        plan = replace(plan, labels=(label,), words=(), description="", unseen="", is_name=False)
+        found = replace(found, plan=plan)
+    elif judged := await judge_pictures(finder, found_by_plan, pictures_s):
         return answer_by_pictures(finder, judged, found.events if plan.words else ())
     if not found.has_all and plan.intent is Intent.FIRST:
         raise UnsupportedQuestion(
@@ -100,6 +105,16 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
     if plan.description and (found.events or reply.refused):
         return replace(reply, missing_model=await _find_missing_model(finder, plan))
     return reply
+
+
+def _external_class(found: PlanResult) -> str:
+    """The class of events from outside, if the words name it and have found nothing else."""
+    name = "_".join(found.plan.words)
+    fits = (
+        each.source is EventSource.EXTERNAL and name in (each.label, f"{each.label}s")
+        for each in found.events
+    )
+    return found.events[0].label if found.events and all(fits) else ""
 
 
 async def _find_missing_model(finder: EventFinder, plan: QuestionPlan) -> str:

@@ -26,6 +26,7 @@ from kilocam.api.operations.camera_card import CameraCardOperations
 from kilocam.api.operations.camera_controls import CameraControlOperations
 from kilocam.api.operations.camera_device import CameraDeviceOperations
 from kilocam.api.operations.cases import CaseOperations
+from kilocam.api.operations.external.rule_actions import RuleActions
 from kilocam.api.operations.files.exports import ExportOperations
 from kilocam.api.operations.files.keep_footage import KeepSteps
 from kilocam.api.operations.health.overview import HealthOperations
@@ -136,7 +137,12 @@ async def build_application(
     allowed = installation.settings.security.tenant_networks
     networks = TenantNetworks(allowed, stores.fleet.camera_hosts)
     notified = NotifiedEvents(stores.events, stores.playback, stores.cameras, stores.regions)
-    notifications = _notification_service(installation, stores, networks, notified)
+    actions = RuleActions(
+        catalogue=catalogue, documents=documents, cipher=AddressCipher(installation.keyring),
+        networks=networks, audit_log=stores.audit_log, translator=ProblemTranslator(PROBLEMS),
+        event=notified.event,
+    )  # fmt: skip
+    notifications = _notification_service(installation, stores, networks, notified, actions)
     stores.users.on_administrator = notifications.add_fault_rule
     faults = CameraFaultStore(stores.database)
     follower = RegionFollower(notifications, faults, stores.cameras, stores.regions)
@@ -201,7 +207,7 @@ async def build_application(
         ),
         NotificationRuleOperations(
             notifications, stores.fleet.rules, stores.cameras,
-            RuleHitStore(stores.database, load_camera_rules), stores.regions,
+            RuleHitStore(stores.database, load_camera_rules), stores.regions, actions=actions,
         ),
         InboxOperations(notifications.sender, notified),
         PlateListOperations(documents, stores.cameras.plates),
@@ -281,6 +287,7 @@ def _notification_service(
     stores: ApiStores,
     networks: TenantNetworks,
     notified: NotifiedEvents,
+    actions: RuleActions,
 ) -> NotificationService:
     async def visible(user: Principal, events: Sequence[Event]) -> Sequence[Event]:
         return await stores.cameras.redact_events(
@@ -295,7 +302,7 @@ def _notification_service(
     documents, inbox = stores.fleet.documents, Inbox(stores.database)
     sender = NotificationSender(
         documents=documents, users=stores.users, inbox=inbox,
-        picture=notified.picture, event=notified.event,
+        picture=notified.picture, event=notified.event, actions=actions.receivers,
         push=PushSender(keyring, settings.push), cipher=AddressCipher(keyring),
         services=ServiceSender(networks.service_rule),
         public_url=settings.http.public_url,

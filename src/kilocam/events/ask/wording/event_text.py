@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import Literal
 
 from kilocam.core.languages import NounPhrase, add_colours, join_all, translate, translate_noun
+from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.core.units import SECOND_US
 from kilocam.events.ask.plan import QuestionPlan
 from kilocam.events.ask.text_format import (
@@ -19,12 +20,14 @@ from kilocam.events.ask.text_format import (
     join_words,
 )
 from kilocam.events.public_event import describe_plate
-from kilocam.events.search.query_parser import class_noun
+from kilocam.events.search.query_parser import CLASS_GROUPS, CYCLIST, class_noun
 from kilocam.events.types import Event
 
 _MAX_QUOTED = 160
 _MAX_PLACES = 10
 _UNPRINTED = re.compile(r'[\x00-\x1f\x7f"“”\u2028-\u202e\u2066-\u2069]+')
+_NOUNS = {*CLASS_GROUPS, CYCLIST, "event", *FAULT_LABELS, *SIGNAL_LABELS} - {"doorbell"}
+"""Other classes name the system that sent the event."""
 
 
 def quote(text: str) -> str:
@@ -40,7 +43,8 @@ def quote_all(words: Sequence[str], last: Literal["and", "or"] = "or") -> str:
 
 def name_class(label: str, many: int = 1) -> NounPhrase:
     """The noun for `many` events of a class or group: `person`, `people`."""
-    return translate_noun(label, class_noun(label, many), many)
+    noun = label if label in _NOUNS else f"{label.replace('_', ' ')} event"
+    return translate_noun(label, class_noun(noun, many), many)
 
 
 def describe_classes(plan: QuestionPlan, many: int = 2) -> NounPhrase:

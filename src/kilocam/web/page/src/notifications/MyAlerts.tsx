@@ -4,6 +4,7 @@ import * as icons from "lucide-preact";
 import { api, iso } from "../api";
 import { announce, attempt, openDialog } from "../ui/Dialog";
 import { classIcon } from "../ui/classes";
+import { describeActions } from "./ActionFields";
 import { describeLastFired, describeRule } from "./ruleText";
 import { findSubscription, turnPushOff, turnPushOn } from "./push";
 import { formatWhen } from "../format";
@@ -94,8 +95,10 @@ function iconOf({ paused_until, trigger, plates, classes: [first] = [] }: Notifi
 function AlertCard({ rule, reload }: Given) {
   const { name, obstacle, paused_until, service_names } = rule;
   const Icon = iconOf(rule);
-  const sentence = describeRule(rule, useCameraName(), useZoneTitle());
-  const state = paused_until ? [t("Paused until {0}", formatWhen(Date.parse(paused_until)))] : service_names;
+  const nameOf = useCameraName();
+  const sentence = describeRule(rule, nameOf, useZoneTitle());
+  const receivers = [...service_names, ...describeActions(rule, nameOf)];
+  const state = paused_until ? [t("Paused until {0}", formatWhen(Date.parse(paused_until)))] : receivers;
   return (
     <li class="card alert-setup" data-testid="notification-rule">
       <Icon aria-hidden="true" />
@@ -123,6 +126,7 @@ function AlertMenu({ rule, reload }: Given) {
       );
       announce(t("Change saved"));
     });
+  const testLabel = rule.turn || rule.webhook_host ? t("Test message and actions") : t("Send a test message");
   const test = async () => {
     const { reached, problem } = await api("send_test_notification", { id: rule.id });
     announce(
@@ -138,7 +142,7 @@ function AlertMenu({ rule, reload }: Given) {
       {PAUSES.map(([hours, text]) => (
         <IconButton key={hours} icon={icons.BellOff} label={text} onClick={pause(hours)} showLabel />
       ))}
-      <IconButton icon={icons.Send} label={t("Send a test message")} onClick={attempt(test)} showLabel />
+      <IconButton icon={icons.Send} label={testLabel} onClick={attempt(test)} showLabel />
     </Menu>
   );
 }

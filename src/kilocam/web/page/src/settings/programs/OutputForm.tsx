@@ -6,6 +6,7 @@ import { Check, Choices, Field, Form, Option, Values } from "../../ui/Form";
 import { Operations, OutputOut } from "../../operations";
 import { className } from "../../ui/classes";
 import { slug } from "../../format";
+import { useExternalClasses } from "../../events/useExternalClasses";
 import { t } from "../../i18n";
 
 type Sent = Operations["add_output"][0];
@@ -17,7 +18,7 @@ export const KINDS: Record<string, { title: string; example?: string }> = {
   kafka: { title: "Kafka", example: "kafka://broker:9092/topic" },
   parquet: { title: "Parquet" },
 };
-const CLASSES = ["person", "vehicle", "animal"].map((each): Option => [each, className(each, 2)]);
+const CLASSES = ["person", "vehicle", "animal"];
 
 const valuesOf = ({ text, all }: Values) => ({
   url: text("url").trim(),
@@ -33,6 +34,7 @@ const valuesOf = ({ text, all }: Values) => ({
 
 export function OutputForm({ output, kinds, reload }: Given) {
   const [kind, setKind] = useState<string>(output?.kind ?? "webhook");
+  const classes = useExternalClasses(CLASSES).map((each): Option => [each, className(each, 2)]);
   const save = async (values: Values) => {
     const name = output?.name ?? slug(values.text("name"));
     await api(output ? "change_output" : "add_output", { ...valuesOf(values), name, kind: kind as Sent["kind"] });
@@ -55,7 +57,7 @@ export function OutputForm({ output, kinds, reload }: Given) {
       {!output && <Field name="name" label={t("Name")} required />}
       {!output?.kind && <Field name="kind" label={t("Send to")} options={options} onValue={setKind} />}
       <ReceiverFields key={kind} {...{ kind, output }} />
-      <Choices name="classes" label={t("Only these events")} options={CLASSES} initial={output?.classes} />
+      <Choices name="classes" label={t("Only these events")} options={classes} initial={output?.classes} />
       {kind === "webhook" && <Check name="alerts" label={t("Only matches of alerts from Search")} initial={output?.alerts} />}
       {kind === "mqtt" && (
         <>
