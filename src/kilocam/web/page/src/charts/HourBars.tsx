@@ -7,7 +7,7 @@ import { t } from "../i18n";
 const MAX_GRID_LINES = 5;
 const STEPS: Record<string, number> = { ArrowLeft: -1, ArrowRight: 1 };
 
-export type Charted = { hours: ChartHourOut[]; series: Series[]; filters: Filters };
+export type Charted = { hours: ChartHourOut[]; series: Series[]; filters: Filters; silent: string };
 
 /** Round numbers from 0 to the first that is not below `highest`. */
 function gridValues(highest: number): number[] {
@@ -34,7 +34,7 @@ const usualPath = (hours: ChartHourOut[], top: number): string =>
     )
     .join("");
 
-export function HourBars({ hours, series, filters }: Charted) {
+export function HourBars({ hours, series, filters, silent }: Charted) {
   const grid = gridValues(Math.max(2, ...hours.flatMap(({ count, usual }) => [count ?? 0, usual ?? 0])));
   const top = grid.at(-1)!;
   const names = nameHours(hours);
@@ -58,7 +58,7 @@ export function HourBars({ hours, series, filters }: Charted) {
               <div key={name} style={{ height: `${(100 * count(hour)) / top}%`, backgroundColor: colour }} />
             ))}
             <small aria-hidden="true">{names[at]!.slice(0, 2)}</small>
-            <HourFacts name={names[at]!} {...{ hour, series }} />
+            <HourFacts name={names[at]!} {...{ hour, series, silent }} />
           </a>
         ))}
         <svg viewBox={`0 0 ${hours.length} 1`} preserveAspectRatio="none" aria-hidden="true">
@@ -70,12 +70,14 @@ export function HourBars({ hours, series, filters }: Charted) {
   );
 }
 
+type Facts = { name: string; hour: ChartHourOut; series: Series[]; silent: string };
+
 /** The tooltip, and the link's name for screen readers. */
-function HourFacts({ name, hour, series }: { name: string; hour: ChartHourOut; series: Series[] }) {
+function HourFacts({ name, hour, series, silent }: Facts) {
   const lines = [
     ...(hour.count === null ? [] : series.map((each) => `${each.name}: ${formatCount(each.count(hour))}`)),
     hour.usual !== null && `${t("Usual day")}: ${formatCount(hour.usual)}`,
-    describeState(hour),
+    describeState(hour, silent),
   ];
   return (
     <span class="hour-facts">

@@ -8,18 +8,19 @@ import { t } from "../i18n";
 import "./charts.css";
 
 export function HourChart({ filters }: { filters: Filters }) {
-  const { hours, hasUsual, trouble } = useHours(filters);
-  const charted = hours && { hours, filters, series: seriesOf(filters, hours) };
+  const { hours, silent, hasUsual, trouble } = useHours(filters);
+  const charted = hours && { hours, filters, silent, series: seriesOf(filters, hours) };
   return (
     <section class="card hour-chart" data-testid="chart" aria-busy={!hasUsual && !trouble}>
       <Trouble text={trouble} />
       {!charted && !trouble && <p class="note">{t("Loading…")}</p>}
       {charted && (
         <>
+          {silent && <p class="note">{t("The events of {0} are missing from these counts.", silent)}</p>}
           <Totals {...charted} />
           <HourBars {...charted} />
           <Legend {...charted} />
-          {hasUsual && hours.every(({ usual }) => usual === null) && (
+          {hasUsual && !silent && hours.every(({ usual }) => usual === null) && (
             <small>{t("A usual day appears once three earlier days were analysed.")}</small>
           )}
           <HourTable {...charted} />
@@ -86,7 +87,7 @@ function Legend({ hours, series }: Charted) {
   );
 }
 
-function HourTable({ hours, series, filters }: Charted) {
+function HourTable({ hours, series, filters, silent }: Charted) {
   const names = nameHours(hours);
   const columns = [t("Hour"), ...series.map(({ name }) => name), t("Total"), t("Usual day"), t("Remark")];
   return (
@@ -114,7 +115,7 @@ function HourTable({ hours, series, filters }: Charted) {
                 ))}
                 <td>{formatCount(hour.count)}</td>
                 <td>{formatCount(hour.usual)}</td>
-                <td>{describeState(hour)}</td>
+                <td>{describeState(hour, silent)}</td>
               </tr>
             ))}
           </tbody>

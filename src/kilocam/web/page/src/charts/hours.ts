@@ -17,6 +17,7 @@ export function useHours(filters: Filters) {
   const whole = useLoad(async () => first.data && load(true), [first.data], isToday ? REFRESH_MS : 0);
   return {
     hours: (whole.data ?? first.data)?.hours,
+    silent: (whole.data ?? first.data)?.silent_regions?.join(", ") ?? "",
     hasUsual: !!whole.data,
     trouble: first.trouble || whole.trouble,
   };
@@ -55,13 +56,13 @@ export function nameHours(hours: ChartHourOut[]): string[] {
     );
 }
 
-export const describeState = ({ state, analysed }: ChartHourOut): string =>
+export const describeState = ({ state, analysed }: ChartHourOut, silent: string): string =>
   ({
     complete: "",
-    partial: t("About {0} % analysed", Math.round(100 * analysed)),
+    partial: silent ? t("Without {0}", silent) : t("About {0} % analysed", Math.round(100 * analysed)),
     running: t("so far"),
     not_analysed: t("Recorded, but not analysed"),
-    no_data: t("No footage, or analysis did not run"),
+    no_data: silent ? t("Without {0}", silent) : t("No footage, or analysis did not run"),
     no_rule: t("The rule did not exist yet"),
     future: t("Still to come"),
   })[state];

@@ -4,6 +4,7 @@ import { Route, X } from "lucide-preact";
 import { EventPicture } from "../events/EventPicture";
 import { formatClock, formatDate, formatDay, humanise } from "../format";
 import { language, t } from "../i18n";
+import { useSilentRegions } from "../regions/silentRegions";
 import { useCameraName } from "../session";
 import { IconButton } from "../ui/IconButton";
 import { QueuedPicture } from "./QueuedPicture";
@@ -108,6 +109,8 @@ function ClassChips({ player: { marks, label, select } }: { player: Player }) {
 }
 
 function NothingFound({ player: { shown } }: { player: Player }) {
+  const silent = useSilentRegions().join(", ");
+  if (silent) return <p class="nothing-found">{t("What happened in {0} is unknown", silent)}</p>;
   return (
     <div class="nothing-found">
       <p>{t("Nothing was found in the time shown. Only analysed footage has events.")}</p>

@@ -22,10 +22,11 @@ export function Notes({ listing: { notes, items } }: { listing: Listing }) {
     `${nameOf(camera)}: ` +
     `${CAUSES[cause] ?? t("{0} % of its activity not analysed", Math.round(100 * share))}, ` +
     formatPeriod(Date.parse(start), Date.parse(end));
-  const { missing, missing_cameras, quieter, analysed } = notes;
+  const { missing, missing_cameras, quieter, analysed, silent_regions } = notes;
+  const isUnanalysed = !analysed && !items.length && !silent_regions?.length;
   return (
     <>
-      {!analysed && !items.length && <Warning text={t("No footage of this time was analysed.")} />}
+      {isUnanalysed && <Warning text={t("No footage of this time was analysed.")} />}
       {missing[0] && (
         <details class="review-note" data-testid="missing">
           <summary>

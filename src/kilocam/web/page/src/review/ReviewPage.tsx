@@ -1,5 +1,5 @@
 // Review: the incidents of today and yesterday, or of one day, to work through until none is unseen.
-import { ArrowUp, CheckCheck, GalleryVerticalEnd, Keyboard } from "lucide-preact";
+import { ArrowUp, CheckCheck, GalleryVerticalEnd, Keyboard, Unplug } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { EmptyState } from "../ui/EmptyState";
 import { FilterBar } from "./FilterBar";
@@ -72,7 +72,9 @@ export function ReviewPage({ query }: { query: URLSearchParams }) {
           {t("Show more")}
         </button>
       )}
-      {isCurrent && !cards.length && !counts?.fresh.count && <Empty {...{ filters, change }} />}
+      {isCurrent && !cards.length && !counts?.fresh.count && (
+        <Empty {...{ filters, change, reload }} silent={listing.silent} />
+      )}
     </div>
   );
 }
@@ -88,14 +90,16 @@ function Head({ listing, unseen, fresh, reload }: Counted) {
   const [isMarking, setMarking] = useState(false); // undo would take back only the second of two marks
   const markAll = async () => {
     setMarking(true);
-    const { id } = await api("mark_seen", listing!.scope);
+    const { id, silent_regions: silent } = await api("mark_seen", listing!.scope);
     await reload(listing);
-    announce(t("Marked as seen"), () => api("undo_mark", { id }).then(() => reload(listing)));
+    const done = silent?.length ? t("Marked as seen, except in {0}", silent.join(", ")) : t("Marked as seen");
+    announce(done, () => api("undo_mark", { id }).finally(() => reload(listing)));
   };
   const hasUnseen = listing && (unseen ? unseen.count : listing.items.some(({ seen }) => !seen));
+  const isCounted = unseen && (unseen.count || !unseen.silent_regions?.length);
   return (
     <div class="review-head">
-      <h1>{unseen ? t("{0} unseen", formatCount(unseen)) : t("Review")}</h1>
+      <h1>{isCounted ? t("{0} unseen", formatCount(unseen)) : t("Review")}</h1>
       <span class="arrivals" aria-live="polite">
         {!!fresh?.count && (
           <button class="chip new-incidents" onClick={() => reload().then(() => scrollTo(0, 0))}>
@@ -117,8 +121,21 @@ function Head({ listing, unseen, fresh, reload }: Counted) {
   );
 }
 
-function Empty({ filters, change }: { filters: Filters; change: (changed: Partial<Filters>) => void }) {
+type Emptied = {
+  filters: Filters;
+  silent: string[];
+  change: (changed: Partial<Filters>) => void;
+  reload: () => Promise<void>;
+};
+
+function Empty({ filters, silent, change, reload }: Emptied) {
   const { show, day } = filters;
+  if (silent.length)
+    return (
+      <EmptyState icon={Unplug} title={t("What happened in {0} is unknown", silent.join(", "))}>
+        <button onClick={() => reload()}>{t("Try again")}</button>
+      </EmptyState>
+    );
   return (
     <EmptyState
       icon={show ? GalleryVerticalEnd : CheckCheck}

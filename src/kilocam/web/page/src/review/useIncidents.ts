@@ -12,6 +12,8 @@ export type Listing = {
   scope: Scope;
   items: IncidentCardOut[];
   cursor: string | null;
+  /** The regions whose incidents are missing. */
+  silent: string[];
   notes?: ReviewNotes | "failed";
 };
 
@@ -30,11 +32,12 @@ function takeLeft(filters: Filters): Listing | undefined {
 async function loadListing(filters: Filters, wanted: Scope) {
   const unseen = !filters.show;
   const late = new Promise<undefined>((done) => setTimeout(done, NOTES_WAIT_MS));
-  const { items, next_cursor: cursor, as_of, day } = await api("list_incidents", { ...wanted, unseen });
+  const page = await api("list_incidents", { ...wanted, unseen });
+  const { items, next_cursor: cursor, as_of, day, silent_regions: silent = [] } = page;
   const scope = { ...wanted, as_of, day };
   const notes = api("get_review_notes", { ...scope, unseen }).catch(() => "failed" as const);
   const early = await Promise.race([notes, late]);
-  return { listing: { filters, scope, items, cursor, notes: early }, notes };
+  return { listing: { filters, scope, items, cursor, silent, notes: early }, notes };
 }
 
 export function useIncidents(filters: Filters) {

@@ -87,8 +87,10 @@ export function useEventJumps(ids: string[], playback: Playback, label: string, 
   const find = async (direction: "next" | "previous", from: number): Promise<string | undefined> => {
     if (hits && direction === "next") return hits.filter(({ at }) => Date.parse(at) >= from).at(-1)?.at;
     if (hits) return hits.find(({ at }) => Date.parse(at) < from)?.at;
-    return (await api("get_adjacent_event", { camera: ids.join(), class: label, from: iso(from), direction }))
-      .event?.start;
+    const wanted = { camera: ids.join(), class: label, from: iso(from), direction };
+    const { event, silent_regions: silent } = await api("get_adjacent_event", wanted);
+    if (!event && silent?.length) throw new Error(t("What happened in {0} is unknown", silent.join(", ")));
+    return event?.start;
   };
   const jump = async (direction: "next" | "previous") => {
     const { at, seeks, madeAt } = last.current;
