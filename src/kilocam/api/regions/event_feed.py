@@ -6,6 +6,7 @@ is stored here: a region that was silent continues from its position in the list
 
 import asyncio
 import re
+from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -31,9 +32,12 @@ from kilocam.events import (
     EventsUnavailable,
     matches_filter,
 )
+from kilocam.sites.tunnel import MAX_STREAMS
 
 MAX_WAIT_S = 60.0
 RETRY_S = 1.0
+_MAX_LONG_POLLS = MAX_STREAMS // 4
+"""At one region. Further listeners ask once a second, which leaves room in its tunnel."""
 _SILENT = ".silent"
 """Ends the position of a region of whose silence the client knows."""
 _SINCE = re.compile("t([0-9]{1,16})")
@@ -65,6 +69,7 @@ class RegionalFeed:
         self._feed = feed
         self._cameras = cameras
         self.regions = regions
+        self._open_polls = Counter[tuple[str, str]]()
         self._call = regions.share(
             "poll_events", _Poll, _Batch, self._read_for_central, longest_s=MAX_WAIT_S + 10
         )
@@ -89,10 +94,17 @@ class RegionalFeed:
 
     async def read_region(self, caller: Caller, site: LinkedSite, poll: _Poll) -> _Batch | None:
         """The next changes of a region; None if it is silent."""
+        key = site.tenant, site.name
+        if self._open_polls[key] >= _MAX_LONG_POLLS:
+            await asyncio.sleep(min(poll.wait_s, RETRY_S))
+            poll = replace(poll, wait_s=0)
+        self._open_polls[key] += 1
         try:
             batch = await self._call.at(replace(caller, silent_regions=set()), site, poll)
         except KilocamError:
             return None
+        finally:
+            self._open_polls[key] -= 1
         events = [each for each in batch.events if await self._is_of(caller, site, each.camera)]
         if _SINCE.fullmatch(poll.after):
             events = [each for each in events if not await self._was_sent(caller, each)]
