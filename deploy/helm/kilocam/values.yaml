@@ -76,6 +76,8 @@ api:
   # Networks of your ingress controller, whose X-Forwarded-For counts. Required with an ingress.
   trustedProxies: []
   service: {type: ClusterIP, port: 8000}
+  # Adds the port 8554 with the RTSP restream to the service.
+  restream: false
   resources:
     requests: {cpu: 500m, memory: 640Mi}
 

@@ -45,7 +45,10 @@ EVERYTHING = {
         "podAnnotations": {"a": "b"},
     },
     "analyst": {"autoscaling": {"kind": "hpa"}},
-    "api": {"trustedProxies": ["10.244.0.0/16"], "service": {"type": "NodePort", "port": 80}},
+    "api": {
+        "trustedProxies": ["10.244.0.0/16"], "service": {"type": "NodePort", "port": 80},
+        "restream": True,
+    },
     "outputs": {
         "enabled": True,
         "extraVolumes": [{"name": "files", "persistentVolumeClaim": {"claimName": "files"}}],

@@ -44,6 +44,9 @@
 - name: KILOCAM_HTTP__PUBLIC_URL
   value: {{ include "kilocam.publicUrl" .root | quote }}
 {{- end }}
+{{- if and (eq .role "api") $values.api.restream }}
+- {name: KILOCAM_RTSP__LISTEN, value: "0.0.0.0:8554"}
+{{- end }}
 {{- if eq .role "recorder" }}
 - {name: KILOCAM_MACHINE__RECORDERS, value: {{ quote $values.recorder.processes }}}
 - {name: KILOCAM_MACHINE__LABELS, value: {{ toJson $values.recorder.labels | quote }}}

@@ -82,6 +82,9 @@ ports:
   - {name: metrics, containerPort: 9464}
   {{- if eq .role "api" }}
   - {name: http, containerPort: 8000}
+  {{- if $own.restream }}
+  - {name: rtsp, containerPort: 8554}
+  {{- end }}
   {{- else if eq .role "recorder" }}
   - {name: footage, containerPort: 8001}
   {{- end }}

@@ -16,6 +16,9 @@ spec:
   ingress:
     # The API checks each caller. Cameras and WebRTC use UDP, on ports that change.
     - ports: [{port: 8000}, {protocol: UDP}]
+    {{- if $.Values.api.restream }}
+    - ports: [{port: 8554}]
+    {{- end }}
     - ports: [{port: 8001}]
       from:
         - podSelector:

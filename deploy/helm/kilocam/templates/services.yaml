@@ -10,6 +10,9 @@ spec:
     {{- include "kilocam.selector" $api | nindent 4 }}
   ports:
     - {name: http, port: {{ .Values.api.service.port }}, targetPort: http}
+    {{- if .Values.api.restream }}
+    - {name: rtsp, port: 8554, targetPort: rtsp}
+    {{- end }}
 ---
 # All pods, for Prometheus. Pods find each other through the queue.
 apiVersion: v1
