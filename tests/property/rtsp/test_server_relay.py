@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 from kilocam.rtsp import AccessRequested, RtspServer, map_channels
 
 CHANNELS = st.integers(0, 5)
+TEXT = st.binary().map(lambda data: data.decode("latin-1"))
 
 
 def framed(packets) -> bytes:
@@ -20,7 +21,7 @@ def test_only_channels_change(packets, channels):
     assert map_channels(framed(packets), tuple(channels.items())) == framed(wanted)
 
 
-@given(st.text(), st.text())
+@given(TEXT, TEXT)
 def test_any_password_arrives_and_any_reason_is_one_line(password, reason):
     server = RtspServer(lambda _: None, session_id="1", nonce="", asks_access=True)
     login = base64.b64encode(f"any:{password}".encode())

@@ -2,6 +2,8 @@
 
 import asyncio
 import secrets
+import socket
+import struct
 from contextlib import suppress
 from typing import Protocol
 
@@ -36,6 +38,7 @@ _PLAY_S = 60.0
 _READ_BYTES, _READ_BYTES_PER_S = 1024, 65_536
 """Players send far less. A flood of requests must leave the CPU to the streams."""
 _LIMITS = MessageLimits(max_head=8192, max_body=4096)
+_NO_LINGER = struct.pack("ii", 1, 0)
 _NO_TOKEN = "Unauthorized: give a token as the password, as in rtsp://any:TOKEN@HOST:PORT/CAMERA"  # noqa: S105
 
 
@@ -98,9 +101,12 @@ class RestreamConnection:
             self._transport.abort()  # closing would wait for a client that does not read
 
     def end(self, reason: str) -> None:
-        """Disconnect now, and drop the packets that wait."""
+        """Disconnect now, and drop the packets that wait, also in the kernel."""
         if not self._transport.is_closing():
             self._owner.log_once(self.address, f"{self._path} was ended: {reason}")
+            with suppress(OSError):
+                if own := self._transport.get_extra_info("socket"):
+                    own.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _NO_LINGER)
             self._transport.abort()
 
     async def _answer(self, data: bytes) -> None:

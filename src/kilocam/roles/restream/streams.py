@@ -13,7 +13,7 @@ from contextlib import aclosing, suppress
 from dataclasses import dataclass, field
 
 from kilocam.api import Problem
-from kilocam.core import CameraKey, CameraSession, KilocamError, Piece
+from kilocam.core import CameraKey, CameraSession, KilocamError, Piece, url_scheme
 from kilocam.footage_server import FollowPieces
 from kilocam.rtsp import ChannelMap, RelayedMedia, map_channels
 
@@ -71,15 +71,24 @@ class SharedStream:
         self.reading = asyncio.create_task(self._read(follow), name=f"restream {key}")
 
     async def describe(self, within_s: float) -> RelayedMedia | None:
-        """The media, if a piece has come within this time or comes within it."""
+        """The media, if a piece has come within this time or comes within it; raises `Problem`."""
         with suppress(TimeoutError):
             async with asyncio.timeout(within_s):
                 while not self.reading.done():
                     if time.monotonic() - self._piece_s < within_s:
+                        self._refuse_snapshots()
                         return self._media
                     self._changed.clear()
                     await self._changed.wait()
         return None
+
+    def _refuse_snapshots(self) -> None:
+        """Their packets hold whole files (`packetize_jpeg_file`), which only Kilocam reads."""
+        session = self._session
+        is_jpeg = session and any(track.codec == "jpeg" for track in session.tracks)
+        if session and is_jpeg and url_scheme(session.source) in ("http", "https"):
+            text = "this is a snapshot address, not a stream: get its pictures from the HTTP API"
+            raise Problem(415, "not-playable", f"camera {self._key.camera!r}: {text}")
 
     def play(self, client: StreamClient, channels: ChannelMap) -> None:
         """Start at the last key frame if it is recent, else at the next one."""
