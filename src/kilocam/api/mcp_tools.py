@@ -71,7 +71,9 @@ _INSTRUCTIONS = (
     "recorded, and with show_analysis whether it was looked at. A snapshot_url or clip_url in an "
     f"answer is read as the resource {SCHEME} followed by it. ask answers a question in plain "
     "words, with plan, coverage and citations; send its plan as previous for a follow-up. Call "
-    f"create_alert only after the user has agreed to the plan that ask proposed. {_DATA}"
+    "create_alert only after the user has agreed to the plan that ask proposed. "
+    "If an answer has silent_regions, name them: what happened there is unknown, so never say "
+    f"that nothing happened, and give counts as at least. {_DATA}"
 )
 _READS = ToolAnnotations(read_only_hint=True, idempotent_hint=True, open_world_hint=False)
 _WRITES = ToolAnnotations(

@@ -3,7 +3,7 @@
 A control process claims the day in the database first, so that only one of them sends. If it
 crashes after sending, the digest is sent again with the same Message-ID. After an error it tries
 again, with growing pauses, until the next digest is due. If the server may have accepted the
-message, it does not.
+message, it does not. If the tenant has regions, an API process does all this instead.
 """
 
 import asyncio
@@ -15,9 +15,10 @@ from datetime import date, datetime, timedelta, tzinfo
 from kilocam.core import Clock, RetryDelay, SystemClock
 from kilocam.core.names import NamedCamera
 from kilocam.core.settings import MailSettings
-from kilocam.events import DayNotStored, DigestService
+from kilocam.events import DayNotStored, Digest, DigestService
 from kilocam.events.digest.digest_email import write_digest_email
 from kilocam.fleet import FleetError
+from kilocam.fleet.linked_sites import LinkedSite
 from kilocam.notifications.smtp import MailUnconfirmed, SmtpMailer
 
 _log = logging.getLogger(__name__)
@@ -39,14 +40,20 @@ class DigestMailer:
         load_zone: Callable[[str], Awaitable[tzinfo]],
         *,
         load_cameras: Callable[[str], Awaitable[Sequence[NamedCamera]]] | None = None,
+        load_sites: Callable[[str], Awaitable[Sequence[LinkedSite]]] | None = None,
+        load_regional: Callable[[tzinfo, date], Awaitable[Digest]] | None = None,
         mailer: SmtpMailer | None = None,
         clock: Clock | None = None,
     ) -> None:
         """`recorded` returns the enabled cameras of a tenant, and since when they are enabled.
 
         `load_zone` returns the time zone of a tenant, which may change at any time. Without
-        `load_cameras` the digest has the ids of cameras in place of their names.
+        `load_cameras` the digest has the ids of cameras in place of their names. A mailer with
+        `load_regional` sends only if `load_sites` returns a region, any other only if it does not.
         """
+        self._load_sites = load_sites
+        self._load_regional = load_regional
+        self._postponed: date | None = None
         self._settings = settings
         self._digests = digests
         self._recorded = recorded
@@ -99,18 +106,29 @@ class DigestMailer:
         if self._accepted == day:  # but the database was unavailable
             await self._digests.finish_sending(tenant, day, sent=True)
             return True
-        if not await self._digests.claim_sending(tenant, day):
+        sites = await self._load_sites(tenant) if self._load_sites else ()
+        is_sender = any(each.events == "stay" for each in sites) == bool(self._load_regional)
+        if not (is_sender and await self._digests.claim_sending(tenant, day)):
             return await self._digests.is_sent(tenant, day)
         try:
-            await self._deliver(tenant, day, zone)
+            digest = await self._build(tenant, day, zone)
+            if digest.silent_regions and self._postponed != day:
+                self._postponed = day  # after a start, regions need a moment to connect
+                return False
+            await self._deliver(tenant, digest, zone)
         except DayNotStored as error:
             _log.info("no digest is sent: %s", error)
         finally:
             await self._digests.finish_sending(tenant, day, sent=self._accepted == day)
         return True
 
-    async def _deliver(self, tenant: str, day: date, zone: tzinfo) -> None:
-        digest = await self._digests.in_zone(zone).build(tenant, day, await self._recorded(tenant))
+    async def _build(self, tenant: str, day: date, zone: tzinfo) -> Digest:
+        if self._load_regional:
+            return await self._load_regional(zone, day)
+        return await self._digests.in_zone(zone).build(tenant, day, await self._recorded(tenant))
+
+    async def _deliver(self, tenant: str, digest: Digest, zone: tzinfo) -> None:
+        day = digest.day
         cameras = await self._load_cameras(tenant) if self._load_cameras else ()
         names = {camera.id: camera.name for camera in cameras}
         message = write_digest_email(digest, self._settings, zone, names)

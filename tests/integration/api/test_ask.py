@@ -77,6 +77,7 @@ async def test_answer_has_the_documented_shape(shared: QuestionGateway) -> None:
         key: blue[key] for key in ("camera", "start", "end", "clip_url")
     }
     assert set(answer) == {
+        "silent_regions",
         "answer", "citations", "coverage", "steps", "cameras", "refused", "answered_by", "timezone",
         "plan", "language", "unchecked", "missing_model", "sections", "pictures",
     }  # fmt: skip

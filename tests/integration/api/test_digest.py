@@ -119,6 +119,8 @@ async def test_digest_of_yesterday_links_to_footage(client: httpx.AsyncClient) -
     digest = answer.json()
     [bear] = digest.pop("unusual")
     assert digest == {
+        "silent_regions": [],
+        "note": "",
         "day": "2026-10-25",
         "from": format_time(site_time_us(0)),
         "to": format_time(site_time_us(0, day=NEXT)),

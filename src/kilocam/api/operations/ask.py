@@ -5,7 +5,7 @@ import json
 from collections import Counter
 from collections.abc import AsyncGenerator, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from datetime import tzinfo
 from functools import partial
 from typing import Annotated, Any, Self
@@ -13,12 +13,18 @@ from urllib.parse import quote
 
 from pydantic import Field, model_validator
 
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
-from kilocam.api.operations.caller_data import AnswerSources, PermittedData
+from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
+from kilocam.api.operations.caller_data import PermittedData
 from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.typed_times import TypedTimes, ZoneOf
 from kilocam.api.problems import Problem, ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
+from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
+from kilocam.api.regions.questions.queries import SharedQueries
+from kilocam.api.regions.questions.reads import AnswerSources
+from kilocam.api.regions.questions.regional_reads import RegionalReads
+from kilocam.api.regions.questions.shared_reads import SharedReads
+from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, parse_language
 from kilocam.core.types.api_model import ApiModel
@@ -136,7 +142,7 @@ class CoveredOut(ApiModel):
     problem: str
 
 
-class AskOut(ApiModel):
+class AskOut(RegionalAnswer):
     """The answer, its footage, and its coverage."""
 
     answer: str
@@ -172,6 +178,7 @@ class AskOperations:
         translator: translates errors to problems.
         limit: each call counts as one of the caller's requests.
         zone_of: the time zone of a tenant; without it that of `asking`.
+        queries: reach the regions.
     """
 
     def __init__(
@@ -182,7 +189,10 @@ class AskOperations:
         limit: RateLimit,
         *,
         zone_of: ZoneOf | None = None,
+        queries: SharedQueries | None = None,
     ) -> None:
+        self._queries = queries or SharedQueries(Regions(), sources.events, sources.cameras)
+        self._shared = SharedReads(self._queries.regions, sources)
         self._zone_of = zone_of
         self._asking = asking
         self._sources = sources
@@ -231,10 +241,6 @@ class AskOperations:
     async def _reply(
         self, caller: Caller, given: AskIn, zone: tzinfo, report_step: ReportStep
     ) -> Reply:
-        open_data = partial(
-            PermittedData, sources=self._sources, caller=caller, translator=self._translator,
-            limit=self._limit,
-        )  # fmt: skip
         language = ""
         with suppress(ValueError):  # a browser may have any language
             language = parse_language(given.language)
@@ -242,8 +248,19 @@ class AskOperations:
             text=given.question, plan=given.plan, previous=given.previous, zone=zone,
             language=language, last_visit_us=given.last_visit,
         )  # fmt: skip
+
+        async def answer(inquiry: Inquiry) -> Reply:
+            reads = RegionalReads(self._shared, inquiry, self._queries.open(inquiry))
+            open_data = partial(
+                PermittedData, sources=self._sources, caller=inquiry.caller, limit=self._limit,
+                translator=self._translator, reads=reads if inquiry.regions else None,
+            )  # fmt: skip
+            reply = await self._asking.ask(question, open_data, report_step)
+            return replace(reply, silent_regions=inquiry.settle(reads.cameras))
+
         try:
-            return await self._asking.ask(question, open_data, report_step)
+            subject = InquirySubject("ask", given.question)
+            return await self._queries.inquiries.run(caller, subject, answer)
         except ToolRefused as error:
             raise Problem(error.status, error.kind, str(error)) from error
 
@@ -293,6 +310,7 @@ def _out(reply: Reply, steps: list[Step], timezone: str) -> AskOut:
             )
             for each in reply.cameras
         ],
+        silent_regions=reply.silent_regions,
         refused=reply.refused,
         answered_by=reply.by,
         timezone=timezone,

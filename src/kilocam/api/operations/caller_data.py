@@ -9,34 +9,28 @@ from dataclasses import dataclass, replace
 from datetime import date, tzinfo
 from uuid import UUID
 
-from kilocam.api.camera_lookup import CameraLookup, access_filter
+from kilocam.api.camera_lookup import access_filter
 from kilocam.api.catalogue import Caller
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.mask_access import redact_urls_for
-from kilocam.api.operations.cameras import UNREPORTED, CameraStatusSource
-from kilocam.api.operations.digest import DigestOperations
-from kilocam.api.operations.searches.similarity import RouteOf, SimilarityOperations, SimilarTo
-from kilocam.api.picture_checks import PictureChecks
+from kilocam.api.operations.cameras import UNREPORTED
+from kilocam.api.operations.searches.similarity import RouteOf, SimilarTo
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
-from kilocam.api.regions.alerts import visible_alerts
-from kilocam.core import CameraKey, GapCause, KilocamError, format_time, now_us
+from kilocam.api.regions.questions.reads import AnswerSources, LocalReads, read_analysis
+from kilocam.core import KilocamError, format_time
 from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span
 from kilocam.core.types.plates import KnownPlates
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import (
     Alert,
-    BackfillRequestStore,
     Digest,
     Event,
     EventFilter,
-    EventQueries,
     HitCount,
     QueryContext,
     RuleHit,
-    RuleHitStore,
-    SavedSearchStore,
     SearchMatch,
     SimilarEvent,
 )
@@ -63,28 +57,11 @@ from kilocam.events.picture_checks.types import (
 )
 from kilocam.events.public_event import clip_url, snapshot_url
 from kilocam.events.rules.stays import ZoneVisits
-from kilocam.fleet import Camera, Fleet
-from kilocam.fleet.rules import load_rule_titles
-from kilocam.playback import Playback
+from kilocam.fleet import Camera
+
+__all__ = ["AnswerSources", "PermittedData", "read_analysis"]
 
 _MAX_CAMERAS = _MAX_EVENTS = 5_000
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class AnswerSources:
-    """Where answers to questions come from, for all callers."""
-
-    fleet: Fleet
-    statuses: CameraStatusSource
-    cameras: CameraLookup
-    events: EventQueries
-    similarity: SimilarityOperations
-    backfills: BackfillRequestStore
-    hits: RuleHitStore
-    playback: Playback
-    digests: DigestOperations
-    searches: SavedSearchStore
-    pictures: PictureChecks
 
 
 @dataclass(slots=True)
@@ -108,6 +85,7 @@ class PermittedData:
         limit: each read counts as one of the caller's requests.
         report_step: gets each read.
         max_reads: the largest number of reads.
+        reads: also from regions; without it only from `sources`.
     """
 
     def __init__(
@@ -119,7 +97,9 @@ class PermittedData:
         caller: Caller,
         translator: ProblemTranslator,
         limit: RateLimit,
+        reads: LocalReads | None = None,
     ) -> None:
+        self._reads = reads or LocalReads(sources, caller)
         self._report_step = report_step
         self._reads_left = max_reads
         self._sources = sources
@@ -127,6 +107,14 @@ class PermittedData:
         self._tenant = caller.tenant
         self._translator = translator
         self._limit = limit
+
+    def focus(self, cameras: Sequence[str]) -> None:
+        """Name the cameras of the question."""
+        self._reads.cameras = cameras
+
+    def silent_regions(self) -> Sequence[str]:
+        """The regions of these cameras that have not answered."""
+        return self._reads.inquiry.silent_regions(self._reads.cameras)
 
     async def cameras(self) -> Sequence[CameraState]:
         """All cameras that the caller may see."""
@@ -147,7 +135,7 @@ class PermittedData:
                 break
         statuses = await self._sources.statuses.figures()
         context = await self._sources.cameras.query_context(self._caller)
-        names = {each.id: each for each in context.cameras}
+        names = {each.id: self._reads.inquiry.with_region(each) for each in context.cameras}
         return [
             self._camera_state(each, names.get(each.id), statuses.get(each.key)) for each in found
         ]
@@ -183,7 +171,7 @@ class PermittedData:
         while len(found) < (1 if newest_only else _MAX_EVENTS):
             with self._read("list_events", {**given, "cursor": cursor}) as summary:
                 check_time_order(wanted.from_us, wanted.to_us)
-                page = await self._sources.events.events(
+                page = await self._reads.events.events(
                     self._tenant, self._narrow(wanted), cursor=cursor, limit=PAGE_SIZE,
                     access_filter=access_filter(self._caller, self._sources.cameras.redact_events),
                 )  # fmt: skip
@@ -200,14 +188,14 @@ class PermittedData:
     async def event(self, id_: str) -> Event:
         """One event."""
         with self._read("get_event", {"id": id_}):
-            found = await self._sources.events.event(self._tenant, id_)
+            found = await self._reads.events.event(self._tenant, id_)
             return await self._sources.cameras.redact_event(self._caller, found)
 
     async def similar_events(self, id_: str, limit: int) -> Sequence[SimilarEvent]:
         """Events whose objects look similar, the most similar first."""
         with self._read("list_similar_events", {"id": id_, "limit": limit}) as summary:
             wanted = SimilarTo(id=UUID(id_), limit=limit)
-            found = (await self._sources.similarity.find_similar(self._caller, wanted)).found
+            found = (await self._sources.similarity.find_similar(self._reads.inquiry, wanted)).found
             summary.count(found)
         return found
 
@@ -219,7 +207,7 @@ class PermittedData:
         }  # fmt: skip
         with self._read("search", given) as summary:
             check_time_order(wanted.from_us, wanted.to_us)
-            answer = await self._sources.events.search(
+            answer = await self._reads.events.search(
                 self._tenant, query, self._narrow(wanted), limit=limit,
                 access_filter=access_filter(self._caller, self._sources.cameras.redact_results),
                 context=QueryContext(permitted=self._caller.principal.cameras),
@@ -233,25 +221,15 @@ class PermittedData:
         """What was recorded of a camera."""
         given = {"id": camera, "from": format_time(from_us), "to": format_time(to_us)}
         with self._read("get_footage", given) as summary:
-            self._caller.for_camera(camera)
-            key = CameraKey(self._tenant, camera)
-            found = await self._sources.playback.footage(key, from_us, to_us)
-            # Expired footage was analysed, and had no events.
-            gaps = tuple(gap for gap in found.gaps if gap.cause is not GapCause.EXPIRED)
-            summary.text = f"{found.coverage:.1%} recorded, {len(gaps)} gaps"
-        return RecordedFootage(share=round(found.coverage, 6), gaps=gaps, away=found.away)
+            found = await self._reads.footage(camera, from_us, to_us)
+            summary.text = f"{found.share:.1%} recorded, {len(found.gaps)} gaps"
+        return found
 
     async def analysis(self, cameras: Sequence[str], from_us: int) -> Sequence[AnalysisCoverage]:
         """What was analysed of these cameras, from a time up to now."""
         given = {"camera": ",".join(cameras), "from": format_time(from_us)}
         with self._read("show_analysis", given) as summary:
-            found = await read_analysis(
-                self._sources.events,
-                self._sources.backfills,
-                self._tenant,
-                self._caller.narrow(cameras),
-                from_us,
-            )
+            found = await self._reads.analysis(cameras, from_us)
             looked = sum(each.windows.looked for each in found)
             offered = sum(each.windows.offered for each in found)
             summary.text = f"{looked} of {offered} windows looked at"
@@ -260,27 +238,15 @@ class PermittedData:
     async def rules(self, camera: str) -> Sequence[CameraRule]:
         """The rules of a camera."""
         with self._read("list_rules", {"id": camera}) as summary:
-            self._caller.for_camera(camera)
-            found = await self._sources.fleet.rules.rules(self._tenant, camera)
+            found = await self._reads.rules(camera)
             summary.count(found)
-        titles = await load_rule_titles(self._sources.fleet.documents, self._tenant, found)
-        return [
-            CameraRule(
-                camera=camera,
-                name=each.name,
-                kind=each.definition["kind"],
-                title=titles.get(each.name, ""),
-            )
-            for each in found
-        ]
+        return found
 
     async def hit_counts(self, rule: CameraRule, from_us: int, to_us: int) -> Sequence[HitCount]:
         """Numbers of a rule's hits by direction and class."""
         with self._read("count_hits", _hits_of(rule, from_us, to_us)) as summary:
             check_time_order(from_us, to_us)
-            found = await self._sources.hits.counts(
-                self._tenant, rule.camera, rule=rule.name, from_us=from_us, to_us=to_us
-            )
+            found = await self._reads.hit_counts(rule, from_us, to_us)
             summary.count(found)
         return found
 
@@ -288,10 +254,7 @@ class PermittedData:
         """The newest hits of a rule."""
         given = {**_hits_of(rule, from_us, to_us), "limit": PAGE_SIZE}
         with self._read("list_hits", given) as summary:
-            page = await self._sources.hits.hits(
-                self._tenant, rule.camera, rule=rule.name, from_us=from_us, to_us=to_us,
-                limit=PAGE_SIZE,
-            )  # fmt: skip
+            page = await self._reads.hits(rule, from_us, to_us)
             summary.count(page.items, page.next_cursor)
         return page.items
 
@@ -312,18 +275,20 @@ class PermittedData:
     async def zone_names(self) -> Sequence[str]:
         """The names of the zones of the caller's cameras."""
         with self._request():
-            return await self._sources.fleet.rules.zone_names(self._tenant, self._caller.narrow(()))
+            return await self._reads.zone_names()
 
     async def zone_visits(self, events: Sequence[Event]) -> ZoneVisits:
         """When some events, which the caller has read, were in which zones."""
         with self._request():
-            return await self._sources.hits.zone_visits(self._tenant, events)
+            return await self._reads.zone_visits(events)
 
     async def route(self, id_: str) -> tuple[Sequence[Event], int]:
         """An event and its likely sightings in order of time, and how many are not compared yet."""
         with self._read("get_route", {"id": id_}) as summary:
             wanted = RouteOf(id=UUID(id_))
-            sightings, route = await self._sources.similarity.find_route(self._caller, wanted)
+            sightings, route = await self._sources.similarity.find_route(
+                self._reads.inquiry, wanted
+            )
             summary.count(sightings)
         return [each.event for each in sightings], route.progress.unchecked
 
@@ -332,15 +297,18 @@ class PermittedData:
     async def counts(self, wanted: EventFilter, bounds: Sequence[int]) -> Sequence[EventCounts]:
         """Numbers of the events that began between these times, without OCR text."""
         with self._request():
-            digests = self._sources.digests.digests
-            return await digests.count_events(self._tenant, self._narrow(wanted), bounds)
+            return await self._reads.counts(wanted, bounds)
 
     async def digest(self, day: date, zone: tzinfo, cameras: Sequence[str]) -> Digest | None:
         """The digest of these cameras, or of all; None if nothing is stored of the day."""
         with self._read("show_digest", {"day": str(day)}) as summary:
             permitted = tuple(self._caller.narrow(cameras))
+            digests = self._sources.digests
             try:
-                digest = await self._sources.digests.load(self._tenant, zone, day, permitted)
+                if self._reads.inquiry.regions:
+                    digest = await digests.load_all(self._caller, zone, day, permitted)
+                else:
+                    digest = await digests.load(self._tenant, zone, day, permitted)
             except DayNotStored:
                 summary.count(())
                 return None
@@ -357,13 +325,8 @@ class PermittedData:
 
     async def alerts(self, wanted: EventFilter) -> Sequence[Alert]:
         """The newest alerts of some cameras in a time."""
-        searches = self._sources.searches
         with self._read("list_alerts", _times(wanted)) as summary:
-            found = await searches.alerts_between(
-                self._tenant, wanted.from_us or 0, wanted.to_us or now_us(),
-                self._caller.narrow(wanted.cameras), limit=PAGE_SIZE,
-            )  # fmt: skip
-            visible = await visible_alerts(searches, self._sources.cameras, self._caller, found)
+            visible = await self._reads.alerts(wanted)
             summary.count(visible)
         return visible
 
@@ -371,20 +334,19 @@ class PermittedData:
 
     async def picture_models(self) -> PictureModels:
         """The models that can judge pictures."""
-        return await self._sources.pictures.models()
+        return await self._reads.picture_models()
 
     async def check_pictures(
         self, request: PictureRequest, report: ReportProgress
     ) -> PictureResult:
         """What these models say of some events."""
         with self._request(), child_span("check pictures"):
-            return await self._sources.pictures.check(self._caller, request, report)
+            return await self._reads.check_pictures(request, report)
 
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:
         """A model's answer about the newest picture, None if it is unsure, and the time."""
         with self._read("get_snapshot", {"id": camera}):
-            caller = self._caller.for_camera(camera)
-            return await self._sources.pictures.look_now(caller, camera, question, limit_s)
+            return await self._reads.look_now(camera, question, limit_s)
 
     # -- limits and steps --------------------------------------------------------------------------
 
@@ -430,28 +392,3 @@ def _hits_of(rule: CameraRule, from_us: int, to_us: int) -> dict[str, object]:
         "id": rule.camera, "rule": rule.name,
         "from": format_time(from_us), "to": format_time(to_us),
     }  # fmt: skip
-
-
-async def read_analysis(
-    events: EventQueries,
-    backfills: BackfillRequestStore,
-    tenant: str,
-    cameras: Sequence[str],
-    from_us: int,
-) -> list[AnalysisCoverage]:
-    """What was analysed of a tenant's cameras; without names, only the windows of all."""
-    counts = await events.window_counts(tenant, since_us=from_us, cameras=cameras)
-    if not cameras:
-        return [AnalysisCoverage(windows=each) for each in counts]
-    disabled = await backfills.disabled_classes(tenant, cameras, from_us, now_us())
-    unanalysed_audio = await events.unanalysed_audio(tenant, cameras)
-    missing = await backfills.missing_windows(tenant, cameras, from_us, now_us())
-    return [
-        AnalysisCoverage(
-            windows=each,
-            disabled=tuple(other for other in disabled if other.camera == each.camera),
-            unanalysed_audio=tuple(unanalysed_audio.get(each.camera, ())),
-            missing_windows=tuple(missing.get(each.camera, ())),
-        )
-        for each in counts
-    ]

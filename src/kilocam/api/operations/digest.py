@@ -4,18 +4,33 @@ import asyncio
 import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import date, tzinfo
 from typing import Annotated
+from zoneinfo import ZoneInfo
 
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Operation
+from kilocam.api.catalogue import Caller, Catalogue, Operation, RegionalAnswer
 from kilocam.api.problems import Problem
+from kilocam.api.sites.camera_ids import NO_CAMERA
+from kilocam.api.sites.regions import Regions
 from kilocam.core import Clock, format_time
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import ApiModel
-from kilocam.events import CameraDay, Digest, DigestAnomaly, DigestService, Event, describe_anomaly
+from kilocam.events import (
+    CameraDay,
+    DayNotStored,
+    Digest,
+    DigestAnomaly,
+    DigestService,
+    Event,
+    describe_anomaly,
+)
+from kilocam.events.ask.wording.region_text import describe_silent_regions
+from kilocam.events.digest.daily_digest import FIRST_DAY
+from kilocam.events.digest.merging import merge_digests
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import Fleet, Role
 
@@ -26,6 +41,7 @@ _MAX_REQUESTS = 8
 _CACHE_US = 60_000_000
 """A digest is cached for this time."""
 _MAX_CACHED = 50
+_LONGEST_S = 30.0
 _DAY = re.compile(r"\d{4}-\d\d-\d\d")
 
 
@@ -120,7 +136,7 @@ class CoverageOut(ApiModel):
     missing_cameras: Annotated[int, Field(description="Number of all cameras with such gaps.")]
 
 
-class DigestOut(ApiModel):
+class DigestOut(RegionalAnswer):
     """The digest of a day."""
 
     day: str
@@ -143,6 +159,22 @@ class DigestOut(ApiModel):
     classes: list[ClassCount]
     cameras: Annotated[list[CameraCount], Field(description="The 50 cameras with most events.")]
     coverage: CoverageOut
+    note: Annotated[
+        str, Field(description="`silent_regions` as a sentence; counts are then minimums.")
+    ] = ""
+
+
+@dataclass(frozen=True, slots=True)
+class _RegionDay:
+    day: date
+    timezone: ZoneInfo
+    cameras: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class _RegionDigest:
+    digest: Digest
+    is_stored: bool
 
 
 class DigestOperations:
@@ -156,7 +188,12 @@ class DigestOperations:
         clock: Clock | None = None,
         *,
         zone_of: Callable[[str], tzinfo],
+        regions: Regions | None = None,
     ) -> None:
+        self._regions = regions or Regions()
+        self._parts = self._regions.share(
+            "digest", _RegionDay, _RegionDigest, self._load_part, longest_s=_LONGEST_S
+        )
         self._zone_of = zone_of
         self.digests = digests
         self._fleet = fleet
@@ -176,15 +213,55 @@ class DigestOperations:
     async def digest(self, caller: Caller, given: DigestIn) -> DigestOut:
         """The digest of a day."""
         tenant, zone = caller.tenant, self._zone_of(caller.tenant)
-        digest = await self.load(tenant, zone, given.day or self.digests.in_zone(zone).yesterday())
+        day = given.day or self.digests.in_zone(zone).yesterday()
+        digest = await self.load_all(caller, zone, day)
         shown = [each.event for each in digest.unusual if each.event is not None]
         names = {each.id: each.name for each in await self._fleet.camera_names(tenant)}
         return _digest_out(digest, await self._cameras.redact_events(caller, shown), names)
 
+    async def load_all(
+        self, caller: Caller, zone: tzinfo, day: date, cameras: tuple[str, ...] = ()
+    ) -> Digest:
+        """The digest of this server and of the regions, which count by the same time zone."""
+        regions = await self._regions.concerned(caller, cameras)
+        if not regions or day < FIRST_DAY:
+            return await self.load(caller.tenant, zone, day, cameras)
+        request = _RegionDay(day, ZoneInfo(str(zone)), cameras)
+        parts = await self._parts.gather(caller, request, cameras)
+        silent = tuple(sorted({each.name for each in regions} - parts.keys()))
+        if not (silent or any(each.is_stored for each in parts.values())):
+            raise DayNotStored(f"nothing is stored of {day}")
+        merged = merge_digests([each.digest for each in parts.values()])
+        return replace(merged, silent_regions=silent)
+
+    async def _load_part(self, caller: Caller, request: _RegionDay) -> _RegionDigest:
+        tenant, zone, day = caller.tenant, request.timezone, request.day
+        cameras = caller.narrow(request.cameras)
+        expected = await self._fleet.enabled_cameras(tenant)
+        foreign = {id_ for each in await self._regions.concerned(caller) for id_ in each.cameras}
+        try:
+            digest, is_stored = await self.load(tenant, zone, day, cameras), True
+            if not foreign.isdisjoint(dict(digest.cameras)):  # sent before the site became a region
+                own = {*(cameras or expected), *dict(digest.cameras)} - foreign
+                digest = await self.load(tenant, zone, day, (NO_CAMERA, *sorted(own)))
+        except DayNotStored:
+            digest, is_stored = self.digests.in_zone(zone).build_empty(day, expected), False
+        events = [each.event for each in digest.unusual if each.event]
+        visible = {each.id: each for each in await self._cameras.redact_events(caller, events)}
+        unusual = (replace(e, event=e.event and visible.get(e.event.id)) for e in digest.unusual)
+        accounts = [
+            e
+            for e in digest.accounts
+            if caller.principal.sees(e.camera) and e.camera not in foreign
+        ]
+        return _RegionDigest(
+            replace(digest, unusual=tuple(unusual), accounts=tuple(accounts)), is_stored
+        )
+
     async def load(
         self, tenant: str, zone: tzinfo, day: date, cameras: tuple[str, ...] = ()
     ) -> Digest:
-        """A cached digest. Only one is built at a time: a large fleet takes over a second."""
+        """This server's cached digest. One is built at a time: a large one takes over a second."""
         if self._requests[tenant] >= _MAX_REQUESTS:
             raise Problem(
                 503, "busy", f"{_MAX_REQUESTS} digests are requested already; try again soon"
@@ -215,6 +292,7 @@ def _digest_out(digest: Digest, visible: Sequence[Event], names: Mapping[str, st
         start=format_time(digest.from_us),
         end=format_time(digest.to_us),
         whole=digest.whole,
+        note=describe_silent_regions(digest.silent_regions),
         unusual=[_unusual(each, events, names) for each in digest.unusual],
         unusual_more=digest.unusual_more,
         compared=digest.compared,

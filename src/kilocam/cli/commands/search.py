@@ -49,7 +49,10 @@ def search(
         click.echo(
             f"searched from {answer['from'] or 'the first'} to {answer['to'] or 'now'}", err=True
         )
-    if (found or answer.get("pictures")) and (answer.get("note") or (found and unmatched)):
+    silent = answer.get("silent_regions")
+    if (found or silent or answer.get("pictures")) and (
+        answer.get("note") or (found and unmatched)
+    ):
         note = answer.get("note") or f"not found: {', '.join(unmatched)}"
         click.echo(one_line(note), err=True)
     if as_json:
@@ -59,7 +62,7 @@ def search(
         title = one_line(item["title"] + _describe_plate(item))
         click.echo(f"{item['score']:.2f}  {item['start']}  {item['camera']:24} {title}")
     if not found:
-        click.echo("nothing was found")
+        click.echo("the search is incomplete: try again later" if silent else "nothing was found")
 
 
 def _describe_plate(item: Mapping[str, Any]) -> str:

@@ -99,6 +99,14 @@ class CallerData(Protocol):
     be read, and `TooManyCalls` at the limit of reads.
     """
 
+    def focus(self, cameras: Sequence[str]) -> None:
+        """Name the cameras of the question. Only their regions and their models then count."""
+        ...
+
+    def silent_regions(self) -> Sequence[str]:
+        """The regions that have not answered so far; reads have left their data out."""
+        ...
+
     async def cameras(self) -> Sequence[CameraState]:
         """All cameras."""
         ...

@@ -191,6 +191,8 @@ def _describe_camera(each: CameraCoverage) -> str:
         if each.gaps:
             parts.append(translate("nothing from {ranges}", ranges=_describe_gaps(each.gaps)))
     recorded = ", ".join(filter(None, [*parts, each.problem]))
+    if each.recorded is None and not (each.looked or each.skipped):  # nothing is known of it
+        return f"{format_camera(each.camera)}: {recorded}."
     return f"{format_camera(each.camera)}: {recorded}; {_describe_analysis(each)}."
 
 

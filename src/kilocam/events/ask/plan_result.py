@@ -34,11 +34,13 @@ class PlanResult:
     to_us: int
     has_said_missing: bool = False
     """An earlier part of the answer has said what is missing."""
+    is_partial: bool = False
+    """A region did not answer, so every number is a minimum."""
 
     @property
     def is_complete(self) -> bool:
         """Whether the time is fully recorded and analysed."""
-        return is_complete(self.coverage, self.cameras)
+        return not self.is_partial and is_complete(self.coverage, self.cameras)
 
     @property
     def missing_text(self) -> str:

@@ -79,6 +79,8 @@ async def resolve_plates(plan: QuestionPlan, data: CallerData) -> QuestionPlan:
         wanted = EventFilter(plates=mention.wanted)
         if mention.is_certain or mention.plate or (await data.events(wanted, newest_only=True))[0]:
             return _with_plates(plan, mention, plan.plate_words)
+    if data.silent_regions():
+        raise UnsupportedQuestion(translate("I can't tell."))
     raise UnsupportedQuestion(translate("I found no plate for {name}.", name=repr(text)))
 
 

@@ -3,6 +3,7 @@
 import asyncio
 from dataclasses import replace
 from datetime import UTC, tzinfo
+from itertools import chain
 
 from kilocam.core import Clock, SystemClock
 from kilocam.core.languages import ENGLISH, current_language, translate, use_language
@@ -17,6 +18,7 @@ from kilocam.events.ask.public_plan import to_public
 from kilocam.events.ask.question_reader import QuestionReader
 from kilocam.events.ask.text_format import join_parts, use_camera_names, use_timezone
 from kilocam.events.ask.types import BUILT_IN, Question, Reply, ReportStep, Step
+from kilocam.events.ask.wording.region_text import add_silent_regions
 from kilocam.events.errors import InvalidEventRequest
 
 ASK_TIMEOUT_S = 60.0
@@ -67,10 +69,10 @@ class AskService:
             add_span_event("step", {"kilocam.step": step.did})
             report_step(step)
 
+        data = open_data(report, MAX_READS)
         try:
             with use_timezone(zone, now_us), child_span("answer question"):
                 async with asyncio.timeout(self._limit_s):
-                    data = open_data(report, MAX_READS)
                     finder = EventFinder(
                         data, await data.cameras(), report,
                         now_us=now_us, zone=zone, audio_retry_s=self._audio_retry_s,
@@ -81,15 +83,17 @@ class AskService:
                     )  # fmt: skip
                     language = reader.language
                     with use_camera_names(finder.cameras), use_language(language):
-                        return await self._answer(reader, finder)
+                        reply = await self._answer(reader, finder)
         except (TimeoutError, TooManyCalls):
             with use_language(language):
-                return _refusal(
+                reply = _refusal(
                     translate(
                         "That took longer than a question may, so it was given up: name a camera, "
                         "a class or a shorter time."
                     )
                 )
+        with use_language(language):
+            return add_silent_regions(reply, data.silent_regions())
 
     async def _answer(self, reader: QuestionReader, finder: EventFinder) -> Reply:
         try:
@@ -113,6 +117,9 @@ class AskService:
     async def _run(self, plan: QuestionPlan, finder: EventFinder) -> Reply:
         given = to_public(plan).model_dump(mode="json", by_alias=True, exclude_defaults=True)
         finder.report_step(Step(did="read", given=given, came=f"wanted: {plan.intent}"))
+        sides = [side.cameras or finder.names for side in (plan, plan.versus) if side]
+        # The event that a plan names, and those like it, may be of any camera.
+        finder.data.focus(finder.names if plan.event else list(dict.fromkeys(chain(*sides))))
         try:
             reply = await run_plan(finder, plan, self._model_s)
         except MissingModel as error:
@@ -120,7 +127,8 @@ class AskService:
         except InvalidEventRequest as error:
             reply = _refusal(str(error))
         except ToolRefused as error:
-            if error.status >= 500 or error.status in (401, 403, 429):
+            is_silent = error.status == 503 and finder.data.silent_regions()
+            if (error.status >= 500 and not is_silent) or error.status in (401, 403, 429):
                 raise
             reply = _refusal(str(error))
         cited = reply.citations[0].event_id if reply.citations else ""

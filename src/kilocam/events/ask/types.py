@@ -122,3 +122,4 @@ class Reply:
     """The model of the catalogue that could judge the rest of the question."""
     sections: tuple[SummarySection, ...] = ()
     pictures: tuple[CurrentPicture, ...] = ()
+    silent_regions: Sequence[str] = ()

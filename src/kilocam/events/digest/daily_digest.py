@@ -42,7 +42,7 @@ _TODAY = DAYS_BEFORE * _PARTS
 """Index of the day's first part among the parts of all days."""
 _CLAIM_US = 2_400_000_000
 """How long a claim to send a digest holds; sending takes less."""
-_FIRST = date(1971, 1, 1)
+FIRST_DAY = date(1971, 1, 1)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -117,6 +117,8 @@ class Digest:
     """Events by camera, the most frequent first."""
     accounts: tuple[CameraDay, ...]
     """Recording and analysis by camera, those with most missing first."""
+    silent_regions: tuple[str, ...] = ()
+    """They did not answer, so their cameras are not in it."""
 
 
 class DigestService:
@@ -181,7 +183,7 @@ class DigestService:
             raise InvalidEventRequest(
                 f"{day} has not begun: ask for {self._today()} or a day before"
             )
-        if day < _FIRST:
+        if day < FIRST_DAY:
             raise DayNotStored(f"nothing is stored of {day}")
         bounds = part_of_day_bounds(day, self._zone)
         start_us, end_us = bounds[_TODAY], bounds[-1]
@@ -212,6 +214,16 @@ class DigestService:
             unusual=shown, unusual_more=len(found) - len(shown), compared=len(compared),
             classes=_counted(seen, "label"), cameras=_counted(seen, "camera"),
             accounts=_accounts(account, expected, first_us, min(last_us, now_us)),
+        )  # fmt: skip
+
+    def build_empty(self, day: date, expected: Mapping[str, int]) -> Digest:
+        """The digest of a day of which nothing is stored: all `expected` footage is missing."""
+        bounds, now_us = part_of_day_bounds(day, self._zone), self._clock.wall_us()
+        start_us, end_us = bounds[_TODAY], bounds[-1]
+        return Digest(
+            day=day, from_us=start_us, to_us=end_us, whole=end_us <= now_us, unusual=(),
+            unusual_more=0, compared=0, classes=(), cameras=(),
+            accounts=_accounts((), expected, _hour_near(start_us), min(_hour_near(end_us), now_us)),
         )  # fmt: skip
 
     async def _check_day_is_stored(

@@ -8,6 +8,7 @@ from html import escape
 
 from kilocam.core.settings import MailSettings
 from kilocam.events import MIN_DAYS, CameraDay, Digest, DigestAnomaly, describe_anomaly
+from kilocam.events.ask.wording.region_text import describe_silent_regions
 
 _MOST = 12
 """Maximum number of lines in a list."""
@@ -37,6 +38,9 @@ def write_digest_email(
 def _gist(digest: Digest) -> str:
     many = len(digest.unusual) + digest.unusual_more
     events = _counted(sum(count for _, count in digest.classes), "event")
+    if digest.silent_regions:
+        unusual = f"{many} unusual, " if many else ""
+        return f"at least {unusual}{events}; {', '.join(digest.silent_regions)} did not answer"
     known = many or digest.compared >= MIN_DAYS
     return f"{many or 'nothing'} unusual, {events}" if known else events
 
@@ -45,10 +49,11 @@ def _sections(digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> list[Em
     cameras = [(names.get(camera) or camera, count) for camera, count in digest.cameras]
     events = sum(count for _, count in digest.classes)
     missing = [each for each in digest.accounts if each.is_missing]
+    silent = [describe_silent_regions(digest.silent_regions)] if digest.silent_regions else []
     return [
         ("Unusual", _unusual(digest, zone, names)),
         (
-            _counted(events, "event"),
+            ("At least " if silent else "") + _counted(events, "event"),
             [
                 ", ".join(f"{name} {count}" for name, count in counts[:_MOST]) + _more(counts)
                 for counts in (digest.classes, cameras)
@@ -57,7 +62,8 @@ def _sections(digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> list[Em
         ),
         (
             "Missing",
-            [_missing(each, digest, zone, names) for each in missing[:_MOST]]
+            silent
+            + [_missing(each, digest, zone, names) for each in missing[:_MOST]]
             + ([f"{len(missing) - _MOST} more cameras"] if len(missing) > _MOST else [])
             or ["Nothing that lasted an hour"],
         ),
@@ -68,6 +74,8 @@ def _unusual(digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> list[str
     if digest.unusual:
         more = [f"{digest.unusual_more} more"] if digest.unusual_more else []
         return [*(_shown(each, zone, names) for each in digest.unusual), *more]
+    if digest.silent_regions:
+        return ["Not known for all regions"]
     if digest.compared < MIN_DAYS:
         return [f"Not known yet: this needs {MIN_DAYS} earlier days to compare with"]
     return ["Nothing"]

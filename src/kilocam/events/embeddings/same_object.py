@@ -4,12 +4,20 @@ Two models may have seen the objects: a small one that sees every event, and a l
 those that somebody asks for. The small one's best candidates are shown to the large one first.
 """
 
+import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
+import numpy as np
+
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.database import TenantDatabase
-from kilocam.events.embeddings.camera_means import combine_similarities, likely_threshold
+from kilocam.events.embeddings.camera_means import (
+    CameraMeans,
+    CameraSample,
+    combine_similarities,
+    likely_threshold,
+)
 from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
 from kilocam.events.embeddings.stored_vectors import StoredVector, VectorReader, read_vectors
 from kilocam.events.errors import NoEmbedding
@@ -39,6 +47,25 @@ class SameObjects:
     progress: EmbeddingProgress = EmbeddingProgress()  # noqa: RUF009 - it is frozen
     problem: str = ""
     """Why the unchecked events stay so; empty while they are being checked."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Appearance:
+    """The embedding of an object, for another region to compare with its own."""
+
+    model: str
+    start_us: int
+    vector: Sequence[float]
+    camera_mean: Sequence[float]
+    sample_size: int
+    """Number of embeddings in the mean."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _ForeignVector(StoredVector):
+    """An example from another region, whose camera has no embeddings here."""
+
+    sample: CameraSample
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,8 +101,56 @@ class SameObjectSearch:
             EventsUnavailable: the database cannot be reached, or cannot store vectors.
         """
         check_limit(limit)
-        wanted = replace(_with_times(wanted, event), labels=similar_labels(event.label))
-        examples = await self._examples(tenant, event)
+        wanted = candidate_filter(wanted, event)
+        return await self._find(tenant, await self._examples(tenant, event), wanted, limit, wait_s)
+
+    async def appearances(self, tenant: str, event: Event) -> list[Appearance]:
+        """The embeddings of an event, one for each model; raises like `find`."""
+        examples, found = await self._examples(tenant, event), []
+        labels = similar_labels(event.label)
+        async with read_vectors(self._database, tenant) as vectors:
+            for model, each in examples.items():
+                samples = await vectors.camera_samples(model, each.start_us, [each.camera], labels)
+                size, mean = samples.get(each.camera, CameraSample(1, each.vector))
+                found.append(Appearance(
+                    model=model, start_us=each.start_us, vector=each.vector.tolist(),
+                    camera_mean=mean.tolist(), sample_size=size,
+                ))  # fmt: skip
+        return found
+
+    async def find_appearance(
+        self,
+        tenant: str,
+        appearances: Sequence[Appearance],
+        wanted: EventFilter,
+        limit: int,
+        wait_s: float,
+    ) -> SameObjects:
+        """Like `find`, for an object of another region and its `candidate_filter`."""
+        check_time_range(wanted.from_us or 0, wanted.to_us or sys.maxsize)
+        examples = {
+            each.model: _ForeignVector(
+                id="", camera="", label="", start_us=each.start_us,
+                vector=np.array(each.vector, np.float32),
+                sample=CameraSample(each.sample_size, np.array(each.camera_mean, np.float32)),
+            )
+            for each in appearances
+        }  # fmt: skip
+        same = await self._find(tenant, examples, wanted, check_limit(limit), wait_s)
+        embedder = self._missing.embedder
+        models = {embedder.description_model(), embedder.appearance_model()}
+        if not same.found and models.isdisjoint(examples):
+            raise NoEmbedding(f"its pictures are not compared: add the model {min(examples)}")
+        return same
+
+    async def _find(
+        self,
+        tenant: str,
+        examples: Mapping[str, StoredVector],
+        wanted: EventFilter,
+        limit: int,
+        wait_s: float,
+    ) -> SameObjects:
         embedder = self._missing.embedder
         large, small = embedder.description_model(), embedder.appearance_model()
         if small not in examples or small == large:
@@ -155,26 +230,33 @@ async def _compare_by_model(
     vectors: VectorReader, model: str, example: StoredVector, wanted: EventFilter
 ) -> _Comparison:
     at_us = example.start_us
+    foreign = {example.camera: example.sample} if isinstance(example, _ForeignVector) else {}
+
+    async def load_means(cameras: set[str]) -> CameraMeans:
+        samples = await vectors.camera_samples(model, at_us, cameras, wanted.labels)
+        return CameraMeans(samples | foreign)
+
     found = await vectors.around(model, at_us, wanted, CANDIDATES_AROUND)
     before = sum(each.start_us < at_us for each in found)
     if CANDIDATES_AROUND in (before, len(found) - before):
-        own = await vectors.camera_means(model, at_us, [example.camera], wanted.labels)
+        own = await load_means({example.camera})
         (centred,) = own.centre([example.vector], [example.camera])
         found += await vectors.nearest(model, centred, wanted, CANDIDATES_BY_INDEX)
     candidates = {each.id: each for each in found if each.id != example.id}
     compared: Sequence[StoredVector] = [example, *candidates.values()]
     cameras = [each.camera for each in compared]
-    means = await vectors.camera_means(model, at_us, set(cameras), wanted.labels)
+    means = await load_means(set(cameras))
     rows = means.centre([each.vector for each in compared], cameras)
     similarities = dict(zip(candidates, (rows[1:] @ rows[0]).tolist(), strict=True))
     return _Comparison(candidates=candidates, similarities=similarities, has_means=means.is_known)
 
 
-def _with_times(wanted: EventFilter, event: Event) -> EventFilter:
+def candidate_filter(wanted: EventFilter, event: Event) -> EventFilter:
+    """Add the times and classes in which to look for the object of an event."""
     from_us, to_us = wanted.from_us, wanted.to_us
     if to_us is None:
         to_us = max(event.start_us, from_us or 0) + DEFAULT_RANGE_US
     if from_us is None:
         from_us = min(event.start_us, to_us) - DEFAULT_RANGE_US
     check_time_range(from_us, to_us)
-    return replace(wanted, from_us=from_us, to_us=to_us)
+    return replace(wanted, from_us=from_us, to_us=to_us, labels=similar_labels(event.label))

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
-from kilocam.events.embeddings.camera_means import CameraMeans, CameraSample
+from kilocam.events.embeddings.camera_means import CameraSample
 from kilocam.events.errors import NoVectorSupport, map_event_errors
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.ranking import filter_parameters, use_custom_plans
@@ -144,9 +144,9 @@ class VectorReader:
         await use_custom_plans(self._transaction)
         return await self._fetch(_SQL["around"], model, wanted, at_us, limit)
 
-    async def camera_means(
+    async def camera_samples(
         self, model: str, at_us: int, cameras: Collection[str], labels: Sequence[str]
-    ) -> CameraMeans:
+    ) -> dict[str, CameraSample]:
         """What objects of some classes usually look like on some cameras, around a time."""
         await use_custom_plans(self._transaction)
         wanted = EventFilter(
@@ -157,9 +157,7 @@ class VectorReader:
             _SQL["camera_means"], self.tenant, model, *filter_parameters(wanted), at_us,
             MEAN_SAMPLE,
         )  # fmt: skip
-        return CameraMeans(
-            {row["camera"]: CameraSample(row["count"], _decode(row["vector"])) for row in rows}
-        )
+        return {row["camera"]: CameraSample(row["count"], _decode(row["vector"])) for row in rows}
 
     async def events(self, embeddings: Sequence[StoredVector]) -> dict[str, Event]:
         """The events of embeddings, by id."""

@@ -13,7 +13,7 @@ from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.plates import KnownPlates, PlateMatch, looks_like_plate
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.alert_requests import without_fillers
-from kilocam.events.search.event_queries import MAX_PAGE_SIZE, EventQueries
+from kilocam.events.search.event_search import MAX_PAGE_SIZE, EventSearch
 from kilocam.events.search.facets import Facets, facets_of_events
 from kilocam.events.search.plate_mentions import (
     PlateMention,
@@ -91,7 +91,7 @@ class _Choice(NamedTuple):
 class PlateSearch:
     """Searches for one caller; `access_filter` removes the events whose plate it may not see."""
 
-    events: EventQueries
+    events: EventSearch
     tenant: str
     access_filter: AccessFilter[Event]
 

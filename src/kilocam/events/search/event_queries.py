@@ -16,7 +16,19 @@ from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.cyclists import exclude_parked_bicycles
+from kilocam.events.search.event_search import (
+    MAX_PAGE_SIZE,
+    NO_CONTEXT,
+    EventSearch,
+    PlanStep,
+    SearchStep,
+    check_limit,
+    count_reserve,
+    pass_all,
+)
 from kilocam.events.search.facets import Facets, count_facets
+from kilocam.events.search.match_scope import MatchScope
+from kilocam.events.search.merging import merge_zone_names
 from kilocam.events.search.phrase_search import longest_phrase, search_phrases
 from kilocam.events.search.plate_lookup import fetch_plate_events
 from kilocam.events.search.query_parser import (
@@ -26,47 +38,43 @@ from kilocam.events.search.query_parser import (
     parse_query,
 )
 from kilocam.events.search.ranking import (
+    CandidateStarts,
     earliest_event_start,
+    fetch_events,
     filter_parameters,
+    find_candidate_starts,
     find_misspelt,
     rank_events,
     use_custom_plans,
 )
-from kilocam.events.search.text_matches import add_text_matches, text_filter
 from kilocam.events.types import (
     ANALYSED,
     AccessFilter,
     CameraWindowCounts,
     ChangeCursor,
-    EditingFilter,
     Event,
     EventFilter,
-    Item,
     ResultPage,
     SearchMatch,
-    SearchResult,
     WithdrawnEvent,
     event_from_row,
 )
+
+__all__ = ["MAX_PAGE_SIZE", "EventQueries", "check_limit"]
 
 _SQL = load_event_queries()
 _SEARCH_SQL = load_event_queries("kilocam.events.search")
 _CURSOR_SQL = load_event_queries("kilocam.events.search", "cursor_at.sql")
 
-MAX_PAGE_SIZE = 500
-"""Items of one page, at most."""
 _MAX_READS = 20
 """Queries for one page, if the caller may see only few of the events."""
-_HIDDEN_RESERVE = 100
-"""Extra events that are read because the caller may not see all; this takes no longer."""
 PageStart = tuple[int | None, str | None]
 """Start and id of the event before the page."""
-_NO_CONTEXT = QueryContext()
 _RECENT_CAMERAS_US = 31 * DAY_US
 """The id of a removed camera is understood in a question if it was analysed in this time."""
 
 
-class EventQueries:
+class EventQueries(EventSearch):
     """Reads the events of a tenant, which is the first argument.
 
     Days and hours in questions are those of their context, or else of `zone`. Every operation
@@ -150,118 +158,88 @@ class EventQueries:
             for at, score, box in row["sights"]
         )
 
+    async def events_by_id(self, tenant: str, starts: Mapping[str, int]) -> list[Event]:
+        """Return those that exist, in the order of `starts`, which has each one's `start_us`."""
+        async with self._for(tenant) as transaction:
+            between = {id_: (start_us, start_us) for id_, start_us in starts.items()}
+            found = {each.id: each for each in await fetch_events(transaction, tenant, between)}
+        return [found[id_] for id_ in starts if id_ in found]
+
     @repeat_on_primary
-    async def search(
-        self,
-        tenant: str,
-        text: str,
-        wanted: EventFilter,
-        *,
-        limit: int = 20,
-        access_filter: AccessFilter[SearchMatch] | None = None,
-        on_parsed: Callable[[SearchQuery, EventFilter], None] | None = None,
-        context: QueryContext = _NO_CONTEXT,
-    ) -> SearchResult:
-        """Return the events that match a question best; `wanted` restricts them further.
-
-        Only events that pass `access_filter` count. Otherwise missing results would show that
-        hidden text contains a word. `on_parsed` gets the question and all filters before events are
-        read, unless no event can pass them.
-
-        Raises:
-            InvalidEventRequest: the question has a time that cannot be read, or excludes something.
-        """
-        most = check_limit(limit) + _reserve(access_filter)
-        access_filter = access_filter or _no_filter
-        found: Sequence[SearchMatch] = ()
+    async def _begin_search(
+        self, tenant: str, text: str, context: QueryContext, only: Sequence[str], plan: PlanStep
+    ) -> tuple[SearchQuery, Sequence[SearchMatch]]:
+        """One transaction does both, which is faster."""
         async with self._for(tenant, replica=True) as transaction:
-            query = await self._parse_query(transaction, tenant, text, context, wanted.cameras)
-            narrowed = query.narrow(wanted)
-            if narrowed is not None:
-                if on_parsed:
-                    on_parsed(query, narrowed)
-                find_matches = search_phrases if query.phrases else rank_events
-                if asks_for_cyclists(narrowed.labels):
-                    found = await find_matches(transaction, tenant, query, narrowed, MAX_PAGE_SIZE)
-                    events = [each.event for each in found]
-                    ridden = await exclude_parked_bicycles(transaction, tenant, events)
-                    found = [each for each in found if each.event.id in ridden]
-                else:
-                    found = await find_matches(transaction, tenant, query, narrowed, most)
-        found = await access_filter(found)
-        if narrowed is not None and not found and query.has_only_words:
-            found = await access_filter(await self._find_misspelt(tenant, query, narrowed))
-        best = sorted(found, key=lambda each: (-each.score, -each.event.start_us, each.event.id))
-        answer = SearchResult(
-            found=tuple(best[:limit]), words=query.words, phrases=query.phrases, wanted=narrowed,
-            names_time=query.from_us is not None,
-        )  # fmt: skip
-        if in_texts := text_filter(query, wanted, answer):
-            events = await self._events(tenant, in_texts, (None, None), most)
-            matches = [SearchMatch(event=each, score=0, matched=frozenset()) for each in events]
-            return add_text_matches(answer, query, in_texts, await access_filter(matches), limit)
-        return answer
+            query = await self._parse_query(transaction, tenant, text, context, only)
+            step = plan(query)
+            return query, await _find_best(transaction, tenant, step) if step else ()
 
     @repeat_on_primary
-    async def matches_in_time_order(
+    async def find_matches(self, tenant: str, step: SearchStep) -> Sequence[SearchMatch]:
+        """Return the events of a step, in no order."""
+        if step.kind == "newest":
+            events = await self._events(tenant, step.wanted, (None, None), step.most)
+            return [SearchMatch(event=each, score=0, matched=frozenset()) for each in events]
+        async with self._for(tenant, replica=True) as transaction:
+            if step.kind == "best":
+                return await _find_best(transaction, tenant, step)
+            if not await self._has_trigrams(transaction):
+                return []
+            return await find_misspelt(transaction, tenant, step.query, step.wanted)
+
+    @repeat_on_primary
+    async def candidate_starts(
+        self, tenant: str, step: SearchStep, cameras_without_text: Sequence[str]
+    ) -> CandidateStarts:
+        """Return when the events began that a step ranks."""
+        async with self._for(tenant, replica=True) as transaction:
+            return await find_candidate_starts(
+                transaction, tenant, step.query, step.wanted, cameras_without_text
+            )
+
+    @repeat_on_primary
+    async def page_matches(
         self,
         tenant: str,
-        answer: SearchResult,
-        *,
-        cursor: str | None = None,
-        limit: int = 20,
-        access_filter: AccessFilter[Event] | None = None,
+        scope: MatchScope,
+        cursor: str | None,
+        limit: int,
+        access_filter: AccessFilter[Event] | None,
     ) -> ResultPage[Event]:
-        """Return a page of all events that match as well as the best result.
-
-        They are in order of time if the question names a time, otherwise newest first.
-
-        Raises:
-            InvalidEventRequest: the cursor or the limit is not valid.
-        """
-        wanted = answer.wanted
-        if wanted is None or not answer.found or answer.is_guess:
-            return ResultPage(items=(), next_cursor=None)
-        if wanted.from_us is None and not answer.phrases:
-            with_words = replace(wanted, text=" ".join(sorted(answer.matched_words)))
-            return await self.events(
-                tenant, with_words, cursor=cursor, limit=limit, access_filter=access_filter
-            )
+        """Return a page in order of time; events that began before the searched time come last."""
 
         async def read(after: PageStart, most: int) -> list[Event]:
             async with self._for(tenant, replica=True) as transaction:
-                return await _fetch_in_time_order(transaction, tenant, answer, after, most)
+                return await _fetch_in_time_order(transaction, tenant, scope, after, most)
 
         return await _page(
-            read, cursor, limit, self._with_cyclist_filter(tenant, wanted, access_filter)
+            read, cursor, limit, self._with_cyclist_filter(tenant, scope.wanted, access_filter)
         )
 
     async def parse_query(
-        self, tenant: str, text: str, context: QueryContext = _NO_CONTEXT
+        self, tenant: str, text: str, context: QueryContext = NO_CONTEXT, only: Sequence[str] = ()
     ) -> SearchQuery:
-        """Return a question as a search understands it.
+        """Return a question as a search of the cameras `only` understands it.
 
         Raises:
             InvalidEventRequest: the question has a time that cannot be read, or excludes something.
         """
         async with self._for(tenant) as transaction:
-            return await self._parse_query(transaction, tenant, text, context)
+            return await self._parse_query(transaction, tenant, text, context, only)
 
     @repeat_on_primary
-    async def facets(
+    async def count_matches(
         self,
         tenant: str,
-        answer: SearchResult,
-        cameras_without_text: Sequence[str] = (),
-        zone: tzinfo | None = None,
+        scope: MatchScope,
+        cameras_without_text: Sequence[str],
+        zone: tzinfo | None,
     ) -> Facets:
-        """Count the events that match as well as the best result, by class, camera and so on.
-
-        OCR text of `cameras_without_text` does not count. Hours are those of `zone`.
-        """
+        """Count events as `facets` does."""
         async with self._for(tenant, replica=True) as transaction:
             return await count_facets(
-                transaction, tenant, answer, zone or self._zone, cameras_without_text
+                transaction, tenant, scope, zone or self._zone, cameras_without_text
             )
 
     async def cameras(self, tenant: str) -> list[str]:
@@ -393,13 +371,14 @@ class EventQueries:
         zone = context.zone or self._zone
         parse = partial(parse_query, text, cameras=cameras, now_us=now_us, zone=zone)
 
-        async def zones_of(ids: Sequence[str]) -> list[str]:
+        async def zone_names(ids: Sequence[str]) -> Sequence[str]:
             own = await self._zone_names(transaction, ids) if self._zone_names else ()
-            return [*own, *(name for id_, name in context.region_zones if not ids or id_ in ids)]
+            others = [name for id_, name in context.region_zones if not ids or id_ in ids]
+            return merge_zone_names(own, others) if others else own
 
-        query = parse(zone_names=await zones_of(only))
+        query = parse(zone_names=await zone_names(only))
         if query.zones and query.cameras:  # the name of a zone on another camera is only a word
-            query = parse(zone_names=await zones_of(query.cameras))
+            query = parse(zone_names=await zone_names(query.cameras))
         if query.exclusion_word:
             raise InvalidEventRequest(
                 "a search finds what it names and leaves nothing out: ask without "
@@ -423,15 +402,6 @@ class EventQueries:
         cameras = [*context.cameras, *(NamedCamera(id=each) for each in sorted(removed))]
         return [e for e in cameras if context.permitted is None or e.id in context.permitted]
 
-    @repeat_on_primary
-    async def _find_misspelt(
-        self, tenant: str, query: SearchQuery, wanted: EventFilter
-    ) -> list[SearchMatch]:
-        async with self._for(tenant, replica=True) as transaction:
-            if not await self._has_trigrams(transaction):
-                return []
-            return await find_misspelt(transaction, tenant, query, wanted)
-
     async def _has_trigrams(self, transaction: Transaction) -> bool:
         if self._trigrams is None:
             self._trigrams = bool(await transaction.fetchval(_SQL["has_trigrams"]))
@@ -445,24 +415,38 @@ class EventQueries:
                 yield transaction
 
 
+async def _find_best(transaction: Transaction, tenant: str, step: SearchStep) -> list[SearchMatch]:
+    query, wanted = step.query, step.wanted
+    most = MAX_PAGE_SIZE if asks_for_cyclists(wanted.labels) else step.most
+    if query.phrases:
+        found = await search_phrases(transaction, tenant, query, wanted, most)
+    else:
+        found = await rank_events(
+            transaction, tenant, query, wanted, most, candidates=step.candidates
+        )
+    if not asks_for_cyclists(wanted.labels):
+        return found
+    ridden = await exclude_parked_bicycles(transaction, tenant, [each.event for each in found])
+    return [each for each in found if each.event.id in ridden]
+
+
 async def _fetch_in_time_order(
     transaction: Transaction,
     tenant: str,
-    answer: SearchResult,
+    scope: MatchScope,
     after: tuple[int | None, str | None],
     most: int,
 ) -> list[Event]:
     """Return the next events that match as well as the best result, from the searched time on."""
-    assert answer.wanted is not None
-    cameras, labels, from_us, to_us = filter_parameters(answer.wanted)
+    cameras, labels, from_us, to_us = filter_parameters(scope.wanted)
     await use_custom_plans(transaction)
     rows = await transaction.fetch(
         _SEARCH_SQL["in_order"],
         tenant, cameras, labels, from_us or 0, now_us() if to_us is None else to_us,
-        earliest_event_start(answer.wanted) or 0, " ".join(sorted(answer.matched_words)) or None,
-        longest_phrase(answer.phrases).spellings if answer.phrases else None,
-        [each.pattern for each in answer.phrases], *after, most,
-        list(answer.wanted.zones) or None,
+        earliest_event_start(scope.wanted) or 0, scope.words or None,
+        longest_phrase(scope.phrases).spellings if scope.phrases else None,
+        [each.pattern for each in scope.phrases], *after, most,
+        list(scope.wanted.zones) or None,
     )  # fmt: skip
     return [event_from_row(row) for row in rows]
 
@@ -475,8 +459,8 @@ async def _page(
 ) -> ResultPage[Event]:
     """Read events after a cursor until a page is full."""
     after = _parse_page_start(cursor) if cursor else (None, None)
-    most = check_limit(limit) + 1 + _reserve(access_filter)
-    access_filter = access_filter or _no_filter
+    most = check_limit(limit) + 1 + count_reserve(access_filter)
+    access_filter = access_filter or pass_all
     found: list[Event] = []
     for _ in range(_MAX_READS):
         events = await read(after, most)
@@ -491,21 +475,11 @@ async def _page(
     return ResultPage(items=tuple(found), next_cursor=_encode_page_start(events[-1]))
 
 
-def _reserve(access_filter: AccessFilter[Item] | None) -> int:
-    return (
-        0 if access_filter is None or isinstance(access_filter, EditingFilter) else _HIDDEN_RESERVE
-    )
-
-
 def _only_plate_matches(access_filter: AccessFilter[Event] | None) -> AccessFilter[Event]:
     async def filter_events(events: Sequence[Event]) -> Sequence[Event]:
-        return await (access_filter or _no_filter)([each for each in events if each.plate_match])
+        return await (access_filter or pass_all)([each for each in events if each.plate_match])
 
     return filter_events
-
-
-async def _no_filter(items: Sequence[Item]) -> Sequence[Item]:
-    return items
 
 
 def _window_counts(
@@ -539,13 +513,6 @@ def _encode_page_start(event: Event) -> str:
 def _parse_page_start(text: str) -> tuple[int, str]:
     position = ChangeCursor.parse(text)  # both consist of a number and an id
     return position.transaction, position.event
-
-
-def check_limit(limit: int) -> int:
-    """Return the limit if it is valid."""
-    if not 1 <= limit <= MAX_PAGE_SIZE:
-        raise InvalidEventRequest(f"limit {limit} is not valid: ask for 1 to {MAX_PAGE_SIZE}")
-    return limit
 
 
 def _id_and_earliest_row(text: str) -> tuple[str, int | None]:

@@ -1,16 +1,17 @@
 """Facets of a search: how many events match, by class, camera, colour and hour."""
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, tzinfo
 
 from kilocam.database import Row, Transaction
 from kilocam.events.columns import load_event_queries
+from kilocam.events.search.match_scope import MatchScope
 from kilocam.events.search.phrase_search import longest_phrase
 from kilocam.events.search.query_parser import asks_for_cyclists
 from kilocam.events.search.ranking import earliest_event_start, filter_parameters, use_custom_plans
-from kilocam.events.types import Event, SearchResult
+from kilocam.events.types import Event
 
 _SQL = load_event_queries("kilocam.events.search")
 
@@ -36,7 +37,7 @@ class Facets:
 async def count_facets(
     transaction: Transaction,
     tenant: str,
-    answer: SearchResult,
+    scope: MatchScope,
     zone: tzinfo,
     cameras_without_text: Sequence[str],
 ) -> Facets:
@@ -44,18 +45,16 @@ async def count_facets(
 
     OCR text of the cameras in `cameras_without_text` does not count.
     """
-    if answer.wanted is None or not answer.found or answer.is_guess:
+    if asks_for_cyclists(scope.wanted.labels):  # counts would include parked bicycles
         return Facets()
-    if asks_for_cyclists(answer.wanted.labels):  # counts would include parked bicycles
-        return Facets()
-    words = " ".join(sorted(answer.matched_words)) or None
+    words = scope.words or None
     await use_custom_plans(transaction)
     rows = await transaction.fetch(
         _SQL["facets"],
-        tenant, *filter_parameters(answer.wanted), earliest_event_start(answer.wanted), words,
-        longest_phrase(answer.phrases).spellings if answer.phrases else None,
-        [each.pattern for each in answer.phrases], _MAX_EVENTS, str(zone),
-        list(cameras_without_text), list(answer.wanted.zones) or None,
+        tenant, *filter_parameters(scope.wanted), earliest_event_start(scope.wanted), words,
+        longest_phrase(scope.phrases).spellings if scope.phrases else None,
+        [each.pattern for each in scope.phrases], _MAX_EVENTS, str(zone),
+        list(cameras_without_text), list(scope.wanted.zones) or None,
     )  # fmt: skip
     return Facets(
         events=_facet_values("all", rows)[0][1],
@@ -71,7 +70,7 @@ def facets_of_events(events: Sequence[Event], zone: tzinfo, *, whole: bool) -> F
     """Count some events; `whole` says that there are no other matches."""
 
     def count(values: Iterable[str]) -> tuple[tuple[str, int], ...]:
-        return tuple(sorted(Counter(values).items(), key=lambda each: (-each[1], each[0])))
+        return add_counts([Counter(values).items()])
 
     hours = (f"{datetime.fromtimestamp(each.start_us / 1e6, zone):%H}" for each in events)
     return Facets(
@@ -82,6 +81,24 @@ def facets_of_events(events: Sequence[Event], zone: tzinfo, *, whole: bool) -> F
         colours=count(colour for each in events for colour in each.colours)[:_MAX_VALUES],
         hours=tuple(sorted(count(hours))),
     )
+
+
+def merge_facets(parts: Collection[Facets]) -> Facets:
+    """Add up the facets of several regions."""
+    return Facets(
+        events=sum(each.events for each in parts),
+        whole=all(each.whole for each in parts),
+        classes=add_counts(each.classes for each in parts)[:_MAX_VALUES],
+        cameras=add_counts(each.cameras for each in parts)[:_MAX_VALUES],
+        colours=add_counts(each.colours for each in parts)[:_MAX_VALUES],
+        hours=tuple(sorted(add_counts(each.hours for each in parts))),
+    )
+
+
+def add_counts(parts: Iterable[Iterable[tuple[str, int]]]) -> tuple[tuple[str, int], ...]:
+    """Add up numbers by value; the largest comes first."""
+    total = sum((Counter(dict(each)) for each in parts), Counter[str]())
+    return tuple(sorted(total.items(), key=lambda each: (-each[1], each[0])))
 
 
 def _facet_values(facet: str, rows: Sequence[Row]) -> tuple[tuple[str, int], ...]:

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import replace
 from typing import Protocol
 
-from kilocam.events.search.event_queries import EventQueries
+from kilocam.events.search.event_search import EventSearch
 from kilocam.events.search.query_parser import (
     COLOURS,
     TEXT_AND_AUDIO_CLASSES,
@@ -33,24 +33,25 @@ _NARROWER_THAN_CLASS = frozenset({
 _JOINING_WORDS = frozenset({"with", "on"})
 """As in "person with a dog"."""
 
-RankPictures = Callable[[int, float], Awaitable[PictureMatches]]
-"""Takes the number of results, and the longest wait for missing embeddings in seconds."""
+RankPictures = Callable[[int, float], Awaitable[PictureMatches | None]]
+"""Takes the number of results, and the longest wait for missing embeddings in seconds. Returns
+None if no region has a model."""
 
 
 class PictureSearch(Protocol):
     """Search by description (`embeddings/description_search.py`)."""
 
-    async def prepare(self, tenant: str, text: str, wanted: EventFilter) -> RankPictures | None:
+    async def prepare(self, tenant: str, text: str, wanted: EventFilter, /) -> RankPictures | None:
         """Begin a search; None if there is no model for it."""
         ...
 
 
 class HybridSearch:
-    """Searches like `EventQueries`, and by the pictures of events too."""
+    """Searches like `EventSearch`, and by the pictures of events too."""
 
-    def __init__(self, event_queries: EventQueries, pictures: PictureSearch) -> None:
+    def __init__(self, event_queries: EventSearch, pictures: PictureSearch) -> None:
         self._event_queries = event_queries
-        self._pictures = pictures
+        self.pictures = pictures
 
     async def search(
         self,
@@ -82,7 +83,7 @@ class HybridSearch:
             if prepared is None and _describes_object(query, narrowed):
                 words, companions = query.words, _companions(query)
                 prepared = asyncio.create_task(
-                    self._pictures.prepare(tenant, query.description, narrowed)
+                    self.pictures.prepare(tenant, query.description, narrowed)
                 )
 
         try:
@@ -100,6 +101,8 @@ class HybridSearch:
         is_unanswered = not answer.matched_words.issuperset(words)
         needs_pictures = is_unanswered or bool(companions)
         pictures = await rank(limit, wait_s if needs_pictures else 0)
+        if pictures is None:
+            return answer
         if picture_filter:
             good, closest = [
                 tuple(await picture_filter(e)) for e in (pictures.good, pictures.closest)

@@ -112,3 +112,19 @@ where (select greatest(
     and (person.box->>0)::float8 + (person.box->>2)::float8
       > (c.box->>0)::float8 - (c.box->>2)::float8
 );
+
+-- name: candidate_starts
+-- When the candidates of `search_words` ($11) or of `search_others` began. OCR text of some cameras ($10)
+-- does not count.
+select array_agg((extract(epoch from start) * 1000000)::bigint) as starts, count(*) as fitting from (
+  select start from event
+  where tenant = $1
+    and ($2::text[] is null or case when cardinality($2) = 1 then camera = $2[1] else camera = any($2) end)
+    and ($3::text[] is null or case when cardinality($3) = 1 then class = $3[1] else class = any($3) end)
+    and ($4::timestamptz is null or ends >= $4) and ($5::timestamptz is null or start < $5)
+    and ($6::timestamptz is null or start >= $6) and ($9::text[] is null or zones && $9)
+    and not (class = 'text' and camera = any($10::text[]))
+    and case when $11::bool then document @@ websearch_to_tsquery('english', $8::text)
+      else $8 is null or not document @@ websearch_to_tsquery('english', $8) end
+  order by start desc limit $7
+) newest;

@@ -8,7 +8,8 @@ Only partitions of days in which a match may begin are read, the last days first
 longer than a day have an index of their own.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from math import ceil
 
 from kilocam.core import now_us
@@ -19,6 +20,7 @@ from kilocam.events.search.query_parser import SearchQuery, stored_labels
 from kilocam.events.types import Event, EventFilter, SearchMatch, event_from_row
 
 _SQL = load_event_queries()
+_SEARCH_SQL = load_event_queries("kilocam.events.search")
 
 CANDIDATES = 2_000
 """Newest events that pass the filters and contain a word."""
@@ -32,6 +34,25 @@ LONG_EVENT_US = DAY_US
 """Longer events are searched separately (`search_lasting`)."""
 
 FilterParameters = tuple[list[str] | None, list[str] | None, int | None, int | None]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CandidateLimits:
+    """How many events are ranked. Regions divide the limits of one database among them."""
+
+    with_words: int = CANDIDATES
+    others: int = CANDIDATES_WITHOUT_WORDS
+
+
+ALL_CANDIDATES = CandidateLimits()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CandidateStarts:
+    """When the ranked events began."""
+
+    with_words: Sequence[int] = ()
+    others: Sequence[int] = ()
 
 
 def filter_parameters(wanted: EventFilter) -> FilterParameters:
@@ -54,7 +75,13 @@ async def use_custom_plans(transaction: Transaction, candidates: int = 100) -> N
 
 
 async def rank_events(
-    transaction: Transaction, tenant: str, query: SearchQuery, wanted: EventFilter, limit: int
+    transaction: Transaction,
+    tenant: str,
+    query: SearchQuery,
+    wanted: EventFilter,
+    limit: int,
+    *,
+    candidates: CandidateLimits = ALL_CANDIDATES,
 ) -> list[SearchMatch]:
     """Return the events that match a question best, in no order."""
     words = list(query.words)
@@ -75,21 +102,15 @@ async def rank_events(
     await use_custom_plans(transaction)
     if words:
         rows += await _fetch_newest(
-            transaction, "search_words", (tenant, *bounds), since_us, CANDIDATES, *rank, words,
-            either, zones,
+            transaction, _SQL["search_words"], (tenant, *bounds), since_us,
+            min(candidates.with_words, CANDIDATES), *rank, words, either, zones,
         )  # fmt: skip
     best_without_words = rank[1] / rank[2]  # the highest rank of events without a word
     if not query.has_only_words and sum(row["rank"] >= best_without_words for row in rows) < limit:
         rows += await _fetch_newest(
-            transaction,
-            "search_others",
-            (tenant, *bounds),
-            since_us,
-            CANDIDATES_WITHOUT_WORDS,
-            *rank,
-            either,
-            zones,
-        )
+            transaction, _SQL["search_others"], (tenant, *bounds), since_us,
+            min(candidates.others, CANDIDATES_WITHOUT_WORDS), *rank, either, zones,
+        )  # fmt: skip
     rows.sort(key=lambda row: (-row["rank"], -row["start_us"], row["id"]))
     return [
         SearchMatch(
@@ -101,9 +122,32 @@ async def rank_events(
     ]
 
 
+async def find_candidate_starts(
+    transaction: Transaction,
+    tenant: str,
+    query: SearchQuery,
+    wanted: EventFilter,
+    cameras_without_text: Sequence[str],
+) -> CandidateStarts:
+    """Return when the events began that `rank_events` chooses from."""
+
+    async def fetch(most: int, *, has_word: bool) -> list[int]:
+        rows = await _fetch_newest(
+            transaction, _SEARCH_SQL["candidate_starts"], (tenant, *filter_parameters(wanted)),
+            earliest_event_start(wanted), most, " or ".join(query.words) or None,
+            list(wanted.zones) or None, list(cameras_without_text), has_word,
+        )  # fmt: skip
+        return [start_us for row in rows for start_us in row["starts"] or ()]
+
+    await use_custom_plans(transaction)
+    with_words = await fetch(CANDIDATES, has_word=True) if query.words else ()
+    others = () if query.has_only_words else await fetch(CANDIDATES_WITHOUT_WORDS, has_word=False)
+    return CandidateStarts(with_words=with_words, others=others)
+
+
 async def _fetch_newest(
     transaction: Transaction,
-    name: str,
+    sql: str,
     bounds: tuple[str, *FilterParameters],
     since_us: int | None,
     wanted: int,
@@ -119,7 +163,7 @@ async def _fetch_newest(
     from_us: int | None = max(last_us // DAY_US * DAY_US - LAST_DAYS_US, since_us or 0)
     rows: list[Row] = []
     while True:
-        found = await transaction.fetch(_SQL[name], *filters, until_us, from_us, wanted, *rest)
+        found = await transaction.fetch(sql, *filters, until_us, from_us, wanted, *rest)
         rows += found
         fitting = found[0]["fitting"] if found else 0
         wanted -= fitting

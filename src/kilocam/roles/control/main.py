@@ -37,6 +37,7 @@ from kilocam.fleet import (
     FleetControl,
     FleetUnavailable,
 )
+from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.fleet.time_zone import drop_provisional_zone, load_time_zone
 from kilocam.installation.assignment_file import AssignedCamera, declared_camera
 from kilocam.installation.first_token import create_first_token
@@ -89,6 +90,7 @@ async def main(child: RoleProcess) -> None:
             fleet.enabled_cameras,
             load_zone,
             load_cameras=fleet.camera_names,
+            load_sites=SiteDirectory(database).sites,
         )
         loop = _ControlLoop(
             child, installation, control, fleet, bus, mail=mail, placement=placement

@@ -85,6 +85,14 @@ class FakeData:
     async def rules(self, camera: str) -> Sequence[CameraRule]:
         return self.stored_rules
 
+    silent: Sequence[str] = ()
+
+    def focus(self, cameras: Sequence[str]) -> None:
+        pass
+
+    def silent_regions(self) -> Sequence[str]:
+        return self.silent
+
     async def picture_models(self) -> PictureModels:
         return PictureModels()
 

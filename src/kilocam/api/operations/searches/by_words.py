@@ -3,34 +3,36 @@
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import UTC, tzinfo
-from typing import Annotated, Literal
-
-from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup, access_filter
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.operations.events import (
-    MAX_NAMES,
-    Limit,
     check_labels,
     permitted_cameras,
-    plate_search,
 )
-from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.searches.picture_matches import (
-    DEFAULT_WAIT_S,
-    ProgressOut,
-    Wait,
     describe_picture_matches,
     progress_out,
 )
-from kilocam.api.operations.typed_times import TypedTimes, ZoneOf
+from kilocam.api.operations.searches.word_schemas import (
+    FacetOut,
+    FacetsOut,
+    IncidentOut,
+    PicturesOut,
+    ResultList,
+    ResultOut,
+    Search,
+)
+from kilocam.api.operations.typed_times import ZoneOf
+from kilocam.api.regions.questions.descriptions import SharedDescriptions
+from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
+from kilocam.api.regions.questions.queries import SharedQueries
+from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, current_language, use_language
-from kilocam.core.types.api_model import ApiModel
 from kilocam.events import (
     TEXT_AND_AUDIO_CLASSES,
     AccessFilter,
@@ -47,156 +49,20 @@ from kilocam.events import (
 )
 from kilocam.events.ask import describe_search_limits
 from kilocam.events.ask.question_language import translate_question
+from kilocam.events.ask.text_format import join_parts
+from kilocam.events.ask.wording.region_text import describe_silent_regions
 from kilocam.events.errors import InvalidEventRequest
-from kilocam.events.plates.search import PlateResult
+from kilocam.events.plates.search import PlateResult, PlateSearch
 from kilocam.events.public_event import (
-    Box,
-    DescribedBy,
-    Description,
-    PlateOut,
     box_out,
     clip_url,
     event_title,
     known_plates_out,
     snapshot_url,
 )
+from kilocam.events.search.event_search import EventSearch
 from kilocam.events.search.facets import facets_of_events
 from kilocam.fleet import Role
-
-
-class Search(TypedTimes):
-    """A query in plain English, and further filters."""
-
-    query: Annotated[
-        str,
-        Field(
-            max_length=500,
-            description="Classes, colours, cameras and a time, such as 'red car at gate yesterday "
-            "evening'. In quotation marks: exact words of text in pictures or of "
-            "speech. With the model siglip2-base also a description in any language, such as "
-            "'woman with a stroller'. Also a number plate, a known name, or 'unknown plates'.",
-        ),
-    ]
-    start: Annotated[Moment | None, Field(alias="from", description="First moment (RFC 3339).")] = (
-        None
-    )
-    end: Annotated[Moment | None, Field(alias="to", description="Last moment (RFC 3339).")] = None
-    cameras: Annotated[tuple[str, ...], Field(max_length=MAX_NAMES)] = ()
-    classes: Annotated[tuple[str, ...], Field(max_length=MAX_NAMES)] = ()
-    limit: Limit = 20
-    facets: Annotated[
-        bool, Field(description="Also count all matches by class, camera, colour and hour.")
-    ] = False
-    order: Annotated[
-        Literal["", "best", "time"],
-        Field(
-            description="`best`: best matches first. `time`: all matches in order of time, in "
-            "pages, from the start of the time in the query, else the newest first. "
-            "Default: `time` if the query names a time."
-        ),
-    ] = ""
-    cursor: Annotated[str | None, Field(description="`more` of the page before.")] = None
-    wait: Wait = DEFAULT_WAIT_S
-
-
-class ResultOut(PlateOut):
-    """A result of a search; `score` is between 0 and 1."""
-
-    score: float
-    kind: Annotated[str, Field(description="`event`, `text`, `speech` or `sound`.")]
-    label: Annotated[str, Field(alias="class")]
-    colours: Annotated[list[str], Field(description="As in the event.")]
-    camera: str
-    start: str
-    end: str
-    title: str
-    text: Annotated[list[str], Field(description="Text in the picture, or the transcript.")]
-    description: Description
-    described_by: DescribedBy
-    box: Annotated[Box, Field(description="Position in the picture of `snapshot_url`.")]
-    event_id: str
-    snapshot_url: str
-    clip_url: str
-    source: Annotated[str, Field(description="As in the event.")] = "analysis"
-    by_picture: Annotated[
-        bool, Field(description="A model found that its picture fits the query. Check it.")
-    ] = False
-
-
-class PicturesOut(ProgressOut):
-    """How the query was compared with the pictures of events."""
-
-    model: str
-    start: Annotated[str, Field(alias="from", description="No earlier events were compared.")]
-    closest: Annotated[
-        list[ResultOut],
-        Field(description="Only if there is no good match: the best of the bad ones."),
-    ]
-    problem: Annotated[str, Field(description="Why pictures are not compared; empty if they are.")]
-
-
-class IncidentOut(ApiModel):
-    """Results of one camera with less than a minute between them."""
-
-    camera: str
-    start: str
-    end: str
-    title: str
-    event_ids: Annotated[list[str], Field(description="In order of time.")]
-    best_event_id: str
-    snapshot_url: str
-    clip_url: str
-
-
-class FacetOut(ApiModel):
-    """Number of events with a value."""
-
-    value: str
-    events: int
-
-
-class FacetsOut(ApiModel):
-    """Number of events that match as well as the best result."""
-
-    events: int
-    whole: Annotated[
-        bool, Field(description="False: there are more matches, and only the newest were counted.")
-    ]
-    classes: list[FacetOut]
-    cameras: list[FacetOut]
-    colours: list[FacetOut]
-    hours: Annotated[
-        list[FacetOut], Field(description="Hours of the day in the search's time zone.")
-    ]
-
-
-class ResultList(ApiModel):
-    """Results of a search: best first, or in order of time."""
-
-    items: list[ResultOut]
-    next_cursor: None = None
-    more: Annotated[
-        str | None,
-        Field(
-            description="In order of time: `cursor` of the next page. Null: this is the last page."
-        ),
-    ] = None
-    unmatched: Annotated[list[str], Field(description="Words of the query that match no result.")]
-    note: Annotated[
-        str,
-        Field(description="Parts of the query that were ignored, as a sentence."),
-    ]
-    start: Annotated[
-        str | None,
-        Field(alias="from", description="First moment of the time in the query. Null: no limit."),
-    ]
-    end: Annotated[str | None, Field(alias="to")]
-    incidents: Annotated[list[IncidentOut], Field(description="The same results, grouped.")]
-    facets: FacetsOut | None = None
-    pictures: Annotated[
-        PicturesOut | None,
-        Field(description="Null: the query describes nothing, or no model for it is installed."),
-    ] = None
 
 
 class SearchOperations:
@@ -208,11 +74,17 @@ class SearchOperations:
         cameras: CameraLookup,
         hybrid_search: HybridSearch | None = None,
         zone_of: ZoneOf | None = None,
+        queries: SharedQueries | None = None,
     ) -> None:
-        """`hybrid_search` also searches by embeddings; `zone_of` gives a tenant's time zone."""
-        self._events = events
+        """`hybrid_search` also searches by embeddings; `zone_of` gives a tenant's time zone.
+
+        `queries` reach the regions.
+        """
+        self._queries = queries = queries or SharedQueries(Regions(), events, cameras)
         self._cameras = cameras
-        self._hybrid = hybrid_search
+        self._descriptions = hybrid_search and SharedDescriptions(
+            queries, hybrid_search.pictures, cameras
+        )
         self._zone_of = zone_of
 
     def register(self, catalogue: Catalogue) -> None:
@@ -233,15 +105,41 @@ class SearchOperations:
         )
         zone = given.zone(caller.tenant, self._zone_of)
         context = await self._cameras.query_context(caller, zone)
+        ids = [each.id for each in context.cameras]
+
+        async def answer(inquiry: Inquiry) -> ResultList:
+            events, hybrid = self._queries.open(inquiry), None
+            if self._descriptions:
+                hybrid = HybridSearch(events, self._descriptions.open(inquiry, ids))
+            return await _SearchRun(inquiry, self._cameras, events, hybrid).run(
+                given, wanted, context
+            )
+
+        subject = InquirySubject("search", given.query)
+        return await self._queries.inquiries.run(caller, subject, answer, cameras)
+
+
+@dataclass(frozen=True, slots=True)
+class _SearchRun:
+    """One search, in the regions that answer."""
+
+    _inquiry: Inquiry
+    _cameras: CameraLookup
+    _events: EventSearch
+    _hybrid: HybridSearch | None
+
+    async def run(self, given: Search, wanted: EventFilter, context: QueryContext) -> ResultList:
+        caller, zone = self._inquiry.caller, context.zone
         names = {each.id: each.name for each in context.cameras}
         known = await self._cameras.plates.load(caller.tenant)
-        plates = plate_search(self._events, self._cameras, caller)
+        visible = access_filter(caller, self._cameras.redact_events)
+        plates = PlateSearch(events=self._events, tenant=caller.tenant, access_filter=visible)
         if known and (by_plate := await plates.search(given.query, wanted, known, context)):
-            return _plate_results(by_plate, given, names, zone or UTC)
+            return _plate_results(by_plate, given, names, zone or UTC, self._inquiry)
         answer, language = await self._find_in_any_language(caller, given, wanted, context)
         in_texts = known and answer.unmatched_words and not answer.phrases
         if in_texts and (by_plate := await plates.search_texts(given.query, wanted, context)):
-            return _plate_results(by_plate, given, names, zone or UTC)
+            return _plate_results(by_plate, given, names, zone or UTC, self._inquiry)
         by_pictures = answer.pictures is not None and answer.pictures.decides
         facets = None
         if given.facets and by_pictures:
@@ -256,9 +154,8 @@ class SearchOperations:
             found = _in_time_order(answer) if given.order == "time" else found
         elif given.cursor or given.order == "time" or (not given.order and _sorts_by_time(answer)):
             page = await self._events.matches_in_time_order(
-                caller.tenant, answer, cursor=given.cursor, limit=given.limit,
-                access_filter=access_filter(caller, self._cameras.redact_events),
-            )  # fmt: skip
+                caller.tenant, answer, cursor=given.cursor, limit=given.limit, access_filter=visible
+            )
             more = page.next_cursor
             found = tuple(
                 SearchMatch(event=each, score=round(each.score, 4), matched=answer.matched_words)
@@ -266,7 +163,7 @@ class SearchOperations:
             )
         good = {each.event.id for each in answer.pictures.good} if answer.pictures else set()
         with use_language(language):
-            note = describe_picture_matches(answer) or describe_search_limits(answer)
+            note = _note(answer, self._inquiry.settle(effective.cameras))
         return ResultList(
             pictures=_pictures(answer, names),
             items=[_result(e.event, e.score, names, by_picture=e.event.id in good) for e in found],
@@ -326,6 +223,14 @@ class SearchOperations:
         )  # fmt: skip
 
 
+def _note(answer: SearchResult, silent: Sequence[str]) -> str:
+    if not silent:
+        return describe_picture_matches(answer) or describe_search_limits(answer)
+    # A word that is in no result may be in an event there.
+    pictures = describe_picture_matches(answer, is_partial=True)
+    return join_parts(describe_silent_regions(silent), pictures)
+
+
 def _sorts_by_time(answer: SearchResult) -> bool:
     """Whether the query names a time, and pictures say no more about it than texts."""
     has_pictures = answer.pictures is not None and bool(answer.pictures.good)
@@ -379,17 +284,18 @@ def _result(
 
 
 def _plate_results(
-    answer: PlateResult, given: Search, names: Mapping[str, str], zone: tzinfo
+    answer: PlateResult, given: Search, names: Mapping[str, str], zone: tzinfo, inquiry: Inquiry
 ) -> ResultList:
     found, more = answer.found[: given.limit], None
     if given.cursor or given.order == "time" or (not given.order and answer.names_time):
         page = answer.page_in_time_order(given.cursor, given.limit)
         found, more = page.items, page.next_cursor
+    silent = inquiry.settle(answer.wanted.cameras)
     return ResultList(
         items=[_result(each.event, each.score, names) for each in found],
         more=more,
         unmatched=list(answer.unmatched_words),
-        note=answer.note,
+        note=join_parts(describe_silent_regions(silent), answer.note),
         start=_time(answer.wanted.from_us),
         end=_time(answer.wanted.to_us),
         incidents=[_incident(each, names) for each in group_incidents(found)],

@@ -10,6 +10,8 @@ from kilocam.events import SearchResult
 from kilocam.events.types import EmbeddingProgress
 
 DEFAULT_WAIT_S = 3.0
+LONGEST_COMPARISON_S = 90.0
+"""For a region to load its model, and to wait for embeddings."""
 Wait = Annotated[
     float,
     Field(ge=0, le=30, description="Longest wait for events that are `unchecked`, in seconds."),
@@ -37,13 +39,13 @@ def progress_out(progress: EmbeddingProgress) -> ProgressOut:
     )
 
 
-def describe_picture_matches(answer: SearchResult) -> str:
+def describe_picture_matches(answer: SearchResult, *, is_partial: bool = False) -> str:
     """Say that no picture fits, and which were not compared; empty if texts have the answer."""
     pictures = answer.pictures
     if pictures is None or not (pictures.decides or pictures.problem):
         return ""
     progress, parts = pictures.progress, []
-    if pictures.decides and not answer.found:
+    if pictures.decides and not (answer.found or is_partial):
         is_final = progress.is_whole and not progress.unchecked
         parts.append(translate("No good match." if is_final else "No good match so far."))
     if progress.unchecked:
@@ -67,6 +69,6 @@ def describe_picture_matches(answer: SearchResult) -> str:
         parts.append(
             translate("Search by description does not work: {problem}.", problem=pictures.problem)
         )
-    return " ".join(parts) or translate(
-        "A model has chosen these by their pictures; it may be wrong."
-    )
+    if answer.found and not parts:
+        return translate("A model has chosen these by their pictures; it may be wrong.")
+    return " ".join(parts)

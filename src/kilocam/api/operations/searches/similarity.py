@@ -5,13 +5,14 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from typing import Annotated
 from uuid import UUID
 
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup, access_filter
-from kilocam.api.catalogue import Body, Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import Body, Caller, Catalogue, Operation, Reach, RegionalAnswer
 from kilocam.api.input_checks import REPEATABLE, check_time_order
 from kilocam.api.operations.events import (
     Limit,
@@ -28,6 +29,15 @@ from kilocam.api.operations.searches.picture_matches import (
     progress_out,
 )
 from kilocam.api.problems import Problem
+from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
+from kilocam.api.regions.questions.queries import SharedQueries
+from kilocam.api.regions.questions.similar_events import (
+    PictureUpload,
+    SimilarEventSearch,
+    SimilaritySources,
+    SimilarRequest,
+)
+from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.geometry import WHOLE_PICTURE
@@ -38,7 +48,6 @@ from kilocam.events import (
     Event,
     EventFilter,
     EventQueries,
-    EventsUnavailable,
     NoEmbedding,
     SimilarEvent,
     SimilarityIndex,
@@ -49,7 +58,6 @@ from kilocam.events.errors import NoVectorSupport
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import Role
 from kilocam.fleet.documents import DocumentStore
-from kilocam.fleet.privacy import load_privacy_switches
 
 MAX_UPLOAD_BYTES = 8 << 20
 MAX_UPLOADS = 16
@@ -130,7 +138,7 @@ class SimilarOut(EventOut):
     ]
 
 
-class SimilarList(ApiModel):
+class SimilarList(RegionalAnswer):
     """Events, the most similar first."""
 
     items: list[SimilarOut]
@@ -149,7 +157,7 @@ class SightingOut(EventOut):
     likeness: Annotated[float | None, Field(description="As for similar events.")]
 
 
-class RouteOut(ApiModel):
+class RouteOut(RegionalAnswer):
     """Likely sightings in order of time."""
 
     items: list[SightingOut]
@@ -171,6 +179,7 @@ class SimilarityOperations:
         problem: why there is no similarity search now; empty if there is.
         encode: makes the embedding of a picture.
         documents: have the tenants' privacy switches.
+        queries: reach the regions.
     """
 
     def __init__(
@@ -183,14 +192,15 @@ class SimilarityOperations:
         problem: Callable[[], Awaitable[str]],
         encode: EncodeImage,
         documents: DocumentStore,
+        queries: SharedQueries | None = None,
     ) -> None:
-        self._same_objects = same_objects
-        self._documents = documents
-        self._index = index
-        self._events = events
+        self._queries = queries or SharedQueries(Regions(), events, cameras)
+        sources = SimilaritySources(
+            index=index, same_objects=same_objects, cameras=cameras, problem=problem,
+            encode=encode, documents=documents,
+        )  # fmt: skip
+        self._search = SimilarEventSearch(self._queries, sources)
         self._cameras = cameras
-        self._problem = problem
-        self._encode = encode
         self._uploads: Counter[str] = Counter()
         """Pictures in progress, by tenant."""
 
@@ -218,33 +228,43 @@ class SimilarityOperations:
 
     async def similar(self, caller: Caller, given: SimilarTo) -> SimilarList:
         """The most similar events."""
-        same = await self.find_similar(caller, given)
+        subject, find = (
+            InquirySubject("list_similar_events"),
+            partial(self.find_similar, given=given),
+        )
+        same = await self._queries.inquiries.run(caller, subject, find)
         return _similar_list(same.found, progress_out(same.progress), same.problem)
 
-    async def find_similar(self, caller: Caller, given: SimilarTo) -> SameObjects:
+    async def find_similar(self, inquiry: Inquiry, given: SimilarTo) -> SameObjects:
         """The same, as far as the caller may see them."""
-        event, wanted = await self._event_and_filter(caller, given)
-        return await self._find_same(caller, event, wanted, given.limit, given.wait)
+        event, wanted = await self._event_and_filter(inquiry, given)
+        request = SimilarRequest(wanted=wanted, limit=given.limit, wait_s=given.wait)
+        return await self._search.find_same(inquiry, event, request)
 
     async def route(self, caller: Caller, given: RouteOf) -> RouteOut:
         """Likely sightings in order of time."""
-        return (await self.find_route(caller, given))[1]
+        subject, find = (
+            InquirySubject("get_route", str(given.id)),
+            partial(self.find_route, given=given),
+        )
+        return (await self._queries.inquiries.run(caller, subject, find))[1]
 
-    async def find_route(self, caller: Caller, given: RouteOf) -> tuple[list[Sighting], RouteOut]:
+    async def find_route(self, inquiry: Inquiry, given: RouteOf) -> tuple[list[Sighting], RouteOut]:
         """The sightings, and their public form."""
-        event, wanted = await self._event_and_filter(caller, given)
+        event, wanted = await self._event_and_filter(inquiry, given)
         to_us = given.end or max(event.end_us, given.start or 0) + ROUTE_RANGE_US
         from_us = given.start or min(event.start_us, to_us) - ROUTE_RANGE_US
         wanted = replace(wanted, from_us=from_us, to_us=to_us)
-        same_plate = await self._find_same_plate(caller, event, wanted)
+        same_plate = await self._find_same_plate(inquiry, event, wanted)
+        request = SimilarRequest(wanted=wanted, limit=MAX_SIGHTINGS, wait_s=given.wait)
         try:
-            same = await self._find_same(caller, event, wanted, MAX_SIGHTINGS, given.wait)
+            same = await self._search.find_same(inquiry, event, request, only_likely=True)
         except (NoEmbedding, NoVectorSupport) as error:
             if not event.plate:
                 raise
             same = SameObjects(found=(), likely=1.0, problem=str(error))
         sightings = choose_sightings(event, same.found, same.likely, same_plate)
-        caller.audit("get_route", event.camera, f"id={event.id}", repeats=True)
+        inquiry.caller.audit("get_route", event.camera, f"id={event.id}", repeats=True)
         return sightings, RouteOut(
             items=[_sighting(each) for each in sightings],
             start=format_time(from_us),
@@ -254,11 +274,12 @@ class SimilarityOperations:
         )
 
     async def _find_same_plate(
-        self, caller: Caller, event: Event, wanted: EventFilter
+        self, inquiry: Inquiry, event: Event, wanted: EventFilter
     ) -> Sequence[Event]:
         if not event.plate:
             return ()
-        page = await self._events.events(
+        caller = inquiry.caller
+        page = await self._queries.open(inquiry).events(
             caller.tenant,
             replace(wanted, plates=PlateFilter.of_plate(event.plate).restrict("exact")),
             limit=MAX_SIGHTINGS,
@@ -267,36 +288,15 @@ class SimilarityOperations:
         return [each for each in page.items if each.plate]
 
     async def _event_and_filter(
-        self, caller: Caller, given: SimilarTo | RouteOf
+        self, inquiry: Inquiry, given: SimilarTo | RouteOf
     ) -> tuple[Event, EventFilter]:
         check_time_order(given.start, given.end)
-        await self._check_switch(caller)
+        caller = inquiry.caller
+        await self._search.check_switch(caller)
         cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))
-        event = await self._events.event(caller.tenant, str(given.id))
+        event = await self._queries.open(inquiry).event(caller.tenant, str(given.id))
         wanted = EventFilter(cameras=cameras, from_us=given.start, to_us=given.end)
         return await self._cameras.redact_event(caller, event), wanted
-
-    async def _find_same(
-        self, caller: Caller, event: Event, wanted: EventFilter, limit: int, wait_s: float
-    ) -> SameObjects:
-        try:
-            same = await self._same_objects.find(
-                caller.tenant, event, wanted, limit=limit, wait_s=wait_s
-            )
-        except NoEmbedding as error:
-            if problem := await self._problem():
-                raise NoEmbedding(f"{error} Similarity search is off: {problem}") from None
-            raise
-        return replace(same, found=await self._cameras.redact_results(caller, same.found))
-
-    async def _check_switch(self, caller: Caller) -> None:
-        if not (await load_privacy_switches(self._documents, caller.tenant)).routes:
-            raise Problem(
-                403,
-                "forbidden",
-                "following people and vehicles is switched off; "
-                "an administrator can switch it on in Settings, Privacy",
-            )
 
     async def like_picture(self, caller: Caller, given: LikePicture) -> SimilarList:
         """The most similar events."""
@@ -308,16 +308,10 @@ class SimilarityOperations:
         )
         box = _box(given.box)
         with self._count_upload(caller.tenant):
-            encoded = await self._encode(await _receive_picture(given.body), box)
-        await self._check_switch(caller)
-        found = await self._index.find_by_image_embedding(
-            caller.tenant, encoded, wanted, limit=given.limit
-        )
-        if not found and (problem := await self._problem()):
-            raise EventsUnavailable(
-                f"no similar event was found, and similarity search is off: {problem}"
-            )
-        return _similar_list(await self._cameras.redact_results(caller, found))
+            picture = await _receive_picture(given.body)
+            upload = PictureUpload(picture=picture, box=box, wanted=wanted, limit=given.limit)
+            found, problem = await self._search.find_by_picture(caller, upload)
+        return _similar_list(found, problem=problem)
 
     @contextmanager
     def _count_upload(self, tenant: str) -> Iterator[None]:

@@ -64,8 +64,8 @@ async def propose_alert(finder: EventFinder, plan: QuestionPlan, limit_s: float)
 
 def _describe_trial(found: PlanResult, *, is_whole: bool) -> str:
     if not found.events:
-        return translate("I found nothing like it yesterday.")
-    if is_whole and found.has_all:
+        return "" if found.is_partial else translate("I found nothing like it yesterday.")
+    if is_whole and found.has_all and not found.is_partial:
         return translate_count(
             len(found.events),
             "Yesterday it would have found {count} event.",

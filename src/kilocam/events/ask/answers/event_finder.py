@@ -76,6 +76,11 @@ class EventFinder:
         self.sent_count = 0
         """Pictures that the vision-language model got."""
 
+    @property
+    def is_partial(self) -> bool:
+        """Whether a region of the question has not answered."""
+        return bool(self.data.silent_regions())
+
     async def find(self, plan: QuestionPlan) -> PlanResult:
         """Return the events whose fields and texts match a plan, still without coverage."""
         from_us, to_us = self.search_range(plan)
@@ -85,7 +90,7 @@ class EventFinder:
         return PlanResult(
             plan=plan, events=events, has_all=has_all, where=describe_place(plan),
             when=format_period(from_us, analysed_us, self.now_us), unanalysed_audio=unanalysed,
-            from_us=from_us, to_us=to_us,
+            from_us=from_us, to_us=to_us, is_partial=self.is_partial,
         )  # fmt: skip
 
     async def find_again(self, found: PlanResult, plan: QuestionPlan) -> PlanResult:
@@ -93,7 +98,7 @@ class EventFinder:
         if plan == found.plan:
             return found
         events, has_all = await self._find_events(plan, found.from_us, found.to_us)
-        return replace(found, plan=plan, events=events, has_all=has_all)
+        return replace(found, plan=plan, events=events, has_all=has_all, is_partial=self.is_partial)
 
     async def with_coverage(self, found: PlanResult, events: Sequence[Event] = ()) -> PlanResult:
         """Add the coverage of the time that matters for these events."""
@@ -111,6 +116,7 @@ class EventFinder:
             unanalysed_audio=found.unanalysed_audio,
             added_us=self.added_us,
         )
+        found = replace(found, is_partial=self.is_partial)
         camera_count = len(cameras) if checked_us[1] > checked_us[0] else 0
         return replace(found, coverage=coverage, cameras=camera_count, checked_us=checked_us)
 

@@ -137,6 +137,8 @@ async def _follow(finder: EventFinder, plan: QuestionPlan) -> tuple[str, list[Ev
     route, finder.unchecked_count = await finder.data.route(plan.event)
     at = next(number for number, each in enumerate(route) if each.id == plan.event)
     others = list(route[at + 1 :] if plan.route == "after" else route[:at][::-1])[:MAX_CITATIONS]
+    if not others and finder.is_partial:
+        return translate("I can't tell."), [route[at]]
     if not others:
         text = translate("I found no likely sighting within two hours, but can miss one.")
         return text, [route[at]]

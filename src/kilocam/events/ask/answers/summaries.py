@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import date, datetime, timedelta, tzinfo
 
-from kilocam.core.languages import translate, translate_count
+from kilocam.core.languages import capitalise, translate, translate_count
 from kilocam.core.types.analysis_results import SPEECH
 from kilocam.core.units import SECOND_US
 from kilocam.events.ask.answers.camera_status import describe_fault
@@ -112,6 +112,8 @@ async def _find_unusual(finder: EventFinder, found: PlanResult) -> SummarySectio
     )
     if shown:
         text = join_parts(translate("Unusual: {list}.", list=listed), _more(len(unusual)))
+    elif finder.is_partial:
+        text = translate("I can't tell whether anything was unusual.")
     elif compared_count:
         text = translate(
             "The numbers of events are as on the days before. I can't judge behaviour."
@@ -195,7 +197,7 @@ def _describe_totals(found: PlanResult, counts: Sequence[EventCounts]) -> Summar
     matches = describe_matches(found, classes.total())
     return SummarySection(
         kind="totals",
-        text=join_parts(f"{matches}.", *describe_shares(classes, cameras)),
+        text=join_parts(f"{capitalise(matches)}.", *describe_shares(classes, cameras)),
     )
 
 

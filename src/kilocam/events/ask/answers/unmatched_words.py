@@ -29,6 +29,8 @@ def describe_unmatched_words(others: PlanResult, words: Sequence[str]) -> str:
         others: events that match the rest of the question.
         words: words that are no class, colour, camera or time.
     """
+    if others.is_partial:
+        return translate("I can't tell.")
     unknown = translate(
         "I can't recognise {words}, and no sign, speech or caption has all of your words."
         if others.plan.labels or len(words) > 1

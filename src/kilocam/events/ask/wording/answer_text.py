@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from kilocam.core import Span, merge_spans
 from kilocam.core.languages import (
+    capitalise,
     name_colours,
     translatable,
     translate,
@@ -85,6 +86,8 @@ def format_answer(found: PlanResult) -> tuple[str, list[Event]]:
             plan = replace(found.plan, labels=labels, looks=(), motion=())
             return _answer_none(replace(found, plan=plan)), []
     text, cited = _ANSWERS[found.plan.intent](found)
+    if found.is_partial and found.plan.intent is not Intent.WHICH_CAMERA:
+        text = capitalise(text)
     more = []
     if not found.has_all and found.plan.intent not in _VALID_FOR_NEWEST:
         more.append(
@@ -94,9 +97,10 @@ def format_answer(found: PlanResult) -> tuple[str, list[Event]]:
         count = count_present(found)
         if found.plan.intent is Intent.COUNT:
             text = translate("{count} there now. Altogether: {answer}", count=count, answer=text)
+            text = _at_least(text, is_exact=not found.is_partial)
         elif count:
             more.append(translate("{count} still there.", count=count))
-        else:
+        elif not found.is_partial:
             more.append(translate("None was seen in the last half minute."))
     if found.plan.is_uncertain and found.plan.intent is Intent.WHICH_CAMERA:
         text = translate("Perhaps {cameras}", cameras=text)
@@ -132,6 +136,8 @@ def _with_missing(found: PlanResult, *parts: str) -> str:
 
 
 def _answer_none(found: PlanResult) -> str:
+    if found.is_partial:
+        return translate("I can't tell.")
     scope = describe_scope(found if found.cameras else replace(found, when=""))
     thing = describe_subject(found.plan, 1)
     none = _NO_NEIGHBOUR if found.plan.neighbour else _NONE_FOUND[detection_verb(found)]
@@ -152,6 +158,7 @@ def _answer_count(found: PlanResult) -> tuple[str, list[Event]]:
     many = len(found.events)
     count, is_exact = describe_matches(found, many), found.has_all and found.is_complete
     note = repeat_note(found) if many > 1 else ""
+    is_exact |= found.is_partial  # `count` says "at least" already
     if note and not is_exact:  # with repeats, the number is no lower bound
         count = translate("{amount}, as far as I could check", amount=count)
     else:
@@ -192,7 +199,8 @@ def _answer_any(found: PlanResult) -> tuple[str, list[Event]]:
     is_gone = plan.present and not count_present(found)
     if plan.together:
         text = translate("Perhaps. {answer} I can't tell whether they were together.", answer=text)
-    elif is_gone and plan.class_names != ("text",):  # a sign that does not change is not read again
+    # A sign that does not change is not read again.
+    elif is_gone and plan.class_names != ("text",) and not found.is_partial:
         text = translate("None now. Earlier: {answer}", answer=text)
         text = translate("Perhaps {answer!l}", answer=text) if plan.is_uncertain else text
     elif is_gone or plan.is_uncertain:
@@ -208,8 +216,11 @@ def _describe_each_class(found: PlanResult) -> str:
         labels = stored_labels([kind])
         many = sum(each.label in labels for each in found.events)
         things = name_class(kind, many)
-        parts.append(f"{many} {things}" if many else translate("no {things}", things=things))
+        if many or not found.is_partial:
+            parts.append(f"{many} {things}" if many else translate("no {things}", things=things))
     counts = add_limits(join_words(parts), found.plan)
+    if found.is_partial:
+        counts = translate("at least {amount}", amount=counts)
     return translate("There were {counts}{where}{when}.", counts=counts, **describe_scope(found))
 
 
@@ -225,7 +236,10 @@ def _describe_presence(found: PlanResult) -> str:
         many, *_PRESENCE[detection_verb(found)], one=one, things=what,
         cameras=join_words(cameras), range=format_range(first.start_us, last.end_us),
     )  # fmt: skip
-    notes = "; ".join(filter(None, [_count_sightings(many), repeat_clause(found)]))
+    count = _count_sightings(many)
+    if found.is_partial:
+        count = translate("at least {amount}", amount=count)
+    notes = "; ".join(filter(None, [count, repeat_clause(found)]))
     return f"{text}." if many == 1 else f"{text} ({notes})."
 
 
@@ -306,7 +320,9 @@ def _answer_how_long(found: PlanResult) -> tuple[str, list[Event]]:
         )  # fmt: skip
     note = translate("That is from the first to the last picture that shows it.")
     others = [each for each in found.events if each.id != longest.id]
-    return _with_missing(found, _at_least(text, is_exact=not is_text), note), [longest, *others]
+    return _with_missing(
+        found, _at_least(text, is_exact=not (is_text or found.is_partial)), note
+    ), [longest, *others]
 
 
 def _length_us(span: Span) -> int:
@@ -358,7 +374,9 @@ def _answer_find(found: PlanResult) -> tuple[str, list[Event]]:
     from_us = None if found.plan.newest_first else found.plan.from_us
     events = list(found.events) if from_us is None else sort_by_time(found.events, from_us)
     shown = events[:MAX_CITATIONS]
-    matches = _at_least(describe_matches(found, len(events)), is_exact=found.has_all)
+    matches = _at_least(
+        describe_matches(found, len(events)), is_exact=found.has_all or found.is_partial
+    )
     part = translate(
         "The newest {count}:" if from_us is None else "The first {count}:", count=len(shown)
     )

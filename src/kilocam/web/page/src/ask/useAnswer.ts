@@ -5,6 +5,7 @@ import { Card, card } from "../events/EventCard";
 import { SearchInput } from "../events/SearchField";
 import { AskOut, Plan, StepOut } from "../operations";
 import { lastVisit } from "./lastVisit";
+import { noteSilent } from "../regions/silentRegions";
 import { setQuery } from "../route";
 import { useShared } from "../session";
 
@@ -58,6 +59,7 @@ export function useAnswer(wanted: SearchInput): AnswerState {
     ask({ ...question, last_visit: lastVisit(session) }, addStep, signal)
       .then(async (reply) => {
         lastPlan.current = reply.plan ?? previous;
+        noteSilent(reply.silent_regions ?? [], "/v1/ask"); // the headers of a stream come too early
         const cards = await loadCards(reply);
         update((before) => ({ reply, cards, plan: reply.plan ?? plan ?? before.plan }));
       })

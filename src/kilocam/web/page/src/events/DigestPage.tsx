@@ -26,6 +26,9 @@ const named = (day: string): string =>
     year: "numeric",
   });
 
+const describeUnknown = ({ silent_regions: silent }: DigestOut): string =>
+  silent?.length ? t("What happened in {0} is unknown", silent.join(", ")) : "";
+
 /** `day`: empty for yesterday. */
 export function DigestPage({ day }: { day: string }) {
   const at = isDay(day) ? day : addDays(formatDay(Date.now()), -1);
@@ -47,6 +50,7 @@ function Summary({ day }: { day: string }) {
   return (
     <div class="day-summary" data-testid="digest">
       <div class="bar">
+        {!!shown.classes.length && describeUnknown(shown) && <span class="dim">{t("At least:")}</span>}
         {shown.classes.map(({ class: label, events }) => {
           const Icon = classIcon(label);
           return (
@@ -62,7 +66,7 @@ function Summary({ day }: { day: string }) {
       <BusiestCameras {...{ shown, playing, play }} />
       <h2>{t("By hour")}</h2>
       <HourChart filters={{ ...NO_FILTERS, day }} />
-      <MissingFootage {...shown.coverage} />
+      <MissingFootage {...shown.coverage} unknown={describeUnknown(shown)} />
       <p>
         <a href="#/system">{t("How footage was analysed")}</a>
       </p>
@@ -110,13 +114,14 @@ function Pictures({ items, playing, play }: Omit<Listed, "shown"> & { items: Rem
   );
 }
 
-function Unusual({ shown: { unusual, unusual_more: more, compared }, ...player }: Listed) {
+function Unusual({ shown, ...player }: Listed) {
+  const { unusual, unusual_more: more, compared } = shown;
   const none =
     compared < 3 ? t("Not known yet: this needs three earlier days to compare with.") : t("Nothing.");
   return (
     <>
       <h2>{t("Unusual")}</h2>
-      {!unusual.length && <p class="dim">{none}</p>}
+      {!unusual.length && <p class="dim">{describeUnknown(shown) || none}</p>}
       <Pictures items={unusual} {...player} />
       <ul>{unusual.map(({ what, event }) => !event && <li key={what}>{what}</li>)}</ul>
       {!!more && <p class="dim">{t("{0} more", more)}</p>}
@@ -144,12 +149,12 @@ function BusiestCameras({ shown: { cameras, from, to }, ...player }: Listed) {
   );
 }
 
-function MissingFootage({ missing, missing_cameras: many }: DigestOut["coverage"]) {
+function MissingFootage({ missing, missing_cameras: many, unknown }: DigestOut["coverage"] & { unknown: string }) {
   const nameOf = useCameraName();
   return (
     <>
       <h2>{t("Missing")}</h2>
-      {!many && <p>{t("Nothing that lasted an hour.")}</p>}
+      {(unknown || !many) && <p>{unknown || t("Nothing that lasted an hour.")}</p>}
       <ul>
         {missing.map((each) => (
           <li key={each.camera}>

@@ -12,8 +12,7 @@ export const isIncomplete = (progress?: Progress | null): boolean =>
 
 /** The events that could not be compared, and why. */
 export function UncheckedEvents({ progress, problem }: { progress?: Progress | null; problem?: string }) {
-  if (!progress) return null;
-  const { unchecked, whole, without_picture: unreadable } = progress;
+  const { unchecked, whole, without_picture: unreadable } = progress ?? { unchecked: 0, whole: true, without_picture: 0 };
   const notes = [
     unchecked && t("Events not checked yet: {0}.", unchecked.toLocaleString(language) + (whole ? "" : "+")),
     !unchecked && !whole && t("Older events may not be checked yet."),

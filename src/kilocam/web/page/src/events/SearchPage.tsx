@@ -20,6 +20,7 @@ import { useAnswer } from "../ask/useAnswer";
 import { useLoad } from "../ui/useLoad";
 import { useResults } from "./useResults";
 import { useReviewed } from "./useReviewed";
+import { useSilentRegions } from "../regions/silentRegions";
 import { t } from "../i18n";
 
 /** What the address holds beside the words. `open` is the best event of an incident that is shown whole. */
@@ -126,13 +127,16 @@ export function SearchPage({ query, wanted, want }: Given) {
   );
 }
 
-const NothingFound = () => (
-  <EmptyState icon={SearchX} title={t("Nothing was found.")}>
-    <a class="button" href="#/review">
-      {t("Look through all incidents")}
-    </a>
-  </EmptyState>
-);
+function NothingFound() {
+  const silent = useSilentRegions().join(", ");
+  return (
+    <EmptyState icon={SearchX} title={silent ? t("What happened in {0} is unknown", silent) : t("Nothing was found.")}>
+      <a class="button" href="#/review">
+        {t("Look through all incidents")}
+      </a>
+    </EmptyState>
+  );
+}
 
 function LikeEvent({ id }: { id: string }) {
   const { data: event } = useLoad(() => api("get_event", { id }));

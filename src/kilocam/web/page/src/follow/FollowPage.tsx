@@ -96,7 +96,8 @@ function EventRoute({ event, query }: { event: EventOut; query: URLSearchParams 
       <UncheckedEvents progress={route?.progress} problem={route?.problem} />
       <AnalysisWarning />
       {!route && !trouble && <p class="note">{t("Looking…")}</p>}
-      {all.length === 1 && (
+      {!!route?.silent_regions?.length && <p>{t("What happened in {0} is unknown", route.silent_regions.join(", "))}</p>}
+      {all.length === 1 && !route?.silent_regions?.length && (
         <p>{t("No other sighting so far. Choose a longer time, or look at similar events.")}</p>
       )}
       <div class="route" ref={list} tabIndex={-1}>

@@ -1,0 +1,1 @@
+"""Searches and questions that span regions."""

@@ -1,0 +1,90 @@
+"""Merges what several regions have found into what one database would find. Does no I/O."""
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
+from itertools import chain, zip_longest
+
+from kilocam.core.types.zone_name import ZoneName
+from kilocam.events.search.event_search import SearchStep
+from kilocam.events.search.query_parser import asks_for_cyclists
+from kilocam.events.search.ranking import ALL_CANDIDATES, CandidateLimits, CandidateStarts
+from kilocam.events.types import (
+    EmbeddingProgress,
+    PictureMatches,
+    SearchMatch,
+    SimilarEvent,
+)
+
+
+def merge_zone_names(*lists: Sequence[str]) -> list[str]:
+    """Each name once. A title stands for a name only if all zones of this name have it."""
+    titles: dict[str, dict[str, str]] = {}
+    for name in chain(*lists):
+        title = name.shown if isinstance(name, ZoneName) else ""
+        titles.setdefault(str(name), {})[title.lower()] = title
+    return [ZoneName(name, min(of.values()) if len(of) == 1 else "") for name, of in titles.items()]
+
+
+def divide_candidates(starts: Mapping[str, CandidateStarts]) -> dict[str, CandidateLimits]:
+    """The limits of the regions that have ranked events which are not among the newest of all.
+
+    Without them, old events of a quiet region would displace the results of a busy one.
+    """
+
+    def count(of: Callable[[CandidateStarts], Sequence[int]], most: int) -> Counter[str]:
+        newest = sorted((-at_us, name) for name, each in starts.items() for at_us in of(each))
+        return Counter(name for _, name in newest[:most])
+
+    with_words = count(lambda each: each.with_words, ALL_CANDIDATES.with_words)
+    others = count(lambda each: each.others, ALL_CANDIDATES.others)
+    return {
+        name: CandidateLimits(with_words=with_words[name], others=others[name])
+        for name, each in starts.items()
+        if with_words[name] < len(each.with_words) or others[name] < len(each.others)
+    }
+
+
+def keep_best_matches(step: SearchStep, found: Iterable[SearchMatch]) -> list[SearchMatch]:
+    """The matches that one database would return for a step."""
+
+    def rank(match: SearchMatch) -> float:
+        if step.kind != "best" or asks_for_cyclists(step.wanted.labels):
+            return match.score
+        # The database chooses without knowing which colour is the main one.
+        return step.query.score(replace(match.event, colours=()), len(match.matched))
+
+    unique = {each.event.id: each for each in found}.values()
+    return sorted(unique, key=lambda e: (-rank(e), -e.event.start_us, e.event.id))[: step.most]
+
+
+def merge_similar(lists: Iterable[tuple[str, Sequence[SimilarEvent]]]) -> tuple[SimilarEvent, ...]:
+    """Merge lists, each with its model: those of one model by likeness, the models by rank."""
+    by_model: dict[str, list[SimilarEvent]] = {}
+    for model, found in lists:
+        by_model.setdefault(model, []).extend(found)
+    ranked = (sorted(each, key=lambda e: (-e.likeness, e.event.id)) for each in by_model.values())
+    return tuple({e.event.id: e for e in chain(*zip_longest(*ranked)) if e}.values())
+
+
+def merge_progress(parts: Sequence[EmbeddingProgress]) -> EmbeddingProgress:
+    """Add up the events that were not compared."""
+    return EmbeddingProgress(
+        unchecked=sum(each.unchecked for each in parts),
+        is_whole=all(each.is_whole for each in parts),
+        without_picture=sum(each.without_picture for each in parts),
+    )
+
+
+def merge_picture_matches(parts: Sequence[PictureMatches], problem: str) -> PictureMatches:
+    """Merge what the models of one or more regions say about a description."""
+    closest = merge_similar((each.model, each.closest) for each in parts)
+    return PictureMatches(
+        model=", ".join(dict.fromkeys(each.model for each in parts)),
+        from_us=max(each.from_us for each in parts),
+        judges=any(each.judges for each in parts),
+        good=merge_similar((each.model, each.good) for each in parts),
+        closest=closest[: max(len(each.closest) for each in parts)],
+        progress=merge_progress([each.progress for each in parts]),
+        problem=problem,
+    )

@@ -1,0 +1,264 @@
+"""Searches, questions and the digest over two regions equal those of one installation."""
+
+import asyncio
+import json
+import logging
+import random
+from contextlib import asynccontextmanager
+from datetime import datetime
+from functools import partial
+
+import pytest
+import pytest_asyncio
+from bench.harness.sample_windows import T0, S
+from tests.fakes.linked_sites import until
+from tests.fakes.smtp_server import SmtpServer, running_smtp_server
+from tests.fakes.twin_regions import twin_regions
+from tests.fakes.whole_api import ok
+from tests.integration.notifications import test_digest_mailer as mail
+
+from kilocam.api.catalogue import Caller
+from kilocam.api.regions.questions import inquiries
+from kilocam.api.sites import regions
+from kilocam.core import format_time
+from kilocam.core.types.analysis_results import EmbeddingOutcome
+from kilocam.events import DigestService
+from kilocam.fleet import Principal, Role
+from kilocam.notifications.digest_mailer import DigestMailer
+from kilocam.roles.api.digest_mail import regional_digest_mailer
+
+pytestmark = pytest.mark.asyncio(loop_scope="module")
+
+SOME = Principal(
+    tenant="default",
+    role=Role.VIEWER,
+    subject="link/some",
+    cameras=frozenset({"gate", "south-gate"}),
+)
+SPAN = {"from": format_time(T0), "to": format_time(T0 + 9 * S)}
+
+
+def cases(quick, others):
+    return [*quick, *(pytest.param(each, marks=pytest.mark.full) for each in others)]
+
+
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def twins(postgres, tmp_path_factory, ten_seconds):
+    async with twin_regions(postgres, tmp_path_factory.mktemp("twins"), ten_seconds) as made:
+        # More than a search ranks: the older ones of the south are no candidates.
+        await made.see("north-gate", "bird", 490)
+        await made.see("south-gate", "bird", 200, from_s=-4)
+        for camera in ("gate", "north-yard", "south-gate", "south-yard"):
+            await made.see(camera, "person", 4, colours=("red",))
+            await made.see(camera, "person", 3, colours=("blue", "red"))
+        await made.see("north-gate", "car", plate="M AB 1234")
+        await made.see("south-gate", "car", plate="M AB 1235")
+        await made.see("south-gate", "car", plate="K XY 999")
+        await made.see("north-yard", "speech", text="a suitcase near the zanzibar fountain")
+        await made.see("south-gate", "text", text="ZANZIBAY")
+        await made.see("north-yard", "dog")
+        yield made
+
+
+@asynccontextmanager
+async def without_north(twins):
+    await twins.linked.sites["north"].disconnect()
+    try:
+        yield twins.linked.centre.admin()
+    finally:
+        await twins.linked.sites["north"].connect()
+
+
+def day_of(twins):
+    return datetime.fromtimestamp(T0 / S, twins.single.stores.users.zone("default")).date()
+
+
+@pytest.mark.parametrize("query", cases(
+    ["bird", "red person at Harbour", "person on the lawn", "zanzibar", "Anna"],
+    [
+        "red person", "green bird", "cars in group Docks", "fountian", '"zanzibar fountain"',
+        "suitcase near the fountain", "M AB 1234", "unknown plates", "rote Person", "cyclist",
+    ],
+))  # fmt: skip
+async def test_search_equals_that_of_one_installation(twins, query):
+    body = {"query": query, "limit": 10, "facets": True, "timezone": "Asia/Tokyo"}
+    merged, single = await twins.both("/v1/search", body)
+    assert merged == single
+    assert merged["items"] or query == "cyclist"
+
+
+@pytest.mark.parametrize("span", [{}, {"from": format_time(T0 + 4 * S)}])
+async def test_pages_equal_those_of_one_installation(twins, span):
+    body = {"query": "red person", "limit": 11, "order": "time", **span}
+    while body.get("cursor", "") is not None:
+        merged, single = await twins.both("/v1/search", body)
+        assert merged == single
+        body["cursor"] = merged["more"]
+
+
+async def test_name_of_a_region_stands_for_its_cameras(twins):
+    merged, single = await twins.both("/v1/search", {"query": "person at south", "limit": 10})
+    assert merged["items"] == single["items"]
+    answer, _ = await twins.both("/v1/ask", {"question": "how many people at south?"})
+    assert answer["answer"].startswith("14 people")
+
+
+async def test_permissions_and_masks_of_the_region_hold(twins):
+    grants = [{"cameras": sorted(SOME.cameras)}]
+    users = [await api.user("Ben", grants=grants) for api in (twins.linked.centre, twins.single)]
+    merged, single = await twins.both("/v1/search", {"query": "person"}, users)
+    assert merged == single
+    assert {each["camera"] for each in merged["items"]} == SOME.cameras
+    south, path = twins.linked.sites["south"].api.admin(), "/v1/cameras/gate/rules/all"
+    ok(await south.put(path, json={"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1], [0, 1]]}))
+    merged, unmasked = await twins.both("/v1/search", {"query": "zanzibay"}, users)
+    ok(await south.delete(path))
+    assert (len(merged["items"]), len(unmasked["items"])) == (0, 1)
+
+
+@pytest.mark.parametrize("question", cases(
+    ["how many people today?"],
+    [
+        "how many people crossed the door line?", "what happened today?",
+        "how many birds today?", "was there a cat at Harbour?", "when did Anna come?",
+        "was anybody on the lawn for more than 1 second?", "did anybody say zanzibar?",
+        "which camera was the busiest today?", "were there gaps today?", "Wie viele Hunde heute?",
+    ],
+))  # fmt: skip
+async def test_answer_equals_that_of_one_installation(twins, question):
+    plan = ok(await twins.linked.centre.admin().post("/v1/ask", json={"question": question}))[
+        "plan"
+    ]
+    merged, single = await twins.both("/v1/ask", {"plan": plan | SPAN})
+    assert merged | {"steps": []} == single | {"steps": []}
+    assert not merged["refused"]
+
+
+async def test_digest_equals_that_of_one_installation(twins):
+    merged, single = await twins.both(f"/v1/digest?day={day_of(twins)}")
+    for answer in (merged, single):  # equal counts have no order
+        answer |= {name: sorted(answer[name], key=str) for name in ("classes", "cameras")}
+    assert merged == single
+    assert (await twins.linked.centre.admin().get("/v1/digest?day=2020-01-01")).status_code == 404
+
+
+async def test_silent_region_is_named_and_only_the_region_keeps_the_words(twins, caplog):
+    caplog.set_level(logging.INFO)
+    async with without_north(twins) as admin:
+        found = ok(await admin.post("/v1/search", json={"query": "dog zanzibar"}))
+        digest = ok(await admin.get(f"/v1/digest?day={day_of(twins)}"))
+        stream = await admin.post(
+            "/v1/ask", json={"question": "did anybody say zanzibar?"},
+            headers={"Accept": "text/event-stream"},
+        )  # fmt: skip
+        other = ok(await admin.post("/v1/ask", json={"question": "was there a dog at Harbour?"}))
+        tool = {"name": "ask", "arguments": {"question": "how many people?"}}
+        call = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": tool}
+        token = await twins.linked.centre.stores.fleet.tokens.create(
+            "default", Role.VIEWER, actor="test", name="mcp"
+        )
+        headers = {
+            "Authorization": f"Bearer {token.secret}",
+            "Accept": "application/json, text/event-stream",
+        }
+        count = ok(await admin.post("/mcp", json=call, headers=headers))["result"][
+            "structuredContent"
+        ]
+    said = json.loads(stream.text.rpartition("data:")[2])
+    for answer in (found, digest, said, count):
+        assert answer["silent_regions"] == ["north"]
+        assert "Region north did not answer" in (answer.get("note") or answer["answer"])
+    assert said["answer"].startswith("I can't tell.")
+    assert count["answer"].startswith("At least 21 people")
+    assert (other["answer"][:6], other["silent_regions"]) == ("No dog", [])
+    assert "zanzibar" not in caplog.text + str(await twins.linked.centre.audit("zanzibar"))
+    assert await twins.linked.sites["south"].api.audit("zanzibar")
+
+
+async def test_work_begins_without_a_late_region_and_again_when_it_answers(twins, monkeypatch):
+    monkeypatch.setattr(inquiries, "_LATE_S", 0)
+    stores, attempts = twins.linked.centre.stores, []
+    caller = Caller(tenant="default", principal=SOME)
+
+    async def answer(inquiry):
+        attempts.append(inquiry.silent_regions())
+        return attempts[-1]
+
+    run = partial(
+        inquiries.Inquiries(stores.regions, stores.fleet).run,
+        caller,
+        inquiries.InquirySubject("ask"),
+        answer,
+    )
+    with twins.linked.sites["south"].frozen():
+        task = asyncio.create_task(run())
+        await until(lambda: attempts)
+    assert (await task, attempts, caller.silent_regions) == ([], [["south"], []], set())
+    monkeypatch.setattr(regions, "SILENT_S", 0.05)
+    with twins.linked.sites["south"].frozen():
+        assert (await run(), len(attempts), caller.silent_regions) == (["south"], 3, {"south"})
+
+
+async def test_mail_comes_from_the_api_and_names_a_silent_region(twins, monkeypatch):
+    centre, stores = twins.linked.centre, twins.linked.centre.stores
+    monkeypatch.setattr(DigestMailer, "_due", lambda *_: day_of(twins))
+    async with running_smtp_server(SmtpServer()) as server, without_north(twins):
+        settings = centre.installation.settings.model_copy(update={"mail": mail.settings(server)})
+        control = DigestMailer(
+            settings.mail, DigestService(stores.database, mail.BERLIN), mail.recorded,
+            mail.in_berlin, load_sites=stores.site_links.sites,
+        )  # fmt: skip
+        mailer = regional_digest_mailer(settings, stores)
+        for each in (control, mailer, mailer, mailer):
+            await each.turn()
+    [letter] = server.taken
+    assert "north did not answer" in letter["Subject"]
+    text = letter.get_body("plain").get_content()
+    assert all(part in text for part in ("At least", "Harbour", "Region north"))
+    assert "Nothing" not in text
+
+
+@pytest.mark.full
+async def test_pictures_are_checked_by_the_model_of_their_region(twins, monkeypatch):
+    monkeypatch.setattr(twins.visions["south"], "installed", "eye")
+    answer, _ = await twins.both("/v1/ask", {"question": "how many people with a hat?"})
+    assert answer["answer"].startswith("At least 14 events")
+    assert "region north: the model is missing" in answer["answer"]
+    assert [name for name, each in twins.visions.items() if each.pictures] == ["south"]
+
+
+@pytest.mark.full
+async def test_pictures_are_compared_across_regions(twins, monkeypatch):
+    chance = random.Random(1)
+    north, south = [await twins.see(each, "horse", 15) for each in ("north-gate", "south-gate")]
+    vectors = {id_: [chance.gauss(0, 1 / 16) for _ in range(256)] for id_ in (*north, *south)}
+    vectors[south[0]] = wanted = vectors[north[0]]
+    upload = EmbeddingOutcome(vector=tuple(wanted), model="small", cost_us=1)
+    path, pair = f"/v1/events/{north[0]}", {north[0], south[0]}
+
+    def install(name, **fields):
+        for field, value in fields.items():
+            monkeypatch.setattr(twins.embedders[name], field, value)
+
+    for name in ("north", "south", "single"):
+        install(name, appearance="other" if name == "south" else "small", pictures=vectors)
+    assert "region south: " in (await twins.both(f"{path}/similar?wait=30"))[0]["problem"]
+    install("south", appearance="small", upload=upload)
+    for answer in await twins.both(f"{path}/similar?wait=30"):
+        assert answer["items"][0]["id"] == south[0]
+    for answer in await twins.both(f"{path}/route?wait=30"):
+        assert {each["id"] for each in answer["items"]} == pair
+
+    picture = {"content": chance.randbytes(8 << 20), "headers": {"Content-Type": "image/jpeg"}}
+    found = ok(await twins.linked.centre.admin().post("/v1/search/picture", **picture))
+    assert (found["items"][0]["id"], found["silent_regions"]) == (south[0], [])
+    assert "region north: " in found["problem"]
+
+    for name in ("north", "south"):
+        install(name, description=f"large-{name}", scale=100, words={"saddle": wanted})
+        install(name, neutral=vectors[north[1]])
+    found, _ = await twins.both("/v1/search", {"query": "horse with a saddle", "wait": 30})
+    assert {each["event_id"] for each in found["items"][:2]} == pair
+    async with without_north(twins) as admin:
+        assert (await admin.get(f"{path}/route")).status_code == 503
+        assert ok(await admin.get(f"/v1/events/{south[0]}/route"))["silent_regions"] == ["north"]
