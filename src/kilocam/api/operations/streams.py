@@ -13,11 +13,12 @@ from kilocam.api.stream_choice import (
     StreamFigures,
     StreamReportSource,
 )
-from kilocam.core import now_us
+from kilocam.core import SITE_SCHEME, now_us, url_scheme
+from kilocam.core.settings.rtsp import RtspSettings
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.sub_streams import StreamFit
 from kilocam.core.units import DAY_S
-from kilocam.fleet import Fleet, Role
+from kilocam.fleet import Camera, Fleet, Role
 
 
 class CameraStreamOut(ApiModel):
@@ -54,14 +55,23 @@ class CameraStreamsOut(ApiModel):
         tuple[float, float, float, float] | None,
         Field(description="The sub stream's picture in the main one: x, y, width, height."),
     ]
+    restream_urls: Annotated[
+        list[str],
+        Field(description="Empty while the restream is off. Replace `TOKEN` and `HOST` in them."),
+    ] = Field(default_factory=list)
 
 
 class StreamOperations:
     """The operation on the streams of a camera."""
 
     def __init__(
-        self, fleet: Fleet, statuses: CameraStatusSource, reports: StreamReportSource
+        self,
+        fleet: Fleet,
+        statuses: CameraStatusSource,
+        reports: StreamReportSource,
+        rtsp: RtspSettings,
     ) -> None:
+        self._rtsp = rtsp
         self._fleet = fleet
         self._statuses = statuses
         self._reports = reports
@@ -82,6 +92,7 @@ class StreamOperations:
         at_us = (status.last_packet_us if status else 0) or now_us()
         report = await self._reports.report(camera.key, at_us - STORED_AFTER_US)
         own = _Stream(report.main, status.state, status.reason) if status else _Stream(report.main)
+        urls = self._restream_urls(camera)
         if not camera.detect_url:
             items = [own.out(caller, "main", recorded=True, analysed=own.plays)]
         elif camera.options.record == "sub":
@@ -98,8 +109,19 @@ class StreamOperations:
                 own.out(caller, "main", recorded=True, analysed=own.plays and not works),
                 sub.out(caller, "sub", recorded=is_recorded, analysed=own.plays and works),
             ]
-            return CameraStreamsOut(items=items, fit=report.fit, area=report.area)
-        return CameraStreamsOut(items=items, fit=None, area=None)
+            return CameraStreamsOut(
+                items=items, fit=report.fit, area=report.area, restream_urls=urls
+            )
+        return CameraStreamsOut(items=items, fit=None, area=None, restream_urls=urls)
+
+    def _restream_urls(self, camera: Camera) -> list[str]:
+        has_two = camera.detect_url and camera.options.record != "sub"
+        return [
+            f"{scheme}://any:TOKEN@HOST:{listen.rpartition(':')[2]}/{camera.id}{stream}"
+            for scheme, listen in (("rtsp", self._rtsp.listen), ("rtsps", self._rtsp.tls_listen))
+            if listen and url_scheme(camera.url) != SITE_SCHEME
+            for stream in (("", "/sub") if has_two else ("",))
+        ]
 
 
 @dataclass(frozen=True, slots=True)

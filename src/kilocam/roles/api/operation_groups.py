@@ -170,7 +170,7 @@ async def event_operations(
         FootageOperations(stores.playback, cameras, zone_of, exports),
         exports,
         TimelineOperations(EventTimeline(database), cameras, stores.regions),
-        StreamOperations(fleet, stores.statuses, stores.streams),
+        StreamOperations(fleet, stores.statuses, stores.streams, installation.settings.rtsp),
         TokenOperations(fleet, stores.sessions),
         models,
         EventOperations(events, stores.feed, cameras, stores.regions),

@@ -18,7 +18,7 @@ import { CardFills } from "./CardFills";
 import { siteRefusal } from "./cameras/SiteField";
 import { useLoad } from "../ui/useLoad";
 import { confirmLoss, confirmSiteLoss } from "./footageLoss";
-import { StreamCosts } from "./StreamCosts";
+import { RestreamAddresses, StreamCosts } from "./StreamCosts";
 import { t } from "../i18n";
 import { DeviceStatus } from "./DeviceStatus";
 
@@ -202,6 +202,7 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
           <StreamCosts camera={cameras[0]!.id} />
         </details>
       )}
+      {single && !cameras[0]!.url.startsWith("site:") && <RestreamAddresses camera={cameras[0]!.id} />}
       {single && cameras[0]!.onvif_url && <CardFills camera={cameras[0]!.id} />}
     </Form>
   );

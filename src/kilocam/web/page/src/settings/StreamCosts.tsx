@@ -1,4 +1,4 @@
-// Which stream of a camera costs what, and which one is recorded and analysed.
+// Which stream of a camera costs what, which one is recorded and analysed, and where other programs read them.
 import { api } from "../api";
 import { Trouble } from "../ui/Form";
 import { formatBitrate, formatBytes } from "../format";
@@ -25,6 +25,20 @@ const ROWS: [string, (stream: CameraStreamOut) => string | number | false][] = [
 ];
 
 const nameOf = ({ name }: CameraStreamOut): string => (name === "main" ? t("Main stream") : t("Sub stream"));
+
+export function RestreamAddresses({ camera }: { camera: string }) {
+  const urls = useLoad(() => api("get_streams", { id: camera }), [camera]).data?.restream_urls;
+  if (!urls?.length) return null;
+  return (
+    <details class="restream">
+      <summary>{t("RTSP addresses for other programs")}</summary>
+      {urls.map((url) => (
+        <code key={url}>{url.replace("HOST", location.hostname)}</code>
+      ))}
+      <small class="dim">{t("Replace TOKEN with a token from the settings.")}</small>
+    </details>
+  );
+}
 
 export function StreamCosts({ camera }: { camera: string }) {
   const { data, trouble } = useLoad(() => api("get_streams", { id: camera }), [camera], RENEW_MS);
