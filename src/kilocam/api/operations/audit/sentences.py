@@ -24,6 +24,7 @@ SENTENCES = {
     "revoke_token": translatable("{who} ended the token “{name}”."),
     "export_audit_entries": translatable("{who} exported the audit log."),
     "watch_live": translatable("{who} watched {camera} live."),
+    "read_restream": translatable("{who} watched {camera} through the RTSP restream."),
     "get_snapshot": translatable("{who} saw pictures of {camera}."),
     "get_crop": translatable("{who} saw pictures of {camera}."),
     "get_still": translatable("{who} saw pictures of {camera}."),
