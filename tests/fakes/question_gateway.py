@@ -38,7 +38,6 @@ from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.operations.analysis_stats import AnalysisOperations
 from kilocam.api.operations.ask import AskOperations
 from kilocam.api.operations.backfill import BackfillOperations
-from kilocam.api.operations.caller_data import AnswerSources
 from kilocam.api.operations.cameras import CameraOperations
 from kilocam.api.operations.digest import DigestOperations
 from kilocam.api.operations.events import EventOperations
@@ -48,6 +47,7 @@ from kilocam.api.operations.rules import RuleOperations
 from kilocam.api.operations.searches.by_words import SearchOperations
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
+from kilocam.api.regions.questions.reads import AnswerSources
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, GapCause
 from kilocam.database import TenantDatabase

@@ -17,7 +17,7 @@ from kilocam.api.operations.cameras import UNREPORTED
 from kilocam.api.operations.searches.similarity import RouteOf, SimilarTo
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
-from kilocam.api.regions.questions.reads import AnswerSources, LocalReads, read_analysis
+from kilocam.api.regions.questions.reads import AnswerSources, LocalReads
 from kilocam.core import KilocamError, format_time
 from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span
@@ -58,8 +58,6 @@ from kilocam.events.picture_checks.types import (
 from kilocam.events.public_event import clip_url, snapshot_url
 from kilocam.events.rules.stays import ZoneVisits
 from kilocam.fleet import Camera
-
-__all__ = ["AnswerSources", "PermittedData", "read_analysis"]
 
 _MAX_CAMERAS = _MAX_EVENTS = 5_000
 

@@ -33,6 +33,7 @@ from kilocam.installation.installation import API_NAME, Installation
 from kilocam.installation.message_schemas import create_bus
 from kilocam.media.hwaccel import DecoderSelector, try_devices
 from kilocam.roles.api.application import build_application
+from kilocam.roles.api.digest_mail import regional_digest_mailer
 from kilocam.roles.api.server import ApiServer, copy_remaining_clips
 from kilocam.roles.api.shared_state import SharedApiState
 from kilocam.roles.api.stores import ApiStores, open_stores
@@ -119,6 +120,8 @@ async def main(child: RoleProcess) -> None:
             work.append(report_stray_clips(installation.data.evidence, stores.fleet.documents))
             edge, path = installation.settings.edge, installation.data.tunnel_socket
             await stack.enter_async_context(serve_tunnel_socket(application.app, edge, path))
+            if installation.settings.mail.host:
+                work.append(regional_digest_mailer(installation.settings, stores).run())
         if shared:
             stack.push_async_callback(shared.leave)
             work += shared.attach(installation, stores, application)

@@ -13,7 +13,6 @@ from kilocam.api.operations.access.sign_in_links import SignInLinkOperations
 from kilocam.api.operations.analysis_stats import AnalysisOperations
 from kilocam.api.operations.ask import AskOperations
 from kilocam.api.operations.backfill import BackfillOperations
-from kilocam.api.operations.caller_data import AnswerSources
 from kilocam.api.operations.camera_csv import CameraCsvOperations
 from kilocam.api.operations.camera_discovery import CameraDiscoveryOperations
 from kilocam.api.operations.camera_setup import CameraSetupOperations
@@ -47,6 +46,8 @@ from kilocam.api.operations.streams import StreamOperations
 from kilocam.api.operations.time_zone import TimeZoneOperations
 from kilocam.api.operations.tokens import TokenOperations
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.regions.questions.queries import SharedQueries
+from kilocam.api.regions.questions.reads import AnswerSources
 from kilocam.api.regions.zones import AllZones
 from kilocam.camera_setup.discovery import discover_cameras, own_networks
 from kilocam.core import SystemClock
@@ -152,14 +153,19 @@ async def event_operations(
     )  # fmt: skip
     limit, zone_of = services.limit, stores.users.zone
     models = ModelOperations(lambda: read_model_status(installation.data.run, server.models))
+    queries = SharedQueries(stores.regions, events, cameras, fleet)
     hybrid, similarity, pictures = await stack.enter_async_context(
-        picture_searches(installation, stores, models.likeness_problem, is_first=server.is_first)
+        picture_searches(
+            installation, stores, models.likeness_problem, is_first=server.is_first, queries=queries
+        )
     )
     backfills = BackfillRequestStore(database, installation.limits.shares.divide(1).backfill)
     hits = RuleHitStore(database, load_camera_rules)
     importer = site_footage_receiver(installation)
     answers = await stack.enter_async_context(question_service(settings.llm, settings.site))
-    digests = DigestOperations(DigestService(database, zone), fleet, cameras, zone_of=zone_of)
+    digests = DigestOperations(
+        DigestService(database, zone), fleet, cameras, zone_of=zone_of, regions=stores.regions
+    )
     sources = AnswerSources(
         fleet=fleet, statuses=health, cameras=cameras, events=events,
         similarity=similarity, backfills=backfills, hits=hits,
@@ -177,7 +183,7 @@ async def event_operations(
         ChartOperations(
             ChartService(database, SystemClock()), fleet, cameras, zone_of, stores.regions
         ),
-        SearchOperations(events, cameras, hybrid, zone_of),
+        SearchOperations(events, cameras, hybrid, zone_of, queries),
         SavedSearchOperations(
             stores.searches,
             cameras,
@@ -215,7 +221,9 @@ async def event_operations(
         ),
         FetchOperations(stores.operations, SiteCameras(database, fleet), stores.regions),
         SkippedWindowOperations(stores.operations, fleet),
-        AskOperations(answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of),
+        AskOperations(
+            answers, sources, ProblemTranslator(PROBLEMS), limit, zone_of=zone_of, queries=queries
+        ),
     ), pictures
 
 

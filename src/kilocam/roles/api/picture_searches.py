@@ -7,6 +7,7 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from kilocam.analysis import models_directory
 from kilocam.api.operations.searches.similarity import SimilarityOperations
 from kilocam.api.picture_checks import PictureChecks
+from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.core import SystemClock
 from kilocam.events import HybridSearch, SimilarityIndex
 from kilocam.events.embeddings.description_search import DescriptionSearch
@@ -35,6 +36,7 @@ async def picture_searches(
     problem: Callable[[], Awaitable[str]],
     *,
     is_first: bool,
+    queries: SharedQueries,
 ) -> AsyncIterator[tuple[HybridSearch, SimilarityOperations, PictureChecks]]:
     """Search by description, similarity search and picture check.
 
@@ -55,7 +57,7 @@ async def picture_searches(
         similarity = SimilarityOperations(
             index=SimilarityIndex(database), same_objects=SameObjectSearch(database, missing),
             events=stores.events, cameras=stores.cameras, problem=problem,
-            encode=workers.encode_picture, documents=stores.fleet.documents,
+            encode=workers.encode_picture, documents=stores.fleet.documents, queries=queries,
         )  # fmt: skip
         async with missing.serving(), nearest.copying(), AsyncExitStack() as stack:
             vision = await _open_vision_model(installation, stack, is_first=is_first)
