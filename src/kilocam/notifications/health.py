@@ -4,7 +4,7 @@ Too little space for the promised retention is a fault, too. So is a machine tha
 These have no camera.
 """
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from typing import Protocol
 
 from kilocam.core import CameraKey
@@ -49,19 +49,30 @@ class HealthMonitor:
         self._events = events
         self._statuses = statuses
         self._since: dict[str, dict[str, int]] = {}
+        self.unanalysed_at_regions: Callable[[str], Collection[str]] = lambda _: ()
+        """What the regions of a tenant have last answered to `find_unanalysed`."""
 
-    async def check(self, tenant: str, now_us: int) -> tuple[list[str], list[Occurrence]]:
-        """The keys of all present faults, and the faults that have lasted long enough."""
+    async def find_unanalysed(self, tenant: str, now_us: int) -> list[str]:
+        """The cameras that are recorded, but not analysed now."""
+        faults = await self._camera_faults(tenant, now_us)
+        return [each.camera for each in faults if each.kind == "no_analysis"]
+
+    async def _camera_faults(self, tenant: str, now_us: int) -> list[Occurrence]:
         statuses, recent_us = await self._statuses(), now_us - _ANALYSED_US
         counts = await self._events.window_counts(tenant, since_us=recent_us)
         analysed = {each.camera for each in counts if (each.last_look_us or 0) >= recent_us}
-        faults = [
-            Occurrence(kind=kind, camera=camera, at_us=now_us)
-            for camera in await self._fleet.enabled_cameras(tenant)
-            if (
-                kind := _fault(statuses.get(CameraKey(tenant, camera)), analysed=camera in analysed)
-            )
-        ]
+        stalled, faults = self.unanalysed_at_regions(tenant), []
+        for camera in await self._fleet.enabled_cameras(tenant):
+            status = statuses.get(CameraKey(tenant, camera))
+            is_remote = status is not None and status.state == "at_site"
+            is_analysed = camera not in stalled if is_remote else camera in analysed
+            if kind := _fault(status, analysed=is_analysed):
+                faults.append(Occurrence(kind=kind, camera=camera, at_us=now_us))
+        return faults
+
+    async def check(self, tenant: str, now_us: int) -> tuple[list[str], list[Occurrence]]:
+        """The keys of all present faults, and the faults that have lasted long enough."""
+        faults = await self._camera_faults(tenant, now_us)
         if self._is_short_of_space is not None and await self._is_short_of_space():
             faults.append(Occurrence(kind="retention", camera="", at_us=now_us))
         if self._away_machines is not None and tenant == DEFAULT_TENANT:
@@ -79,4 +90,4 @@ def _fault(status: _Status | None, *, analysed: bool) -> FaultKind | None:
         return "offline"
     if status.reason.startswith(NOT_STORED):
         return "disk"
-    return None if analysed or status.state == "at_site" else "no_analysis"
+    return None if analysed else "no_analysis"

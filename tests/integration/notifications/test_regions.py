@@ -13,10 +13,12 @@ from tests.fakes.whole_api import GATE, T0, YARD, S, ok
 from tests.integration.api.test_plates import drive_by
 from tests.integration.notifications.test_alerts_in_words import confirm, see, soon, until
 from tests.integration.notifications.test_service import inbox, put_rule
+from tests.integration.roles.api.test_camera_health import RECORDING
 
 from kilocam.accounts import user_id
 from kilocam.api.catalogue import Caller
 from kilocam.api.regions.notification_feed import _RegionCursor
+from kilocam.api.regions.search_copies import drop_copies
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.core import KilocamError
 from kilocam.core.types.reported_events import FaultVerdict
@@ -99,6 +101,8 @@ async def test_rules_and_searches_fire_once_and_no_content_is_stored(linked):
     await follow(linked)
     [copy] = await north.api.stores.searches.of_central.list_searches("default")
     assert (copy.name, copy.cameras) == ("late", ("gate",))
+    await drop_copies(north.api.stores.searches, "default", delay_s=0)
+    assert await north.api.stores.searches.of_central.list_searches("default") == ()
     assert [each["query"] for each in ok(await there.get("/v1/searches"))["items"]] == ["person"]
 
 
@@ -126,7 +130,7 @@ async def test_central_plate_lists_apply_and_masks_hide_plates(linked):
 
 
 @pytest.mark.full
-async def test_fault_reaches_inbox_and_camera_and_analysis_is_not_missed(linked):
+async def test_only_the_faults_that_the_region_has_reach_the_central_server(linked):
     centre, north = linked.centre, linked.sites["north"]
     ann, application = await centre.user("Ann", role="viewer"), centre.application
     ok(await put_rule(ann, "faults", trigger="health"))
@@ -135,13 +139,14 @@ async def test_fault_reaches_inbox_and_camera_and_analysis_is_not_missed(linked)
     await north.api.see(YARD)
     await follow(linked)
     assert await inbox(centre, ann, "kind", "camera") == [("covered", "north-gate")]
+    north.api.stores.statuses.update_cameras("default", "recorder", {YARD: RECORDING})
     await application.follower.read_faults("default", "north")
     await application.health.check()
     await north.report()
     [fault] = (await application.health.figures())["default", "north-gate"].faults
     assert fault.label == "covered"
     present, _ = await application.notifications.health.check("default", T0)
-    assert not [key for key in present if "north" in key]
+    assert [key for key in present if "north" in key] == ["no_analysis/north-yard"]
 
 
 @pytest.mark.full

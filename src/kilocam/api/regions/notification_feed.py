@@ -12,19 +12,19 @@ from dataclasses import replace
 from functools import partial
 from typing import Annotated
 
-from kilocam.api.sites.links import LinkedSite
-from kilocam.api.sites.regions import Regions
 from pydantic import BaseModel, Field
 
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.regions.alerts import AlertNumber, visible_alerts
 from kilocam.api.regions.search_copies import SearchCopies
+from kilocam.api.sites.links import LinkedSite
+from kilocam.api.sites.regions import Regions
 from kilocam.core import RetryDelay, now_us
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.types.reported_status import CameraFault
-from kilocam.core.units import DAY_US
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import Alert, CameraFaultStore, ChangeCursor
 from kilocam.fleet import Document, Principal, Role
 from kilocam.notifications import NotificationRule, NotificationService, Occurrence, RuleConditions
@@ -62,6 +62,11 @@ class _News(BaseModel):
     searches_hash: str
 
 
+class _Faults(BaseModel):
+    lasting: list[CameraFault]
+    unanalysed_cameras: list[str]
+
+
 class RegionFollower:
     """Each region has tasks of its own, so that a silent one delays nothing else."""
 
@@ -75,8 +80,9 @@ class RegionFollower:
         self._regions = regions
         self._copies = SearchCopies(service.searches, regions)
         self._news = regions.share("read_news", _Wanted, _News, self._local_news, longest_s=60)
-        self._lasting = regions.share("list_faults", Nothing, list[CameraFault], self._local_faults)
-        self._faults: dict[tuple[str, str], list[CameraFault]] = {}
+        self._lasting = regions.share("list_faults", Nothing, _Faults, self._local_faults)
+        self._faults: dict[tuple[str, str], _Faults] = {}
+        service.health.unanalysed_at_regions = self._unanalysed
 
     async def run(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
         """Work until cancelled."""
@@ -125,19 +131,28 @@ class RegionFollower:
                 return
 
     async def read_faults(self, tenant: str, region: str) -> None:
-        """Update the result of `faults`."""
+        """Ask a region what is wrong with its cameras now."""
         if site := (await self._sites(tenant)).get(region):
-            self._faults[tenant, region] = [
+            found = await self._lasting.at(_server(tenant), site, Nothing())
+            lasting = [
                 replace(each, of_site=True)
-                for each in await self._lasting.at(_server(tenant), site, Nothing())
+                for each in found.lasting
                 if each.camera in site.cameras
                 and each.label in FAULT_LABELS
                 and 0 <= each.start_us <= each.end_us < now_us() + DAY_US
             ]
+            unanalysed = [each for each in found.unanalysed_cameras if each in site.cameras]
+            self._faults[tenant, region] = _Faults(lasting=lasting, unanalysed_cameras=unanalysed)
 
     def faults(self, tenant: str) -> list[CameraFault]:
         """The lasting faults that the regions have last reported; they are only in memory."""
-        return [e for (owner, _), faults in self._faults.items() if owner == tenant for e in faults]
+        return [fault for each in self._reported(tenant) for fault in each.lasting]
+
+    def _unanalysed(self, tenant: str) -> set[str]:
+        return {camera for each in self._reported(tenant) for camera in each.unanalysed_cameras}
+
+    def _reported(self, tenant: str) -> list[_Faults]:
+        return [faults for (owner, _), faults in self._faults.items() if owner == tenant]
 
     async def _sites(self, tenant: str) -> dict[str, LinkedSite]:
         sites = await self._regions.concerned(_server(tenant))
@@ -145,17 +160,11 @@ class RegionFollower:
 
     async def _local_news(self, caller: Caller, given: _Wanted) -> _News:
         service, tenant, copies = self._service, caller.tenant, self._service.searches.of_central
-        # The cursors may be ahead, if this region was restored or installed again.
+        # The cursor may be ahead, if this region was restored or installed again.
         after = await service.events.latest_cursor(tenant)
         if given.after.events:
             after = min(after, ChangeCursor.parse(given.after.events))
-        alerts, last_alert = await copies.alerts(tenant, limit=1)
-        if last_alert > given.after.alerts:
-            alerts, last_alert = await copies.alerts(tenant, given.after.alerts, limit=_BATCH)
-        elif last_alert == given.after.alerts:
-            alerts = ()
-        else:
-            alerts, last_alert = (), 0
+        alerts, last_alert = await self._alerts_after(tenant, given.after.alerts)
         events = await service.events.changes(tenant, after, limit=_BATCH)
         visible = await self._cameras.redact_events(caller, events)
         found = await service.find_occurrences(tenant, visible)
@@ -167,9 +176,24 @@ class RegionFollower:
             searches_hash=await self._copies.present_hash(tenant),
         )
 
-    async def _local_faults(self, caller: Caller, _given: Nothing) -> list[CameraFault]:
+    async def _alerts_after(self, tenant: str, after: int) -> tuple[Sequence[Alert], int]:
+        copies = self._service.searches.of_central
+        _, newest = await copies.alerts(tenant, limit=1)
+        if newest == after:
+            return (), after
+        if newest > after:
+            return await copies.alerts(tenant, after, limit=_BATCH)
+        # A search was removed, or a restore has set the numbers back. Repeats do no harm.
+        alerts, newest = await copies.alerts(tenant, limit=_BATCH)
+        return [each for each in alerts if each.at_us > now_us() - HOUR_US], newest
+
+    async def _local_faults(self, caller: Caller, _given: Nothing) -> _Faults:
         lasting = await self._fault_store.lasting(caller.tenant)
-        return [each for each in lasting if caller.principal.sees(each.camera)]
+        unanalysed = await self._service.health.find_unanalysed(caller.tenant, now_us())
+        return _Faults(
+            lasting=[each for each in lasting if caller.principal.sees(each.camera)],
+            unanalysed_cameras=[*filter(caller.principal.sees, unanalysed)],
+        )
 
 
 def _server(tenant: str) -> Caller:

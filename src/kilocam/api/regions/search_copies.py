@@ -83,6 +83,14 @@ class SearchCopies:
         return Nothing()
 
 
+async def drop_copies(searches: SavedSearchStore, tenant: str, delay_s: float = 60) -> None:
+    """At the start of a server that is no region: nobody else could remove copies of before."""
+    await asyncio.sleep(delay_s)  # the database may still be starting
+    with suppress(KilocamError):  # the next start tries again
+        for search in await searches.of_central.list_searches(tenant):
+            await searches.of_central.delete(tenant, search.name)
+
+
 def _hash(searches: Sequence[SavedSearch]) -> str:
     return hash_secret(repr(sorted(repr(replace(each, created_us=0)) for each in searches)))
 

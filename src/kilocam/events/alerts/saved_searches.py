@@ -223,6 +223,7 @@ class SavedSearchStore:
         check_limit(limit)
         await self.catch_up(tenant)
         async with self._for(tenant) as transaction:
+            await use_custom_plans(transaction)  # only they use a partial index
             if after is None:
                 rows = await transaction.fetch(
                     _SQL["newest_alerts"], tenant, limit, self._is_central
@@ -239,6 +240,7 @@ class SavedSearchStore:
     async def numbered_alerts(self, tenant: str, numbers: Sequence[int]) -> tuple[Alert, ...]:
         """Return those alerts with these numbers that still exist."""
         async with self._for(tenant) as transaction:
+            await use_custom_plans(transaction)
             query = _SQL["numbered_alerts"]
             rows = await transaction.fetch(query, tenant, list(numbers), self._is_central)
             return await _load_alerts(transaction, tenant, rows)
@@ -348,7 +350,6 @@ async def _load_alerts(
     start_ranges = {
         r["event"]: (r["start_us"] - LONG_EVENT_US, r["start_us"] + LONG_EVENT_US) for r in rows
     }
-    await use_custom_plans(transaction)
     events = {each.id: each for each in await fetch_events(transaction, tenant, start_ranges)}
     return tuple(
         Alert(

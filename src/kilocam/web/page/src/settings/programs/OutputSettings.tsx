@@ -13,6 +13,7 @@ import { formatWhen } from "../../format";
 import { attempt, openDialog } from "../../ui/Dialog";
 import { useLoad } from "../../ui/useLoad";
 import { useOperation } from "../../operations/useOperation";
+import { useShared } from "../../session";
 import { t } from "../../i18n";
 
 const RENEW_MS = 3000;
@@ -25,11 +26,14 @@ const STATES: Record<StreamOut["state"], [text: string, mood: string]> = {
 
 export function OutputSettings() {
   const { data, trouble, reload } = useLoad(() => api("list_outputs", {}), [], RENEW_MS);
+  const hasRegions = useShared().sites?.some((each) => each.events === "stay");
   if (!data) return <Trouble text={trouble} />;
   const edit = (output?: OutputOut) =>
     openDialog(output?.name ?? t("New output"), <OutputForm {...{ output, reload }} kinds={data.kinds} />);
   const offer = <IconButton icon={Plus} label={t("New output")} class="main" onClick={() => edit()} showLabel />;
-  const purpose = t("An output sends events to Home Assistant or to another program as they happen.");
+  const purpose =
+    t("An output sends events to Home Assistant or to another program as they happen.") +
+    (hasRegions ? ` ${t("Events of regions stay there. Add their outputs at the region.")}` : "");
   if (!data.items.length)
     return (
       <EmptyState icon={Webhook} title={t("No outputs yet")}>
