@@ -13,6 +13,7 @@ from kilocam.api.access_log import log_only_warnings_on_terminal
 from kilocam.api.app import WebApp
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.mask_access import IncompleteMasks
+from kilocam.api.regions.search_copies import drop_copies
 from kilocam.api.sites.tunnel_socket import serve_tunnel_socket
 from kilocam.bus import Bus
 from kilocam.core import CameraKey, ConfigError, now_us
@@ -126,6 +127,8 @@ async def main(child: RoleProcess) -> None:
             stack.push_async_callback(shared.leave)
             work += shared.attach(installation, stores, application)
         if is_first and not installation.is_shared:
+            if edge.events != "stay" or not edge.has_tunnel:
+                work.append(drop_copies(stores.searches, edge.tenant))
             if installation.settings.storage.cold:
                 work.append(copy_remaining_clips(application.clips))
             if shared:
