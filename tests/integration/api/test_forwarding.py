@@ -49,6 +49,7 @@ async def test_footage_equals_that_at_the_site_and_has_the_masks_of_both(linked)
     span = f"?from={SPAN['from']}&to={SPAN['to']}"
     for path, headers in (
         (f"/footage{span}", {}), (PICTURE, {}), (f"/clip.mp4{span}", {}),
+        (f"/crop.jpg?at={SPAN['from']}", {}), ("/heat-map?day=2026-01-01", {}), ("/hits", {}),
         (f"/clip.mp4{span}", {"Range": "bytes=100-999"}),
     ):  # fmt: skip
         here = await ann.get(HERE + path, headers=headers)
@@ -177,5 +178,6 @@ async def test_footage_at_the_centre_plays_beside_a_site_and_without_it(postgres
             assert (await admin.get((await playlist_links(admin, HERE, early))[-1])).is_success
             assert (await admin.get(f"{HERE}/snapshot.jpg?at={early['from']}")).is_success
             await site.disconnect()
+        ok(await admin.get(f"{HERE}/streams"))
         answer = await admin.get(HERE + PICTURE)
         assert (answer.status_code, "north" in answer.text) == (503, True)

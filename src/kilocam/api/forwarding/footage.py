@@ -15,7 +15,7 @@ from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
 from kilocam.api.operations.files.stored_files import while_masks_hold
 from kilocam.api.operations.footage import FootageOut, GapOut, RangeIn, SpanOut, span_out
 from kilocam.api.problems import Problem
-from kilocam.api.sites.links import LinkedSite
+from kilocam.api.sites.links import LinkedSite, SiteSilent
 from kilocam.core import KilocamError, Span, now_us, parse_time
 from kilocam.core.spans import merge_spans
 from kilocam.playback import CONTENT_TYPE
@@ -43,7 +43,7 @@ class SiteFootage:
             if site.events == "stay" or problem.status not in _MISSING_AT_SITE:
                 raise
             return here
-        if not here.ranges:
+        if site.events == "stay" or not here.ranges:
             return there
         kept = [_span(each) for each in here.ranges]
         ranges = merge_spans([*kept, *map(_span, there.ranges)])
@@ -54,6 +54,14 @@ class SiteFootage:
             "gaps": [rest for gap in there.gaps for rest in _uncovered(gap, kept)],
             "coverage": max(there.coverage, round(coverage, 6)),
         })  # fmt: skip
+
+    async def streams(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: Any
+    ) -> object:
+        """The site's streams; while it is away, this server's answer has that state."""
+        with suppress(SiteSilent):
+            return await self._calls.call(caller, site, operation, given)
+        return await operation.call(caller, given)
 
     async def media(
         self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: Any

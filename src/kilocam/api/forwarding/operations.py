@@ -52,7 +52,8 @@ def forward_to_sites(
     table: list[tuple[_Handler, str]] = [
         (footage.ranges, "get_footage"),
         (footage.media, "get_playlist get_snapshot get_still get_crop get_clip get_timelapse"),
-        (at_site, "get_streams get_pipeline get_device get_card find_sub_stream"),
+        (footage.streams, "get_streams"),
+        (at_site, "get_pipeline get_device get_card find_sub_stream"),
         (at_site, "get_controls move_camera stop_camera go_home"),
         (at_site, "list_presets save_preset go_to_preset remove_preset"),
         (at_region, "list_hits count_hits get_heat_map search_area evaluate_rule"),

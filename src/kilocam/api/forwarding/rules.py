@@ -45,14 +45,13 @@ class SiteRules:
         self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: _NamedRule
     ) -> object:
         """Get, put or remove a rule."""
-        is_mask = isinstance(given, PutRule) and given.kind in _HIDING
         if site.events == "send":
             if site.allow == "admin" and operation.method != "GET":
                 await self._change_original(operation, caller, site, given)
             return await operation.call(caller, given)
-        if (is_mask and site.allow != "admin") or given.name in await self._own_masks(
-            caller, given.id
-        ):
+        is_mask = isinstance(given, PutRule) and given.kind in _HIDING
+        is_here = given.name in await self._own_masks(caller, given.id)
+        if is_here or (is_mask and site.allow != "admin"):
             return await operation.call(caller, given)
         answer = await self._calls.call(caller, site, operation, given)
         if operation.gives is RuleTitle:  # for the audit log; the answer has no body

@@ -29,7 +29,7 @@ _SETTINGS_WAIT_S = 5.0
 
 
 class SiteCameraSetup:
-    """Each method gets this server's own operation, as `catalogue` has it at first."""
+    """Each method gets this server's own operation; `catalogue` must not forward yet."""
 
     def __init__(self, calls: SiteCalls, cameras: SiteCameras, catalogue: Catalogue) -> None:
         self._calls = calls

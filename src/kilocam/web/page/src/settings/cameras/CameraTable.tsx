@@ -121,7 +121,7 @@ function CameraRow({ camera, keep, ticked, setTicked, edit }: Row & Given) {
           <CameraStateLabel camera={camera} silentSince={null} />
         )}
       </td>
-      <td class="by-keep">{inWords(keep)}</td>
+      <td class="by-keep">{camera.site ? t("set at the site") : inWords(keep)}</td>
       <td class="by-size dim">{!!status.bitrate_bps && formatBitrate(status.bitrate_bps)}</td>
       <td>
         <IconButton icon={Pencil} label={t("Change {0}", name)} onClick={() => edit(camera)} />
