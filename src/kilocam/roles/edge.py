@@ -155,7 +155,11 @@ class LocalSiteStatus:
             for camera, each in sorted(found.items())
         ]  # fmt: skip
         present += [
-            {"id": camera, "hides": None if masks is None else masks.get(camera, [])}
+            {
+                "id": camera,
+                "state": "unreported",
+                "hides": None if masks is None else masks.get(camera, []),
+            }
             for camera in sorted(self._stored_ids - found.keys())
         ]
         if not present:  # a recorder that has just started reports no cameras yet

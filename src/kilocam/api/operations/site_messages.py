@@ -23,7 +23,8 @@ class SiteCameraIn(ApiModel):
         str,
         Field(
             max_length=40,
-            description="`removed`: the camera was removed, and its masks still apply.",
+            description="`removed`: the camera was removed, and its masks still apply. "
+            "`unreported`: no recorder has it, perhaps because it is switched off.",
         ),
     ] = "unknown"
     since_us: Micro = 0

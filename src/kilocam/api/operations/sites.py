@@ -202,7 +202,7 @@ class SiteOperations:
                 )
         await self._sharing.update_cameras(tenant, site, {
             local_ids[camera.id]: _reported_status(camera)
-            for camera in present if camera.state != "unknown"
+            for camera in present if camera.state != "unreported"
         })  # fmt: skip
         await self._sharing.update_site(LinkedSite(
             tenant=tenant, name=site, allow=given.allow, events=given.events,
