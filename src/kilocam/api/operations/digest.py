@@ -28,10 +28,10 @@ from kilocam.events import (
     Event,
     describe_anomaly,
 )
-from kilocam.events.ask.wording.region_text import describe_silent_regions
 from kilocam.events.digest.daily_digest import FIRST_DAY
 from kilocam.events.digest.merging import merge_digests
 from kilocam.events.public_event import EventOut, event_out
+from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.fleet import Fleet, Role
 
 MAX_CAMERAS = 50

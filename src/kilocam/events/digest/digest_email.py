@@ -8,7 +8,7 @@ from html import escape
 
 from kilocam.core.settings import MailSettings
 from kilocam.events import MIN_DAYS, CameraDay, Digest, DigestAnomaly, describe_anomaly
-from kilocam.events.ask.wording.region_text import describe_silent_regions
+from kilocam.events.search.silent_regions import describe_silent_regions
 
 _MOST = 12
 """Maximum number of lines in a list."""

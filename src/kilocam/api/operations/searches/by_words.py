@@ -32,7 +32,7 @@ from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
 from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time
-from kilocam.core.languages import ENGLISH, current_language, use_language
+from kilocam.core.languages import ENGLISH, current_language, translate, use_language
 from kilocam.events import (
     TEXT_AND_AUDIO_CLASSES,
     AccessFilter,
@@ -50,7 +50,7 @@ from kilocam.events import (
 from kilocam.events.ask import describe_search_limits
 from kilocam.events.ask.question_language import translate_question
 from kilocam.events.ask.text_format import join_parts
-from kilocam.events.ask.wording.region_text import describe_silent_regions
+from kilocam.events.ask.wording.event_text import quote_all
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.plates.search import PlateResult, PlateSearch
 from kilocam.events.public_event import (
@@ -62,6 +62,7 @@ from kilocam.events.public_event import (
 )
 from kilocam.events.search.event_search import EventSearch
 from kilocam.events.search.facets import facets_of_events
+from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.fleet import Role
 
 
@@ -227,8 +228,10 @@ def _note(answer: SearchResult, silent: Sequence[str]) -> str:
     if not silent:
         return describe_picture_matches(answer) or describe_search_limits(answer)
     # A word that is in no result may be in an event there.
-    pictures = describe_picture_matches(answer, is_partial=True)
-    return join_parts(describe_silent_regions(silent), pictures)
+    rest = describe_picture_matches(answer, is_partial=True)
+    if not rest and answer.found and answer.unmatched_words:
+        rest = translate("I left out {words}.", words=quote_all(answer.unmatched_words))
+    return join_parts(describe_silent_regions(silent), rest)
 
 
 def _sorts_by_time(answer: SearchResult) -> bool:

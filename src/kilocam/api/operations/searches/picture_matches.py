@@ -10,8 +10,6 @@ from kilocam.events import SearchResult
 from kilocam.events.types import EmbeddingProgress
 
 DEFAULT_WAIT_S = 3.0
-LONGEST_COMPARISON_S = 90.0
-"""For a region to load its model, and to wait for embeddings."""
 Wait = Annotated[
     float,
     Field(ge=0, le=30, description="Longest wait for events that are `unchecked`, in seconds."),

@@ -3,15 +3,17 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from typing import Annotated
+
+from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller
-from kilocam.api.operations.events import Limit
-from kilocam.api.operations.searches.picture_matches import LONGEST_COMPARISON_S, Wait
 from kilocam.api.regions.questions.inquiries import Inquiry, join_problems
-from kilocam.api.regions.questions.queries import SharedQueries
+from kilocam.api.regions.questions.queries import LONGEST_COMPARISON_S, SharedQueries
 from kilocam.api.sites.regions import CENTRAL
 from kilocam.core.languages import translate
+from kilocam.events.search.event_search import MAX_PAGE_SIZE
 from kilocam.events.search.hybrid import PictureSearch, RankPictures
 from kilocam.events.search.merging import merge_picture_matches
 from kilocam.events.types import EventFilter, PictureMatches
@@ -21,8 +23,8 @@ from kilocam.events.types import EventFilter, PictureMatches
 class _Request:
     text: str
     wanted: EventFilter
-    limit: Limit
-    wait_s: Wait
+    limit: Annotated[int, Field(ge=1, le=MAX_PAGE_SIZE)]
+    wait_s: Annotated[float, Field(le=LONGEST_COMPARISON_S)]
 
 
 @dataclass(frozen=True, slots=True)

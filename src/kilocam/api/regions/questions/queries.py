@@ -50,6 +50,9 @@ from kilocam.events.types import (
 )
 from kilocam.fleet import Fleet
 
+LONGEST_COMPARISON_S = 90.0
+"""For a region to load its model, and to wait for embeddings."""
+
 
 @dataclass(frozen=True, slots=True)
 class _PageRequest:

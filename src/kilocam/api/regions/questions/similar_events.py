@@ -6,15 +6,15 @@ model. A picture is embedded by each region's own model.
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, replace
+from typing import Annotated
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import BaseModel, ConfigDict, Field
 
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller
-from kilocam.api.operations.searches.picture_matches import LONGEST_COMPARISON_S, Wait
 from kilocam.api.problems import Problem
 from kilocam.api.regions.questions.inquiries import Inquiry, join_problems
-from kilocam.api.regions.questions.queries import SharedQueries
+from kilocam.api.regions.questions.queries import LONGEST_COMPARISON_S, SharedQueries
 from kilocam.api.sites.regions import CENTRAL
 from kilocam.core.types.geometry import Box
 from kilocam.events import EncodeImage, Event, EventFilter, SimilarEvent, SimilarityIndex
@@ -46,7 +46,7 @@ class SimilarRequest:
 
     wanted: EventFilter
     limit: int
-    wait_s: Wait
+    wait_s: Annotated[float, Field(le=LONGEST_COMPARISON_S)]
     event_id: str = ""
     appearances: Sequence[Appearance] = ()
 

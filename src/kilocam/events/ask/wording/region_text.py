@@ -3,24 +3,13 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.core.languages import translate, translate_count
+from kilocam.core.languages import translate
 from kilocam.events.ask.plan import Intent
-from kilocam.events.ask.text_format import join_parts, join_words
+from kilocam.events.ask.text_format import join_parts
 from kilocam.events.ask.types import Reply, SummarySection
+from kilocam.events.search.silent_regions import describe_silent_regions
 
 _WITHOUT_EVENTS = frozenset({Intent.ALERT, Intent.CAMERAS, Intent.COVERAGE})
-
-
-def describe_silent_regions(regions: Sequence[str]) -> str:
-    """A sentence that names them; empty if there is none."""
-    if not regions:
-        return ""
-    return translate_count(
-        len(regions),
-        "Region {names} did not answer, so what happened there is unknown.",
-        "Regions {names} did not answer, so what happened there is unknown.",
-        names=join_words(regions),
-    )
 
 
 def add_silent_regions(reply: Reply, regions: Sequence[str]) -> Reply:
@@ -38,4 +27,5 @@ def add_silent_regions(reply: Reply, regions: Sequence[str]) -> Reply:
     gaps = join_parts(note, *(each.text for each in reply.sections if each.kind == "gaps"))
     others = (each for each in reply.sections if each.kind != "gaps")
     sections = (SummarySection(kind="gaps", text=gaps), *others)
-    return replace(reply, answer="\n".join(each.text for each in sections), sections=sections)
+    old, new = ("\n".join(each.text for each in parts) for parts in (reply.sections, sections))
+    return replace(reply, answer=reply.answer.replace(old, new), sections=sections)
