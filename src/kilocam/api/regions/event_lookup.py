@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Annotated
 from uuid import UUID
 
-from pydantic import AfterValidator, TypeAdapter
+from pydantic import AfterValidator
 
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller
@@ -16,16 +16,12 @@ from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError
 from kilocam.core.types.analysis_results import TimedBox
-from kilocam.core.types.api_model import Micro
 from kilocam.events import Event, EventQueries, EventsNotFound
 
-check_times = TypeAdapter(list[Micro]).validate_python
-"""Raises `ValueError` for a time that cannot be shown."""
 _MAX_TRANSACTION = 10**18
 
 
 def _check_event(event: Event) -> Event:
-    check_times([event.start_us, event.end_us, event.best_us])
     if event.changed.event != event.id or not 0 <= event.changed.transaction < _MAX_TRANSACTION:
         raise ValueError("its position is not valid")
     return replace(event, id=str(UUID(event.id)))

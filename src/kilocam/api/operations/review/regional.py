@@ -12,7 +12,7 @@ from pydantic import AfterValidator, Field
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.operations.review.notes import BlindTime, ReviewDigests, find_blind_times
-from kilocam.api.regions.event_lookup import RegionEvent, check_times
+from kilocam.api.regions.event_lookup import RegionEvent
 from kilocam.api.sites.regions import Regions
 from kilocam.core.types.api_model import Micro
 from kilocam.core.units import find_timezone
@@ -92,10 +92,17 @@ class MarkRequest:
 
 
 def _check_card(card: IncidentCard) -> IncidentCard:
-    if not check_times([at for e in card.parts for at in (e.start_us, e.last_us, e.end_us)]):
+    if not card.parts:
         raise ValueError("it has no parts")
-    check_times([at for e in card.pictures for at in (e.start_us, e.best_us, e.end_us)])
     return card
+
+
+def _check_anomaly(anomaly: Anomaly) -> Anomaly:
+    if len(anomaly.series.earlier) != len(anomaly.series.watched) or not any(
+        anomaly.series.watched
+    ):
+        raise ValueError("it has no usual count")
+    return anomaly
 
 
 _Card = Annotated[IncidentCard, AfterValidator(_check_card)]
@@ -121,7 +128,7 @@ class UnusualIncident:
     """An anomaly of a day with the incident that shows it best; none can show a quiet time."""
 
     day_us: Micro
-    anomaly: Anomaly
+    anomaly: Annotated[Anomaly, AfterValidator(_check_anomaly)]
     card: _Card | None
 
 

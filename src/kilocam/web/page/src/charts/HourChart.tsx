@@ -16,7 +16,6 @@ export function HourChart({ filters }: { filters: Filters }) {
       {!charted && !trouble && <p class="note">{t("Loading…")}</p>}
       {charted && (
         <>
-          {silent && <p class="note">{t("The events of {0} are missing from these counts.", silent)}</p>}
           <Totals {...charted} />
           <HourBars {...charted} />
           <Legend {...charted} />
