@@ -88,7 +88,7 @@ where c.tenant = $1 order by c.id;
 
 -- name: cameras_named
 -- Cameras whose ids have a prefix, with their addresses.
-select id, url from camera where tenant = $1 and starts_with(id, $2);
+select id, url, enabled from camera where tenant = $1 and starts_with(id, $2);
 
 -- name: recorded
 -- Enabled cameras of the tenant, and when they were added.

@@ -19,7 +19,7 @@ from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest, map_fleet_errors
 from kilocam.fleet.event_sourcing import tenant_transaction
 from kilocam.fleet.fleet import Fleet
-from kilocam.fleet.types import CameraInput
+from kilocam.fleet.types import CameraChange, CameraInput
 
 _SQL = {**load_queries("kilocam.fleet"), **load_queries("kilocam.fleet", "site_cameras.sql")}
 
@@ -114,6 +114,16 @@ class SiteCameras:
         with suppress(FleetConflict):  # a camera that returns keeps its groups
             details = CameraDetails(id=added.id, groups=(site,))
             await self._fleet.documents.put(tenant, details, replace=False)
+
+    async def sync_switches(
+        self, tenant: str, site: str, enabled: Mapping[str, bool], *, actor: str
+    ) -> None:
+        """Switch cameras on or off as at their site, so that none counts as offline in vain."""
+        for id_, is_on in (await load_switches(self._database, tenant, f"{site}-")).items():
+            if enabled.get(id_, is_on) != is_on:
+                change = CameraChange(enabled=not is_on)
+                with suppress(FleetNotFound):
+                    await self._fleet.update_camera(tenant, id_, change, actor=actor)
 
     def forget_masks(self, tenant: str | None = None) -> None:
         """Compare the next reports with the database: another server may have changed masks."""
@@ -261,6 +271,13 @@ class SiteCameras:
             await transaction.execute(
                 _SQL["move_order"], tenant, site, id_, come, size, problem, ended
             )
+
+
+async def load_switches(database: TenantDatabase, tenant: str, prefix: str = "") -> dict[str, bool]:
+    """Whether each camera is switched on, for the ids with a prefix."""
+    async with tenant_transaction(database, tenant) as transaction:
+        rows = await transaction.fetch(_SQL["cameras_named"], tenant, prefix)
+    return {row["id"]: row["enabled"] for row in rows}
 
 
 def _site_url(site: str, camera: str) -> str:
