@@ -31,9 +31,8 @@ from kilocam.events import (
 from kilocam.events.plates.disclosure import LoadPlates
 from kilocam.events.public_event import site_event_body
 from kilocam.fleet import CameraRuleStore, DocumentStore
-from kilocam.fleet.camera_names import load_camera_names
-from kilocam.fleet.event_sourcing import tenant_transaction
 from kilocam.fleet.plates.lists import PlateDirectory
+from kilocam.fleet.site_cameras import load_switches
 from kilocam.installation.archives import open_archive, watch_machines
 from kilocam.installation.camera_status_reader import CameraStatusReader
 from kilocam.installation.installation import Installation
@@ -124,7 +123,7 @@ class LocalSiteStatus:
         self._database = database
         self._rules = CameraRuleStore(database)
         self._has_tunnel = installation.settings.edge.has_tunnel
-        self._stored_ids: set[str] = set()
+        self._switches: dict[str, bool] = {}
         """With a tunnel, cameras that are switched off stay within the central server's reach."""
         self.residency = Residency(DocumentStore(database), self._tenant)
         self._archive = archive
@@ -141,10 +140,8 @@ class LocalSiteStatus:
         with suppress(KilocamError):  # without the database the central server keeps the old masks
             masks = await self._rules.mask_rules_by_camera(self._tenant)
             if self._has_tunnel:
-                async with tenant_transaction(self._database, self._tenant) as transaction:
-                    names = await load_camera_names(transaction, self._tenant)
-                self._stored_ids = {each.id for each in names}
-                found = {id_: each for id_, each in found.items() if id_ in self._stored_ids}
+                self._switches = await load_switches(self._database, self._tenant)
+                found = {id_: each for id_, each in found.items() if self._switches.get(id_)}
         present: list[Mapping[str, object]] = [
             {
                 "id": camera, "state": each.state, "since_us": each.since_us,
@@ -157,14 +154,14 @@ class LocalSiteStatus:
         present += [
             {
                 "id": camera,
-                "state": "unreported",
+                "state": "unreported" if self._switches[camera] else "off",
                 "hides": None if masks is None else masks.get(camera, []),
             }
-            for camera in sorted(self._stored_ids - found.keys())
+            for camera in sorted(self._switches.keys() - found.keys())
         ]
         if not present:  # a recorder that has just started reports no cameras yet
             return []
-        removed = sorted((masks or {}).keys() - found.keys() - self._stored_ids)
+        removed = sorted((masks or {}).keys() - found.keys() - self._switches.keys())
         return present + [
             {"id": camera, "state": "removed", "hides": (masks or {})[camera]} for camera in removed
         ]

@@ -24,7 +24,7 @@ class SiteCameraIn(ApiModel):
         Field(
             max_length=40,
             description="`removed`: the camera was removed, and its masks still apply. "
-            "`unreported`: no recorder has it, perhaps because it is switched off.",
+            "`unreported`: no recorder has it. `off`: it is switched off.",
         ),
     ] = "unknown"
     since_us: Micro = 0

@@ -200,9 +200,12 @@ class SiteOperations:
                 await self._sites.sync_masks(
                     tenant, local_ids[camera.id], camera.hides, actor=caller.actor
                 )
+        if given.allow != "none":  # other sites leave out the cameras that are switched off
+            enabled = {local_ids[camera.id]: camera.state != "off" for camera in present}
+            await self._sites.sync_switches(tenant, site, enabled, actor=caller.actor)
         await self._sharing.update_cameras(tenant, site, {
             local_ids[camera.id]: _reported_status(camera)
-            for camera in present if camera.state != "unreported"
+            for camera in present if camera.state not in {"unreported", "off"}
         })  # fmt: skip
         await self._sharing.update_site(LinkedSite(
             tenant=tenant, name=site, allow=given.allow, events=given.events,
