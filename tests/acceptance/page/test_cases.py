@@ -136,7 +136,7 @@ def test_alert_for_a_class_from_outside_gets_actions(join, system):
     ida.page.route(re.compile("/presets"), lambda route: route.fulfill(json=presets))
     ida.page.goto(f"{system.url}/#/notifications")
     ida.click("New alert")
-    ida.field("Door contact").check()
+    ida.field("door contact").check()
     ida.front.get_by_text("Actions", exact=True).click()
     ida.field("Turn a camera").select_option(index=1)
     expect(ida.field("To the position")).to_have_text("Gate")

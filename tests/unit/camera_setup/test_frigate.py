@@ -3,13 +3,12 @@
 import json
 from pathlib import Path
 
-import cv2
-import numpy as np
 import pytest
 import yaml
 
 from kilocam.camera_setup.frigate.conversion import convert_settings
 from kilocam.core import ConfigError
+from kilocam.core.types.geometry import contains
 from kilocam.core.units import DAY_US
 
 SAMPLE = (Path(__file__).parents[2] / "fakes/frigate.yml").read_bytes()
@@ -19,10 +18,6 @@ VARIABLES = {"FRIGATE_PASSWORD": "hidden"}
 def convert(camera="", top="", path="rtsp://cam.test/1"):
     text = f"{top}\ncameras: {{off: {{ffmpeg: {{inputs: [{{path: '{path}'}}]}}, {camera}}}}}"
     return convert_settings(text.encode(), {})[0][0]
-
-
-def contains(rule, *point) -> bool:
-    return cv2.pointPolygonTest(np.float32(rule["polygon"]), point, measureDist=False) >= 0
 
 
 def test_yaml_and_json_give_streams_zones_and_what_is_left_out():
@@ -45,7 +40,8 @@ def test_masks_hide_nothing_and_become_the_zone_around_them():
     assert "mask" not in {each["kind"] for each in rules.values()}
     for name, label, inside in (("unmasked", "person", True), ("unmasked-car", "car", False)):
         assert rules[name]["classes"] == [label]
-        assert [contains(rules[name], 0.5, y) for y in (0.1, 0.6, 1)] == [False, inside, True]
+        polygon = rules[name]["polygon"]
+        assert [contains(polygon, (0.5, y)) for y in (0.1, 0.6, 1)] == [False, inside, True]
 
 
 @pytest.mark.parametrize(

@@ -161,7 +161,8 @@ def _outlines(picture: NDArray[np.uint8], min_width: int) -> list[_Polygon]:
 
 def _simplify(contour: cv2.typing.MatLike) -> _Polygon:
     for tolerance in (1.5, 1, 2, 3, 4, 6, 8):
-        corners = cv2.approxPolyDP(contour, tolerance, closed=True)[:, 0].tolist()
-        if _is_valid(polygon := [(x / _GRID, y / _GRID) for x, y in corners]):
+        corners = cv2.approxPolyDP(contour, tolerance, closed=True)[:, 0]
+        corners[corners >= _GRID - 2] = _GRID  # whoever is cut off by the border stands on it
+        if _is_valid(polygon := [(x / _GRID, y / _GRID) for x, y in corners.tolist()]):
             return polygon
     raise ConfigError("the shape has too many corners: draw a simpler zone")
