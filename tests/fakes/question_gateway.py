@@ -36,6 +36,7 @@ from kilocam.api import CameraLookup, Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
 from kilocam.api.operations.analysis_stats import AnalysisOperations
+from kilocam.api.operations.answers.reads import AnswerSources
 from kilocam.api.operations.ask import AskOperations
 from kilocam.api.operations.backfill import BackfillOperations
 from kilocam.api.operations.cameras import CameraOperations
@@ -47,7 +48,6 @@ from kilocam.api.operations.rules import RuleOperations
 from kilocam.api.operations.searches.by_words import SearchOperations
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
-from kilocam.api.regions.questions.reads import AnswerSources
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, GapCause
 from kilocam.database import TenantDatabase

@@ -101,6 +101,9 @@ async def test_name_of_a_region_stands_for_its_cameras(twins):
     assert merged["items"] == single["items"]
     answer, _ = await twins.both("/v1/ask", {"question": "how many people at south?"})
     assert answer["answer"].startswith("14 people")
+    given = {"name": "Cats", "query": "cat at south"}
+    saved = ok(await twins.linked.centre.admin().post("/v1/searches", json=given))
+    assert saved["cameras"] == ["south-gate", "south-yard"]
 
 
 async def test_permissions_and_masks_of_the_region_hold(twins):

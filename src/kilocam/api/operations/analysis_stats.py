@@ -9,10 +9,10 @@ from pydantic import Field
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
 from kilocam.api.input_checks import REPEATABLE
+from kilocam.api.operations.answers.reads import read_analysis
 from kilocam.api.operations.events import permitted_cameras, split_names
 from kilocam.api.operations.footage import Moment, SpanOut, span_out
 from kilocam.api.regions.camera_split import split_cameras
-from kilocam.api.regions.questions.reads import read_analysis
 from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.types.analysis_results import StageCount

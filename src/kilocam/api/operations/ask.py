@@ -14,6 +14,9 @@ from urllib.parse import quote
 from pydantic import Field, model_validator
 
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
+from kilocam.api.operations.answers.reads import AnswerSources
+from kilocam.api.operations.answers.regional_reads import RegionalReads
+from kilocam.api.operations.answers.shared_reads import SharedReads
 from kilocam.api.operations.caller_data import PermittedData
 from kilocam.api.operations.footage import Moment
 from kilocam.api.operations.typed_times import TypedTimes, ZoneOf
@@ -21,9 +24,6 @@ from kilocam.api.problems import Problem, ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
 from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
 from kilocam.api.regions.questions.queries import SharedQueries
-from kilocam.api.regions.questions.reads import AnswerSources
-from kilocam.api.regions.questions.regional_reads import RegionalReads
-from kilocam.api.regions.questions.shared_reads import SharedReads
 from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, parse_language

@@ -13,11 +13,11 @@ from kilocam.api.camera_lookup import access_filter
 from kilocam.api.catalogue import Caller
 from kilocam.api.input_checks import check_time_order
 from kilocam.api.mask_access import redact_urls_for
+from kilocam.api.operations.answers.reads import AnswerSources, LocalReads
 from kilocam.api.operations.cameras import UNREPORTED
 from kilocam.api.operations.searches.similarity import RouteOf, SimilarTo
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
-from kilocam.api.regions.questions.reads import AnswerSources, LocalReads
 from kilocam.core import KilocamError, format_time
 from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span

@@ -11,6 +11,7 @@ from kilocam.api import ApiServices, Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.operations.access.sign_in_links import SignInLinkOperations
 from kilocam.api.operations.analysis_stats import AnalysisOperations
+from kilocam.api.operations.answers.reads import AnswerSources
 from kilocam.api.operations.ask import AskOperations
 from kilocam.api.operations.backfill import BackfillOperations
 from kilocam.api.operations.camera_csv import CameraCsvOperations
@@ -47,7 +48,6 @@ from kilocam.api.operations.time_zone import TimeZoneOperations
 from kilocam.api.operations.tokens import TokenOperations
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.regions.questions.queries import SharedQueries
-from kilocam.api.regions.questions.reads import AnswerSources
 from kilocam.api.regions.zones import AllZones
 from kilocam.camera_setup.discovery import discover_cameras, own_networks
 from kilocam.core import SystemClock

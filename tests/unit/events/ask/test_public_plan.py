@@ -90,6 +90,9 @@ def test_foreign_words_are_the_description():
 class PlateData:
     """No lists, and an event for each plate."""
 
+    def silent_regions(self):
+        return ()
+
     async def known_plates(self):
         return KnownPlates(())
 

@@ -10,6 +10,7 @@ from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
 from kilocam.api.operations.events import Limit
 from kilocam.api.regions.alerts import AlertReader, resume_number
+from kilocam.api.regions.questions.inquiries import Inquiry
 from kilocam.api.regions.search_copies import SearchCopies
 from kilocam.api.regions.zones import AllZones
 from kilocam.api.sites.regions import Regions
@@ -139,7 +140,7 @@ class SavedSearchOperations:
         self._searches = searches
         self._cameras = cameras
         self._zones = zones
-        regions = regions or Regions()
+        self._regions = regions = regions or Regions()
         self._copies = SearchCopies(searches, regions)
         self._reader = AlertReader(searches, cameras, regions)
 
@@ -170,6 +171,8 @@ class SavedSearchOperations:
     async def save(self, caller: Caller, given: SaveSearch) -> SavedOut:
         """Save a search."""
         context = await self._cameras.query_context(caller)
+        inquiry = Inquiry(caller, await self._regions.concerned(caller))
+        context = replace(context, cameras=[inquiry.with_region(e) for e in context.cameras])
         if self._zones and (zones := await self._zones.of_regions(caller)):
             names = [(each.camera, ZoneName(each.name, each.title)) for each in zones]
             context = replace(context, region_zones=names)

@@ -8,12 +8,8 @@ from itertools import chain
 from typing_extensions import override
 
 from kilocam.api.catalogue import Nothing
-from kilocam.api.problems import Problem
-from kilocam.api.regions.alerts import visible_alerts
-from kilocam.api.regions.camera_split import CameraSplit
-from kilocam.api.regions.questions.inquiries import Inquiry, join_problems
-from kilocam.api.regions.questions.reads import LocalReads
-from kilocam.api.regions.questions.shared_reads import (
+from kilocam.api.operations.answers.reads import LocalReads
+from kilocam.api.operations.answers.shared_reads import (
     CamerasInTime,
     CountsBetween,
     PicturesToCheck,
@@ -21,6 +17,10 @@ from kilocam.api.regions.questions.shared_reads import (
     RuleInTime,
     SharedReads,
 )
+from kilocam.api.problems import Problem
+from kilocam.api.regions.alerts import visible_alerts
+from kilocam.api.regions.camera_split import CameraSplit
+from kilocam.api.regions.questions.inquiries import Inquiry, join_problems
 from kilocam.api.sites.regions import CENTRAL
 from kilocam.core.languages import translate
 from kilocam.events import Alert, Event, EventFilter, HitCount, ResultPage, RuleHit

@@ -9,7 +9,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import Caller, Nothing
-from kilocam.api.regions.questions.reads import AnswerSources, LocalReads
+from kilocam.api.operations.answers.reads import AnswerSources, LocalReads
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError
 from kilocam.core.languages import translate

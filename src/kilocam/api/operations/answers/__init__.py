@@ -1,0 +1,1 @@
+"""What the answers to questions read, here and in regions."""
