@@ -23,7 +23,7 @@ from kilocam.accounts.sessions import SessionManager
 from kilocam.api.access_log import MEDIA_PATH, AccessLogMiddleware, RequestMetrics
 from kilocam.api.authentication import CallerAuthenticator, client_address
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Catalogue
+from kilocam.api.catalogue import Catalogue, NarrowToRegion
 from kilocam.api.draining import Drain, DrainMiddleware
 from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.long_calls import OPERATION_PROBLEMS
@@ -41,7 +41,7 @@ from kilocam.api.operations.sites import SITE_PROBLEMS
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem, ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit
-from kilocam.api.rest import NarrowToRegion, mount_operations
+from kilocam.api.rest import mount_operations
 from kilocam.api.routes.live_websocket import LiveWebSocket
 from kilocam.api.routes.sign_in import mount_sign_in
 from kilocam.api.routes.whep import mount_whep

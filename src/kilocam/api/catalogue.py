@@ -19,6 +19,7 @@ from enum import Enum, auto
 from typing import Annotated, Generic, TypeVar
 
 from pydantic import BaseModel, Field
+from pydantic.fields import FieldInfo
 from pydantic_core import to_json
 
 from kilocam.api.byte_ranges import SizedBody
@@ -50,6 +51,11 @@ REGION_OPERATIONS = frozenset({
     "get_review_notes", "mark_seen", "count_by_hour", "export_counts", "list_active_cameras",
 })  # fmt: skip
 """REST narrows these to one site with `?region=`."""
+REGION_FIELD = FieldInfo(
+    annotation=str,
+    default="",
+    description="Only the cameras of this site or region; `_central`: those recorded here.",
+)
 NO_CAMERA = "-"
 """No valid id, so a filter with it finds nothing."""
 _AUDITED_VALUES = frozenset({
@@ -61,6 +67,8 @@ _AUDITED_VALUES = frozenset({
 """Fields whose values the audit log shows. Others may be secret, so it only names them."""
 _AUDITED_AT_REGIONS = frozenset({"query", "question"})
 """A plate or a name in them may be one that must stay in its region."""
+_NAMED_AT_REGIONS = ("/v1/cases", "/v1/operations")
+"""For the same reason, these objects of a region appear by their id."""
 
 
 class Reach(Enum):
@@ -162,6 +170,9 @@ class Caller:
                 address=self.address, action=action, camera=camera, detail=detail[:1000],
             )  # fmt: skip
             self.audit_log.add(entry, repeats=repeats)
+
+
+NarrowToRegion = Callable[[Caller, str], Awaitable[Caller]]
 
 
 class Nothing(ApiModel):
@@ -283,6 +294,9 @@ class Operation(Generic[In, Out]):
             return
         values = {name: value for name, value in given if name in given.model_fields_set}
         camera = str(values.pop("id")) if self.reach is Reach.CAMERA else ""
+        if caller.asked_regions and self.path.startswith(_NAMED_AT_REGIONS):
+            values["name"] = values.get("id") or f"{min(caller.asked_regions)}.…"
+            title = subject = ""
         if title and title != values.get("id"):
             values["name"] = title
         parts = [f"subject={to_json(subject).decode()}"] if subject else []

@@ -19,7 +19,7 @@ from typing_extensions import override
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.byte_ranges import choose_part, wait_for_body
 from kilocam.api.catalogue import (
-    REGION_OPERATIONS,
+    REGION_OPERATIONS, REGION_FIELD, NarrowToRegion,
     BinaryAnswer,
     Caller,
     Catalogue,
@@ -49,12 +49,6 @@ from kilocam.core import KilocamError
 _Op = Operation[BaseModel, object]
 _AccessCheck = Callable[[], Awaitable[None]]
 """Raises when the caller's access has ended."""
-NarrowToRegion = Callable[[Caller, str], Awaitable[Caller]]
-_REGION = FieldInfo(
-    annotation=str,
-    default="",
-    description="Only the cameras of this site or region; `_central`: those recorded here.",
-)
 _log = logging.getLogger(__name__)
 _GONE = 499
 """Only for the log: the client disconnected before the answer."""
@@ -131,7 +125,7 @@ def _endpoint(
     beside = {*in_path, *operation.in_header, *(["body"] if operation.accepts else [])}
     others = {n: f for n, f in fields.items() if n not in beside}
     has_body = operation.method not in {"GET", "DELETE"} and not operation.accepts
-    queried = ({} if has_body else others) | ({"region": _REGION} if narrow else {})
+    queried = ({} if has_body else others) | ({"region": REGION_FIELD} if narrow else {})
 
     async def endpoint(**given: Any) -> Any:
         caller: Caller = given.pop("caller")
@@ -151,9 +145,8 @@ def _endpoint(
                 operation.audit(caller, taken, getattr(begun, "title", ""))
                 return accepted_response(request, begun)
             check_access = partial(identity.check_session, request)
-            return _name_silent(
-                await _respond(operation, caller, taken, request, check_access), caller
-            )
+            response = await _respond(operation, caller, taken, request, check_access)
+            return _name_silent(response, caller)
         except ClientDisconnected:
             return Response(status_code=_GONE)
 

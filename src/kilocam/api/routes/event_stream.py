@@ -15,13 +15,14 @@ from dataclasses import dataclass
 from functools import partial
 
 from fastapi import FastAPI
+from pydantic import Field
 from starlette.requests import HTTPConnection, Request
 from starlette.responses import Response
 from starlette.websockets import WebSocket
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Reach
+from kilocam.api.catalogue import REGION_FIELD, NarrowToRegion, Reach
 from kilocam.api.input_checks import check_storable_text, read_query
 from kilocam.api.operations.events import FollowEvents, Restricted, event_filter, permitted_cameras
 from kilocam.api.problems import ProblemTranslator
@@ -53,6 +54,10 @@ RETRY_S = 2.0
 STREAM, SOCKET = "/v1/events/stream", "/v1/events/ws"
 
 
+class _StreamQuery(FollowEvents):
+    region: str = Field("", description=REGION_FIELD.description)
+
+
 @dataclass(frozen=True, slots=True)
 class _Keepalive:
     cursor: str
@@ -72,6 +77,7 @@ class EventStreamRoutes:
         identity: authenticates callers, and refuses pages of other sites.
         translator: translates errors to problems.
         regions: those whose events are followed, too.
+        narrow: applies `?region=`.
         listeners: the largest number of clients at once.
     """
 
@@ -83,9 +89,11 @@ class EventStreamRoutes:
         translator: ProblemTranslator,
         *,
         regions: Regions | None = None,
+        narrow: NarrowToRegion | None = None,
         listeners: int = MAX_LISTENERS,
     ) -> None:
         self._feed = feed
+        self._narrow = narrow
         self._regional = RegionalFeed(feed, cameras, regions or Regions())
         self._cameras = cameras
         self._identity = identity
@@ -96,7 +104,7 @@ class EventStreamRoutes:
         """Add the routes, before `/v1/events/{id}`, which would take them for ids."""
         app.add_api_websocket_route(SOCKET, self.socket, name="events_socket")
         add_sse_route(
-            app, STREAM, self.stream, FollowEvents,
+            app, STREAM, self.stream, _StreamQuery,
             name="stream_events", summary="Follow events (server-sent events).",
         )  # fmt: skip
         routes = app.router.routes
@@ -124,8 +132,10 @@ class EventStreamRoutes:
         caller = await self._identity.caller(connection)
         caller.need(Role.VIEWER, operation, reach=Reach.PERMITTED)
         pairs = connection.query_params.multi_items()
-        query = read_query(pairs, FollowEvents.model_fields)
+        query = read_query(pairs, _StreamQuery.model_fields)
         check_storable_text(query)
+        if self._narrow and query.get("region"):
+            caller = await self._narrow(caller, query["region"])
         given = Restricted(camera=query.get("camera", ""), label=query.get("class", ""))
         wanted = await event_filter(self._cameras, caller, given)
         await permitted_cameras(self._cameras, caller, wanted.cameras)

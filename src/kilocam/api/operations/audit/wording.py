@@ -121,6 +121,8 @@ def name_actor(entry: AuditEntry) -> str:
     kind, _, id_ = entry.actor.partition("/")
     if kind == "share":
         return translate("{name} (by link)", name=entry.actor_name)
+    if kind == "centre":
+        return translate("{name} (central server)", name=entry.actor_name or id_)
     if kind == "token":
         return translate("The token “{name}”", name=entry.actor_name or id_[:8])
     if kind == "link" and not entry.actor_name:
