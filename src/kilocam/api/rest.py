@@ -19,10 +19,12 @@ from typing_extensions import override
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.byte_ranges import choose_part, wait_for_body
 from kilocam.api.catalogue import (
-    REGION_OPERATIONS, REGION_FIELD, NarrowToRegion,
+    REGION_FIELD,
+    REGION_OPERATIONS,
     BinaryAnswer,
     Caller,
     Catalogue,
+    NarrowToRegion,
     Operation,
     close_body,
 )

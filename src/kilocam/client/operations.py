@@ -34,7 +34,9 @@ from kilocam.client.schemas import (
     DigestOut,
     DiscoveryOut,
     EvaluatedOut,
+    EventClassList,
     EventList,
+    EventOut,
     FetchOut,
     FleetStatusOut,
     FootageLossOut,
@@ -80,6 +82,7 @@ from kilocam.client.schemas import (
     PresenceMode,
     PresetList,
     PresetOut,
+    PresetTurn,
     PrivacyOut,
     ProbeOut,
     PushKeyOut,
@@ -309,7 +312,7 @@ class ClientOperations:
         """Get a camera's ONVIF device: model, clock and detections."""
 
     @operation("POST", "/v1/cameras/discover")
-    def discover_cameras(self, *, network: str = ...) -> DiscoveryOut:
+    def discover_cameras(self, *, network: str = ..., site: str = ...) -> DiscoveryOut:
         """Find the ONVIF cameras of a network; not for further tenants."""
 
     @operation("GET", "/v1/brands")
@@ -325,12 +328,20 @@ class ClientOperations:
         sub_stream: bool = ...,
         user: str = ...,
         password: str = ...,
+        site: str = ...,
     ) -> ProbeOut:
         """Test an address: get a picture, codecs and advice."""
 
     @operation("POST", "/v1/cameras/probe")
     def find_streams(
-        self, *, url: str, onvif: bool = ..., brand: str = ..., user: str = ..., password: str = ...
+        self,
+        *,
+        url: str,
+        onvif: bool = ...,
+        brand: str = ...,
+        user: str = ...,
+        password: str = ...,
+        site: str = ...,
     ) -> FoundStreamsOut:
         """Find and test the streams of a camera, by its host or its ONVIF address."""
 
@@ -374,6 +385,7 @@ class ClientOperations:
         keep: str | None = ...,
         enabled: bool = ...,
         weight: float = ...,
+        site: str = ...,
     ) -> CameraOut:
         """Add a camera and record it."""
 
@@ -424,7 +436,7 @@ class ClientOperations:
         """Get the GStreamer pipeline of a camera as a graph."""
 
     @operation("POST", "/v1/cameras/{id}/restore")
-    def restore_camera(self, *, id: str, version: int) -> CameraOut:
+    def restore_camera(self, *, id: str, version: int, site: str = ...) -> CameraOut:
         """Undo a change or the removal of a camera; name, groups and classes stay."""
 
     @operation("POST", "/v1/cases", {"idempotency_key": "Idempotency-Key"})
@@ -570,6 +582,18 @@ class ClientOperations:
     ) -> EventList:
         """List events, newest first."""
 
+    @operation("POST", "/v1/events")
+    def add_event(
+        self,
+        *,
+        camera: str,
+        class_: str,
+        start: str | None = ...,
+        end: str | None = ...,
+        text: str = ...,
+    ) -> EventOut:
+        """Add an event of another system, such as a doorbell or a till."""
+
     @operation("GET", "/v1/events/poll")
     def poll_events(
         self,
@@ -585,6 +609,10 @@ class ClientOperations:
     @operation("GET", "/v1/events/{id}")
     def get_event(self, *, id: str) -> OneEventOut:
         """Get an event with the track of its object."""
+
+    @operation("GET", "/v1/event-classes")
+    def list_event_classes(self) -> EventClassList:
+        """List the classes of events from outside."""
 
     @operation("GET", "/v1/operations/{id}/file")
     def get_export(self, *, id: str) -> bytes:
@@ -865,6 +893,8 @@ class ClientOperations:
         mode: Literal["always", "home", "away"] = ...,
         quiet_s: int = ...,
         per_camera: bool = ...,
+        webhook: str | None = ...,
+        turn: PresetTurn | None = ...,
         user: str = ...,
         paused_until: str | None = ...,
         services: list[str] | None = ...,
@@ -879,7 +909,7 @@ class ClientOperations:
 
     @operation("POST", "/v1/notification-rules/{id}/test")
     def send_test_notification(self, *, id: str) -> DeliveryOut:
-        """Send a test to the receivers of a rule."""
+        """Test the receivers and actions of a rule."""
 
     @operation("POST", "/v1/notification-previews")
     def preview_notification_rule(self, *, rule: RuleConditions) -> RulePreviewOut:
@@ -1315,6 +1345,8 @@ class ClientOperations:
         secret: str = ...,
         classes: list[str] = ...,
         alerts: bool = ...,
+        pictures: bool = ...,
+        switches: bool = ...,
         since: Literal["", "all", "now"] = ...,
         every: str | None = ...,
     ) -> None:
@@ -1331,6 +1363,8 @@ class ClientOperations:
         secret: str = ...,
         classes: list[str] = ...,
         alerts: bool = ...,
+        pictures: bool = ...,
+        switches: bool = ...,
         since: Literal["", "all", "now"] = ...,
         every: str | None = ...,
     ) -> None:

@@ -102,6 +102,7 @@ class CameraAnalysis(TypedDict):
 
 
 class AnalysisOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
     offered: int
     looked: int
     skipped: dict[str, int]
@@ -244,6 +245,7 @@ class CurrentPictureOut(TypedDict):
 
 
 class AskOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
     answer: str
     citations: list[CitationOut]
     coverage: str
@@ -348,6 +350,7 @@ class OperationStatus(TypedDict):
 
 
 class OperationStatusList(TypedDict):
+    silent_regions: NotRequired[list[str]]
     items: list[OperationStatus]
     next_cursor: NotRequired[None]
 
@@ -570,6 +573,8 @@ class CameraOut(TypedDict):
     created: str
     updated: str
     status: CameraStatusOut
+    site: NotRequired[str]
+    site_allows: NotRequired[str]
 
 
 class CameraList(TypedDict):
@@ -640,8 +645,10 @@ class CaseOut(TypedDict):
 
 
 class CaseList(TypedDict):
+    silent_regions: NotRequired[list[str]]
     items: list[CaseOut]
     fingerprints: list[str]
+    region_fingerprints: NotRequired[dict[str, list[str]]]
     next_cursor: NotRequired[None]
 
 
@@ -663,6 +670,7 @@ class ChartHourOut(TypedDict):
 
 
 class HourlyCountsOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
     day: str
     hours: list[ChartHourOut]
 
@@ -752,6 +760,7 @@ class CoverageOut(TypedDict):
 DigestOut = TypedDict(
     "DigestOut",
     {
+        "silent_regions": NotRequired[list[str]],
         "day": str,
         "from": str,
         "to": str,
@@ -763,16 +772,19 @@ DigestOut = TypedDict(
         "classes": list[ClassCount],
         "cameras": list[CameraCount],
         "coverage": CoverageOut,
+        "note": NotRequired[str],
     },
 )
 
 
 class EventList(TypedDict):
+    silent_regions: NotRequired[list[str]]
     items: list[EventOut]
     next_cursor: str | None
 
 
 class Changes(TypedDict):
+    silent_regions: NotRequired[list[str]]
     items: list[EventOut]
     after: str
 
@@ -810,6 +822,12 @@ OneEventOut = TypedDict(
         "sights": list[SightOut],
     },
 )
+
+
+class EventClassList(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    items: list[str]
+    next_cursor: NotRequired[None]
 
 
 class GapOut(TypedDict):
@@ -865,6 +883,7 @@ class HealthOut(TypedDict):
 
 
 class ActiveCameraList(TypedDict):
+    silent_regions: NotRequired[list[str]]
     items: list[str]
     next_cursor: NotRequired[None]
 
@@ -884,6 +903,7 @@ class NotificationOut(TypedDict):
 
 
 class NotificationList(TypedDict):
+    silent_regions: NotRequired[list[str]]
     items: list[NotificationOut]
     next_cursor: str | None
 
@@ -1027,6 +1047,12 @@ class ModelList(TypedDict):
     likeness_problem: NotRequired[str]
 
 
+class PresetTurn(TypedDict):
+    camera: str
+    preset: str
+    name: NotRequired[str]
+
+
 class NotificationRuleOut(TypedDict):
     id: str
     name: str
@@ -1048,6 +1074,8 @@ class NotificationRuleOut(TypedDict):
     user: str
     paused_until: str | None
     service_names: list[str]
+    webhook_host: NotRequired[str]
+    turn: NotRequired[PresetTurn | None]
     last_fired: str | None
     obstacle: Literal["no_camera", "no_zone", "other_objects", "no_search"] | None
 
@@ -1081,6 +1109,7 @@ class RuleConditions(TypedDict):
 
 
 class RulePreviewOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
     messages: int
     since: str | None
 
@@ -1094,6 +1123,7 @@ class ZoneOut(TypedDict):
 
 
 class ZoneList(TypedDict):
+    silent_regions: NotRequired[list[str]]
     items: list[ZoneOut]
     next_cursor: NotRequired[None]
 
@@ -1162,10 +1192,12 @@ TimelineMarkOut = TypedDict(
 
 
 class TimelineOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
     items: list[TimelineMarkOut]
 
 
 class AdjacentEventOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
     event: EventOut | None
 
 
@@ -1284,6 +1316,7 @@ class IncidentCardOut(TypedDict):
 
 
 class IncidentList(TypedDict):
+    silent_regions: NotRequired[list[str]]
     items: list[IncidentCardOut]
     next_cursor: str | None
     as_of: str
@@ -1291,11 +1324,13 @@ class IncidentList(TypedDict):
 
 
 class IncidentCount(TypedDict):
+    silent_regions: NotRequired[list[str]]
     count: int
     more: bool
 
 
 class IncidentDays(TypedDict):
+    silent_regions: NotRequired[list[str]]
     days: list[str]
 
 
@@ -1313,6 +1348,7 @@ class BlindTimeOut(TypedDict):
 
 
 class ReviewNotes(TypedDict):
+    silent_regions: NotRequired[list[str]]
     unusual: list[IncidentCardOut]
     quieter: list[QuietTimeOut]
     missing: list[BlindTimeOut]
@@ -1321,10 +1357,12 @@ class ReviewNotes(TypedDict):
 
 
 class SeenMark(TypedDict):
+    silent_regions: NotRequired[list[str]]
     id: str
 
 
 class SeenEvents(TypedDict):
+    silent_regions: NotRequired[list[str]]
     events: list[str]
     seen_by: list[str]
 
@@ -1428,6 +1466,7 @@ class AlertOut(TypedDict):
 
 
 class AlertList(TypedDict):
+    silent_regions: NotRequired[list[str]]
     items: list[AlertOut]
     after: int
 
@@ -1499,6 +1538,7 @@ PicturesOut = TypedDict(
 ResultList = TypedDict(
     "ResultList",
     {
+        "silent_regions": NotRequired[list[str]],
         "items": list[ResultOut],
         "next_cursor": NotRequired[None],
         "more": NotRequired[str | None],
@@ -1569,6 +1609,7 @@ class ProgressOut(TypedDict):
 
 
 class SimilarList(TypedDict):
+    silent_regions: NotRequired[list[str]]
     items: list[SimilarOut]
     next_cursor: NotRequired[None]
     progress: NotRequired[ProgressOut | None]
@@ -1606,6 +1647,7 @@ SightingOut = TypedDict(
 RouteOut = TypedDict(
     "RouteOut",
     {
+        "silent_regions": NotRequired[list[str]],
         "items": list[SightingOut],
         "next_cursor": NotRequired[None],
         "from": str,
@@ -1648,6 +1690,8 @@ class OutputOut(TypedDict):
     user: NotRequired[str]
     classes: NotRequired[list[str]]
     alerts: NotRequired[bool]
+    pictures: NotRequired[bool]
+    switches: NotRequired[bool]
     every: NotRequired[str | None]
 
 
@@ -1676,6 +1720,7 @@ class CameraStreamsOut(TypedDict):
     items: list[CameraStreamOut]
     fit: Literal["same", "squeezed", "cropped", "letterboxed"] | None
     area: list[float] | None
+    restream_urls: NotRequired[list[str]]
 
 
 class TimeZoneOut(TypedDict):

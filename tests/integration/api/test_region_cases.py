@@ -66,6 +66,8 @@ async def test_case_stays_in_its_region(postgres, tmp_path, ten_seconds):
         assert len(ok(await admin.post("/v1/cases", json=more))["clips"]) == 2
         ok(await admin.delete(path))
         assert ok(await north.admin().get("/v1/cases"))["items"] == []
+        assert "Theft" not in str(await centre.audit())
+        assert "Theft" in str(await north.audit())
 
 
 @pytest.mark.full

@@ -10,7 +10,6 @@ from kilocam.accounts import Credentials, OidcClient, Passkeys
 from kilocam.api import ApiServices, Catalogue, HealthSources, RateLimit, make_app
 from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.catalogue import Caller
 from kilocam.api.forwarding.cases import forward_cases_and_operations
 from kilocam.api.forwarding.operations import forward_to_sites
 from kilocam.api.forwarding.segments import SiteSegments
@@ -26,15 +25,12 @@ from kilocam.api.operations.camera_card import CameraCardOperations
 from kilocam.api.operations.camera_controls import CameraControlOperations
 from kilocam.api.operations.camera_device import CameraDeviceOperations
 from kilocam.api.operations.cases import CaseOperations
-from kilocam.api.operations.external.rule_actions import RuleActions
 from kilocam.api.operations.files.exports import ExportOperations
 from kilocam.api.operations.files.keep_footage import KeepSteps
 from kilocam.api.operations.health.overview import HealthOperations
-from kilocam.api.operations.inbox import InboxOperations
 from kilocam.api.operations.layouts import LayoutOperations
 from kilocam.api.operations.machines import MachineOperations
 from kilocam.api.operations.model_catalogue import ModelCatalogueOperations
-from kilocam.api.operations.notification_rules import NotificationRuleOperations
 from kilocam.api.operations.plate_lists import PlateListOperations
 from kilocam.api.operations.settings.muted_cameras import MutedCameraOperations
 from kilocam.api.operations.settings.outputs import OutputSettingOperations
@@ -42,7 +38,6 @@ from kilocam.api.operations.users import UserOperations
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import GuessLimit
 from kilocam.api.regions.notification_feed import RegionFollower
-from kilocam.api.regions.notified_events import NotifiedEvents
 from kilocam.api.request_tracing import TracingMiddleware
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_stream import EventStreamRoutes
@@ -54,47 +49,32 @@ from kilocam.api.sites.region_choice import narrow_to_region
 from kilocam.api.sites.region_route import mount_region_calls
 from kilocam.api.sites.tunnel_route import TunnelRoute
 from kilocam.core.metrics import Metrics
-from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import VISION_MODEL
-from kilocam.database.exclusive_work import ExclusiveLock
-from kilocam.events import (
-    CameraFaultStore,
-    Event,
-    RuleHitStore,
-)
 from kilocam.events.alerts.check_queue import CheckQueue
 from kilocam.events.alerts.checker import AlertChecker
 from kilocam.evidence import CaseExporter, ClipFiles, OperationFiles
 from kilocam.fleet import (
     AddressCipher,
-    Principal,
     SiteCameras,
-    load_camera_rules,
 )
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.installation import Installation
 from kilocam.installation.model_manager import ModelManager
-from kilocam.machines import MachinesUnavailable
 from kilocam.notifications import (
-    HealthMonitor,
-    Inbox,
-    NotificationSender,
     NotificationService,
-    PushSender,
 )
-from kilocam.notifications.apprise_services import ServiceSender
+from kilocam.onvif.controls import CameraControls
 from kilocam.outputs import OutputStatusReader
-from kilocam.retention.storage_reports import StorageReport, is_short_of_space
 from kilocam.roles.api.camera_controls import open_camera_controls
 from kilocam.roles.api.camera_health import CameraHealthMonitor
 from kilocam.roles.api.health_overview import health_operations, wall_operations
 from kilocam.roles.api.machine_admin import MachineAdmin
+from kilocam.roles.api.notifying import build_notifying
 from kilocam.roles.api.operation_groups import (
     OperationGroup,
     camera_operations,
     event_operations,
     read_model_status,
-    report_reader,
 )
 from kilocam.roles.api.server import ApiServer, open_clip_files
 from kilocam.roles.api.stores import ApiStores, media_url_keys
@@ -136,21 +116,8 @@ async def build_application(
     sign_in = _user_sign_in(installation, stores, identity, GuessLimit(peers=peers))
     allowed = installation.settings.security.tenant_networks
     networks = TenantNetworks(allowed, stores.fleet.camera_hosts)
-    notified = NotifiedEvents(stores.events, stores.playback, stores.cameras, stores.regions)
-    actions = RuleActions(
-        catalogue=catalogue, documents=documents, cipher=AddressCipher(installation.keyring),
-        networks=networks, audit_log=stores.audit_log, translator=ProblemTranslator(PROBLEMS),
-        event=notified.event,
-    )  # fmt: skip
-    notifications = _notification_service(installation, stores, networks, notified, actions)
-    stores.users.on_administrator = notifications.add_fault_rule
-    faults = CameraFaultStore(stores.database)
-    follower = RegionFollower(notifications, faults, stores.cameras, stores.regions)
-    health = CameraHealthMonitor(
-        stores.database, stores.statuses, tenants=stores.fleet.tenant_ids,
-        footage=stores.playback.footage, is_checker=notifications.checks_health,
-        region_faults=follower.faults,
-    )  # fmt: skip
+    notifying = build_notifying(installation, stores, catalogue, networks)
+    notifications, health = notifying.service, notifying.health
     clips = open_clip_files(installation, stores.database)
     written, sites = OperationFiles(clips), SiteCameras(stores.database, stores.fleet)
     keeping = KeepSteps(stores.operations, written, stores.playback, stores.cameras, sites)
@@ -192,6 +159,37 @@ async def build_application(
         LayoutOperations(documents),
         wall_operations(stores, health),
         overview,
+        *_settings_operations(installation, stores, server, model_manager, networks),
+        CaseOperations(
+            documents=documents, files=clips, keeping=keeping, exports=exports,
+            events=stores.events, users=stores.users, authors=authors, exporter=exporter,
+        ),
+        *notifying.operations,
+        PlateListOperations(documents, stores.cameras.plates),
+        servers,
+        SiteListOperations(stores.site_links),
+    )  # fmt: skip
+    for operations in subjects:
+        operations.register(catalogue)
+    app = _make_routes(installation, stores, services, exports, controls)
+    TunnelRoute(stores.site_links, identity, servers.process_count).mount(app)
+    sign_in.mount(app)
+    ShareLinkRoutes(
+        documents=documents, files=clips, sessions=stores.sessions, identity=identity,
+        authors=authors, guesses=sign_in.guesses, zone_of=stores.users.zone, exporter=exporter,
+    ).mount(app)  # fmt: skip
+    return ApiApplication(
+        app, catalogue, https, notifications, services.limit, servers, clips, health, alerts,
+        overview, notifying.follower,
+    )  # fmt: skip
+
+
+def _settings_operations(
+    installation: Installation, stores: ApiStores, server: ApiServer, model_manager: ModelManager,
+    networks: TenantNetworks,
+) -> Sequence[OperationGroup]:  # fmt: skip
+    documents = stores.fleet.documents
+    return (
         CameraDeviceOperations(stores.fleet, server.devices),
         CameraCardOperations(stores.fleet, server.devices),
         MachineOperations(MachineAdmin(installation, documents)),
@@ -201,47 +199,32 @@ async def build_application(
             stores.fleet, installation.keyring, installation.data,
             OutputStatusReader(stores.database, installation.settings.stream), networks,
         ),
-        CaseOperations(
-            documents=documents, files=clips, keeping=keeping, exports=exports,
-            events=stores.events, users=stores.users, authors=authors, exporter=exporter,
-        ),
-        NotificationRuleOperations(
-            notifications, stores.fleet.rules, stores.cameras,
-            RuleHitStore(stores.database, load_camera_rules), stores.regions, actions=actions,
-        ),
-        InboxOperations(notifications.sender, notified),
-        PlateListOperations(documents, stores.cameras.plates),
-        servers,
-        SiteListOperations(stores.site_links),
     )  # fmt: skip
-    for operations in subjects:
-        operations.register(catalogue)
-    site_calls = SiteCalls(stores.site_links)
-    segments = SiteSegments(site_calls, stores.cameras, media_url_keys(installation.keyring))
-    forward_to_sites(catalogue, site_calls, stores.cameras, sites, segments)
-    forward_cases_and_operations(catalogue, site_calls, stores.regions, exports)
+
+
+def _make_routes(
+    installation: Installation, stores: ApiStores, services: ApiServices,
+    exports: ExportOperations, controls: CameraControls,
+) -> WebApp:  # fmt: skip
+    """The routes of a complete catalogue, and the streams; all of them reach sites, too."""
+    catalogue, identity, errors = services.catalogue, services.identity, ProblemTranslator(PROBLEMS)
+    cameras, regions, site_calls = stores.cameras, stores.regions, SiteCalls(stores.site_links)
+    segments = SiteSegments(site_calls, cameras, media_url_keys(installation.keyring))
+    sites = SiteCameras(stores.database, stores.fleet)
+    forward_to_sites(catalogue, site_calls, cameras, sites, segments)
+    forward_cases_and_operations(catalogue, site_calls, regions, exports)
     app = make_app(services, site_calls)
     segments.mount(app, services.limit)
     if installation.settings.tracing.endpoint:
         app.add_middleware(TracingMiddleware)
     EventStreamRoutes(
-        stores.feed, stores.cameras, identity, ProblemTranslator(PROBLEMS), regions=stores.regions
+        stores.feed, cameras, identity, errors, regions=regions, narrow=services.narrow
     ).mount(app)
-    route = AlertStreamRoute(stores.searches, stores.cameras, stores.feed, identity, stores.regions)
-    route.mount(app)
-    TalkWebSocket(controls, identity, ProblemTranslator(PROBLEMS), peers, site_calls).mount(app)
-    OperationSocket(catalogue, identity, ProblemTranslator(PROBLEMS)).mount(app)
-    TunnelRoute(stores.site_links, identity, servers.process_count).mount(app)
-    sign_in.mount(app)
-    mount_region_calls(app, stores.regions, identity, ProblemTranslator(PROBLEMS))
-    ShareLinkRoutes(
-        documents=documents, files=clips, sessions=stores.sessions, identity=identity,
-        authors=authors, guesses=sign_in.guesses, zone_of=stores.users.zone, exporter=exporter,
-    ).mount(app)  # fmt: skip
-    return ApiApplication(
-        app, catalogue, https, notifications, services.limit, servers, clips, health, alerts,
-        overview, follower,
-    )  # fmt: skip
+    AlertStreamRoute(stores.searches, cameras, stores.feed, identity, regions).mount(app)
+    TalkWebSocket(controls, identity, errors, services.peers, site_calls).mount(app)
+    OperationSocket(catalogue, identity, errors).mount(app)
+    mount_region_calls(app, regions, identity, errors)
+    return app
 
 
 def _services(installation: Installation, stores: ApiStores, metrics: Metrics) -> ApiServices:
@@ -280,51 +263,3 @@ def _user_sign_in(
         guesses=limit,
         public_url=installation.settings.http.public_url,
     )
-
-
-def _notification_service(
-    installation: Installation,
-    stores: ApiStores,
-    networks: TenantNetworks,
-    notified: NotifiedEvents,
-    actions: RuleActions,
-) -> NotificationService:
-    async def visible(user: Principal, events: Sequence[Event]) -> Sequence[Event]:
-        return await stores.cameras.redact_events(
-            Caller(tenant=user.tenant, principal=user), events
-        )
-
-    async def shows_picture(user: Principal, camera: str, box: Box) -> bool:
-        caller = Caller(tenant=user.tenant, principal=user)
-        return await stores.cameras.shows_picture(caller, camera, box)
-
-    settings, keyring = installation.settings, installation.keyring
-    documents, inbox = stores.fleet.documents, Inbox(stores.database)
-    sender = NotificationSender(
-        documents=documents, users=stores.users, inbox=inbox,
-        picture=notified.picture, event=notified.event, actions=actions.receivers,
-        push=PushSender(keyring, settings.push), cipher=AddressCipher(keyring),
-        services=ServiceSender(networks.service_rule),
-        public_url=settings.http.public_url,
-    )  # fmt: skip
-    lock = ExclusiveLock(installation.database_url, installation.database_secrets, "health checks")
-    return NotificationService(
-        documents=documents, users=stores.users, events=stores.events, searches=stores.searches,
-        health=HealthMonitor(
-            stores.fleet, stores.events, stores.statuses.figures,
-            partial(is_short_of_space, report_reader(StorageReport, installation, stores)),
-            partial(_away_machines, MachineAdmin(installation, documents)),
-        ),
-        inbox=inbox, sender=sender, visible=visible, shows_picture=shows_picture,
-        language=settings.site.language,
-        health_lock=lock if installation.has_api_peers else None,
-    )  # fmt: skip
-
-
-async def _away_machines(machines: MachineAdmin) -> list[str]:
-    """The machines that are away, except drained ones: an administrator has planned that."""
-    try:
-        states = await machines.states()
-    except MachinesUnavailable:
-        return []
-    return [each.name for each in states.machines if each.state == "away" and not each.is_drained]

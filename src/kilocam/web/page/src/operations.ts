@@ -16,7 +16,7 @@ export type CascadeOut = { stages: Array<StageOut>; missed: MissedOut; };
 export type NotSoughtOut = { class: string; from: string; to: string; };
 export type SpanOut = { start: string; end: string; };
 export type CameraAnalysis = { camera: string; offered: number; looked: number; skipped: Record<string, number>; last_look: string | null; cascade: CascadeOut | null; not_sought: Array<NotSoughtOut>; not_heard: Array<SpanOut>; };
-export type AnalysisOut = { offered: number; looked: number; skipped: Record<string, number>; cascade: CascadeOut; cameras: Array<CameraAnalysis>; };
+export type AnalysisOut = { silent_regions?: Array<string>; offered: number; looked: number; skipped: Record<string, number>; cascade: CascadeOut; cameras: Array<CameraAnalysis>; };
 export type ApiServerOut = { name: string; version: string; draining: boolean; streams: number; };
 export type ApiServerList = { items: Array<ApiServerOut>; next_cursor?: null; };
 export type ActiveHours = { start?: string; end?: string; days?: Array<number>; };
@@ -28,7 +28,7 @@ export type DarkOut = { start: string; end: string; cause: string; };
 export type CoveredOut = { camera: string; start: string; end: string; recorded: number | null; gaps: Array<DarkOut>; looked: number; skipped: Record<string, number>; problem: string; };
 export type SectionOut = { kind: string; text: string; event_ids: Array<string>; };
 export type CurrentPictureOut = { camera: string; at: string | null; snapshot_url: string; };
-export type AskOut = { answer: string; citations: Array<CitationOut>; coverage: string; steps: Array<StepOut>; cameras: Array<CoveredOut>; refused: boolean; answered_by: string; timezone: string; plan?: Plan | null; language?: string; unchecked?: number; missing_model?: string; sections?: Array<SectionOut>; pictures?: Array<CurrentPictureOut>; };
+export type AskOut = { silent_regions?: Array<string>; answer: string; citations: Array<CitationOut>; coverage: string; steps: Array<StepOut>; cameras: Array<CoveredOut>; refused: boolean; answered_by: string; timezone: string; plan?: Plan | null; language?: string; unchecked?: number; missing_model?: string; sections?: Array<SectionOut>; pictures?: Array<CurrentPictureOut>; };
 export type AuditEntryOut = { at: string; actor: string; actor_name: string; address: string; action: string; camera: string; detail: string; sentence: string; facts: Array<string>; };
 export type AuditList = { items: Array<AuditEntryOut>; next_cursor: string | null; };
 export type PlanOut = { stretches: number; windows: number; looks: number; core_seconds: number; wall_seconds: number; basis: string; };
@@ -36,7 +36,7 @@ export type Came = { events: number; looked: number; unreadable: number; core_se
 export type OperationOut = { id: string; kind: "look_again"; state: string; progress: number; remaining_seconds: number | null; classes: Array<string>; cameras: Array<string>; from: string; to: string; plan: PlanOut; result: Came; error?: null; problem: Record<string, unknown> | null; created: string; updated: string; };
 export type OperationList = { items: Array<OperationOut>; next_cursor?: null; };
 export type OperationStatus = { id: string; kind: "look_again" | "keep_footage" | "export" | "fetch_footage" | "apply_rule" | "import_cameras" | "add_model" | "resend_dead_letters" | "analyse_windows" | "erase_tenant" | "move_tenant"; title: string; state: string; progress: number; cancellable: boolean; cameras: Array<string>; actor: string; result: Record<string, unknown>; problem: Record<string, unknown> | null; created: string; updated: string; };
-export type OperationStatusList = { items: Array<OperationStatus>; next_cursor?: null; };
+export type OperationStatusList = { silent_regions?: Array<string>; items: Array<OperationStatus>; next_cursor?: null; };
 export type CardFillOut = { start: string; end: string; cause: "not_connected" | "refused" | "timed_out" | "unauthorized" | "not_found" | "protocol_error" | "ended_by_camera" | "silent" | "stalled" | "recorder_stopped" | "recorder_died" | "recorder_frozen" | "disk_full" | "disk_failed" | "disk_slow" | "damaged" | "camera_removed" | "at_site" | "away" | "expired" | "unknown"; state: "open" | "waiting" | "filled" | "partly" | "failed"; seconds: number; filled_seconds: number; by_clock: boolean; problem: string; };
 export type CardOut = { state: "off" | "on" | "unavailable"; problem?: string; waiting?: number; fills?: Array<CardFillOut>; };
 export type ControlsOut = { pan_tilt: boolean; zoom: boolean; home: boolean; presets: boolean; talk: boolean; };
@@ -56,7 +56,7 @@ export type SubStreamOut = { found: boolean; reason?: string; used?: boolean; de
 export type StorageOut = { keep: string; max_bytes: number; free_bytes: number; };
 export type CameraFaultOut = { class: string; text: string; start: string; event_id: string; };
 export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; faults?: Array<CameraFaultOut>; transport?: string; lost_packets?: number; pipeline?: string; sub_stream_problem?: string; cause?: string; };
-export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; };
+export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; site?: string; site_allows?: string; };
 export type CameraList = { items: Array<CameraOut>; next_cursor: string | null; };
 export type CameraStateOut = { id: string; status: CameraStatusOut; };
 export type FleetStatusOut = { items: Array<CameraStateOut>; next_cursor: string | null; };
@@ -66,10 +66,10 @@ export type CaseEventOut = { id: string; camera: string; title: string; at: stri
 export type CaseNoteOut = { text: string; author: string; at: string; };
 export type ShareLinkOut = { id: string; name: string; expires: string; has_password: boolean; author: string; suspended: boolean; };
 export type CaseOut = { id: string; name: string; author: string; created: string; clips: Array<KeptClipOut>; events: Array<CaseEventOut>; notes: Array<CaseNoteOut>; links: Array<ShareLinkOut>; };
-export type CaseList = { items: Array<CaseOut>; fingerprints: Array<string>; next_cursor?: null; };
+export type CaseList = { silent_regions?: Array<string>; items: Array<CaseOut>; fingerprints: Array<string>; region_fingerprints?: Record<string, Array<string>>; next_cursor?: null; };
 export type NewShareLinkOut = { id: string; case_name: string; link: string; expires: string; };
 export type ChartHourOut = { start: string; end: string; state: "complete" | "partial" | "running" | "not_analysed" | "no_data" | "no_rule" | "future"; count: number | null; parts: Record<string, number>; analysed: number; usual: number | null; };
-export type HourlyCountsOut = { day: string; hours: Array<ChartHourOut>; };
+export type HourlyCountsOut = { silent_regions?: Array<string>; day: string; hours: Array<ChartHourOut>; };
 export type HeatMapOut = { cells: Array<Array<number>>; tracks: number; drawn: number; picture_at: string | null; };
 export type KnownPlateOut = { plate: string; name: string; list_id: string; list_name: string; near: boolean; };
 export type EventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
@@ -79,11 +79,12 @@ export type CameraCount = { camera: string; events: number; };
 export type DarkSpan = { start: string; end: string; };
 export type MissingOut = { camera: string; dark: Array<DarkSpan>; looked: number; missed: number; };
 export type CoverageOut = { cameras: number; looked: number; skipped: Record<string, number>; missing: Array<MissingOut>; missing_cameras: number; };
-export type DigestOut = { day: string; from: string; to: string; whole: boolean; unusual: Array<UnusualOut>; unusual_more: number; compared: number; events: number; classes: Array<ClassCount>; cameras: Array<CameraCount>; coverage: CoverageOut; };
-export type EventList = { items: Array<EventOut>; next_cursor: string | null; };
-export type Changes = { items: Array<EventOut>; after: string; };
+export type DigestOut = { silent_regions?: Array<string>; day: string; from: string; to: string; whole: boolean; unusual: Array<UnusualOut>; unusual_more: number; compared: number; events: number; classes: Array<ClassCount>; cameras: Array<CameraCount>; coverage: CoverageOut; note?: string; };
+export type EventList = { silent_regions?: Array<string>; items: Array<EventOut>; next_cursor: string | null; };
+export type Changes = { silent_regions?: Array<string>; items: Array<EventOut>; after: string; };
 export type SightOut = { at: string; score: number; box: Array<number>; };
 export type OneEventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; sights: Array<SightOut>; };
+export type EventClassList = { silent_regions?: Array<string>; items: Array<string>; next_cursor?: null; };
 export type GapOut = { start: string; end: string; cause: string; detail: string; };
 export type AwayOut = { start: string; end: string; detail: string; };
 export type FootageOut = { ranges: Array<SpanOut>; gaps: Array<GapOut>; coverage: number; at_site: Array<SpanOut>; away: Array<AwayOut>; key_frames_only: Array<SpanOut>; };
@@ -91,9 +92,9 @@ export type HealthAreaOut = { name: string; state: "well" | "problems" | "unchec
 export type HealthProblemOut = { area: string; kind: string; camera: string; subject: string; cause: string; detail: string; since: string; };
 export type HealthUsageOut = { cpu_share: number; used_bytes: number; capacity_bytes: number; };
 export type HealthOut = { state: "well" | "problems" | "unchecked"; count: number; areas: Array<HealthAreaOut>; problems: Array<HealthProblemOut>; version: string; usage: HealthUsageOut | null; };
-export type ActiveCameraList = { items: Array<string>; next_cursor?: null; };
+export type ActiveCameraList = { silent_regions?: Array<string>; items: Array<string>; next_cursor?: null; };
 export type NotificationOut = { id: number; rule_name: string; kind: string; camera: string; label: string; event_id: string; at: string; count: number; acknowledged: boolean; problem: string; not_checked: boolean; };
-export type NotificationList = { items: Array<NotificationOut>; next_cursor: string | null; };
+export type NotificationList = { silent_regions?: Array<string>; items: Array<NotificationOut>; next_cursor: string | null; };
 export type PushKeyOut = { key: string; };
 export type ReviewedOut = { events: Array<string>; };
 export type LayoutOut = { id: string; name: string; cameras: Array<string>; shared?: boolean; positions?: Record<string, Array<number>>; has_plan: boolean; };
@@ -109,13 +110,14 @@ export type AgreementOut = { known: number; missed: number; found: number; extra
 export type TrialOut = { beside: string; verdict: "undecided" | "promoted" | "rolled back"; why: string; begun: string; decided: string | null; looks: number; failed: number; kinds: Record<string, AgreementOut>; cost_us: number; candidate_cost_us: number; };
 export type ModelOut = { name: string; version: string; sha256: string; licence: string; source: string; runtime: string; input: Array<number>; classes: Array<string>; role: "current" | "canary" | "rolled back" | "promoted" | "replaced" | "reader" | "listener" | "likeness" | "idle"; trial: TrialOut | null; };
 export type ModelList = { items: Array<ModelOut>; next_cursor?: string | null; problem?: string; likeness_problem?: string; };
-export type NotificationRuleOut = { id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; other_language?: string; user: string; paused_until: string | null; service_names: Array<string>; last_fired: string | null; obstacle: "no_camera" | "no_zone" | "other_objects" | "no_search" | null; };
+export type PresetTurn = { camera: string; preset: string; name?: string; };
+export type NotificationRuleOut = { id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; other_language?: string; user: string; paused_until: string | null; service_names: Array<string>; webhook_host?: string; turn?: PresetTurn | null; last_fired: string | null; obstacle: "no_camera" | "no_zone" | "other_objects" | "no_search" | null; };
 export type NotificationRuleList = { mode: "home" | "away"; items: Array<NotificationRuleOut>; next_cursor?: null; };
 export type DeliveryOut = { reached: number; problem: string; };
 export type RuleConditions = { name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; };
-export type RulePreviewOut = { messages: number; since: string | null; };
+export type RulePreviewOut = { silent_regions?: Array<string>; messages: number; since: string | null; };
 export type ZoneOut = { camera: string; name: string; title: string; rules: Array<string>; other_rules: number; };
-export type ZoneList = { items: Array<ZoneOut>; next_cursor?: null; };
+export type ZoneList = { silent_regions?: Array<string>; items: Array<ZoneOut>; next_cursor?: null; };
 export type PresenceMode = { mode: "home" | "away"; };
 export type StreamOut = { name: string; delivered: number; dead_letters: number; stored_dead_letters: number; updated: string; state: "ok" | "idle" | "failing" | "stopped"; last_delivered: string | null; last_error: string; last_error_at: string | null; };
 export type StreamList = { items: Array<StreamOut>; next_cursor?: null; };
@@ -126,8 +128,8 @@ export type PlateLists = { items: Array<PlateListOut>; next_cursor?: null; enabl
 export type ListedPlate = { plate: string; name?: string; };
 export type PlateListDetails = { id: string; name: string; count: number; entries: Array<ListedPlate>; };
 export type TimelineMarkOut = { camera: string; class: string; start: string; end: string; events: number; };
-export type TimelineOut = { items: Array<TimelineMarkOut>; };
-export type AdjacentEventOut = { event: EventOut | null; };
+export type TimelineOut = { silent_regions?: Array<string>; items: Array<TimelineMarkOut>; };
+export type AdjacentEventOut = { silent_regions?: Array<string>; event: EventOut | null; };
 export type AreaPassageOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; at: string; };
 export type AreaSearchOut = { items: Array<AreaPassageOut>; more_before: string | null; };
 export type PrivacyOut = { plates: boolean; routes: boolean; };
@@ -139,14 +141,14 @@ export type RetentionRuleList = { default: RetentionDurations; items: Array<Rete
 export type PlannedChange = { keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; groups?: Array<string> | null; };
 export type ClassTallyOut = { class: string; events: number; at_once: number; };
 export type IncidentCardOut = { id: string; start: string; end: string; cameras: Array<string>; classes: Array<ClassTallyOut>; zones: Array<string>; pictures: Array<EventOut>; seen: boolean; seen_by: string; unusual: string; };
-export type IncidentList = { items: Array<IncidentCardOut>; next_cursor: string | null; as_of: string; day: string; };
-export type IncidentCount = { count: number; more: boolean; };
-export type IncidentDays = { days: Array<string>; };
+export type IncidentList = { silent_regions?: Array<string>; items: Array<IncidentCardOut>; next_cursor: string | null; as_of: string; day: string; };
+export type IncidentCount = { silent_regions?: Array<string>; count: number; more: boolean; };
+export type IncidentDays = { silent_regions?: Array<string>; days: Array<string>; };
 export type QuietTimeOut = { start: string; what: string; };
 export type BlindTimeOut = { camera: string; start: string; end: string; cause: string; share?: number; };
-export type ReviewNotes = { unusual: Array<IncidentCardOut>; quieter: Array<QuietTimeOut>; missing: Array<BlindTimeOut>; missing_cameras: number; analysed: boolean; };
-export type SeenMark = { id: string; };
-export type SeenEvents = { events: Array<string>; seen_by: Array<string>; };
+export type ReviewNotes = { silent_regions?: Array<string>; unusual: Array<IncidentCardOut>; quieter: Array<QuietTimeOut>; missing: Array<BlindTimeOut>; missing_cameras: number; analysed: boolean; };
+export type SeenMark = { silent_regions?: Array<string>; id: string; };
+export type SeenEvents = { silent_regions?: Array<string>; events: Array<string>; seen_by: Array<string>; };
 export type Hours = { days: Array<"mon" | "tue" | "wed" | "thu" | "fri" | "sat" | "sun">; from: string; to: string; };
 export type Schedule = { time_zone?: string; hours?: Array<Hours>; };
 export type RuleOut = { kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; name: string; title: string; version: number; updated: string; };
@@ -157,27 +159,27 @@ export type CountOut = { rule: string; kind: string; direction: string | null; c
 export type CountList = { items: Array<CountOut>; next_cursor?: null; };
 export type CreatedAlert = { name: string; query: string; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; rule: string | null; };
 export type AlertOut = { id: number; search: string; at: string; event: EventOut; not_checked: boolean; };
-export type AlertList = { items: Array<AlertOut>; after: number; };
+export type AlertList = { silent_regions?: Array<string>; items: Array<AlertOut>; after: number; };
 export type ResultOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; score: number; kind: string; class: string; colours: Array<string>; camera: string; start: string; end: string; title: string; text: Array<string>; description: string; described_by: string; box: Array<number>; event_id: string; snapshot_url: string; clip_url: string; source?: string; by_picture?: boolean; };
 export type IncidentOut = { camera: string; start: string; end: string; title: string; event_ids: Array<string>; best_event_id: string; snapshot_url: string; clip_url: string; };
 export type FacetOut = { value: string; events: number; };
 export type FacetsOut = { events: number; whole: boolean; classes: Array<FacetOut>; cameras: Array<FacetOut>; colours: Array<FacetOut>; hours: Array<FacetOut>; };
 export type PicturesOut = { unchecked: number; whole: boolean; without_picture: number; model: string; from: string; closest: Array<ResultOut>; problem: string; };
-export type ResultList = { items: Array<ResultOut>; next_cursor?: null; more?: string | null; unmatched: Array<string>; note: string; from: string | null; to: string | null; incidents: Array<IncidentOut>; facets?: FacetsOut | null; pictures?: PicturesOut | null; };
+export type ResultList = { silent_regions?: Array<string>; items: Array<ResultOut>; next_cursor?: null; more?: string | null; unmatched: Array<string>; note: string; from: string | null; to: string | null; incidents: Array<IncidentOut>; facets?: FacetsOut | null; pictures?: PicturesOut | null; };
 export type SavedOut = { name: string; query: string; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; };
 export type SavedList = { items: Array<SavedOut>; next_cursor?: null; };
 export type SimilarOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; likeness: number; };
 export type ProgressOut = { unchecked: number; whole: boolean; without_picture: number; };
-export type SimilarList = { items: Array<SimilarOut>; next_cursor?: null; progress?: ProgressOut | null; problem?: string; };
+export type SimilarList = { silent_regions?: Array<string>; items: Array<SimilarOut>; next_cursor?: null; progress?: ProgressOut | null; problem?: string; };
 export type SightingOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; reason: "start" | "plate" | "appearance"; likeness: number | null; };
-export type RouteOut = { items: Array<SightingOut>; next_cursor?: null; from: string; to: string; progress: ProgressOut; problem?: string; };
+export type RouteOut = { silent_regions?: Array<string>; items: Array<SightingOut>; next_cursor?: null; from: string; to: string; progress: ProgressOut; problem?: string; };
 export type DefaultRetentionOut = { rule: RetentionDurations; max_bytes: number; in_settings: Array<string>; machines_with_limit: Array<string>; may_change: boolean; };
 export type DefaultLossOut = { cameras: number; deleted_s: number; thinned_s: number; about_bytes: number; is_upper_bound: boolean; text: string; over_limit_bytes: number; };
 export type MutedCameraList = { items: Array<string>; next_cursor?: null; };
-export type OutputOut = { name: string; in_settings: boolean; status: StreamOut | null; kind?: "webhook" | "mqtt" | "kafka" | "parquet" | null; target?: string; user?: string; classes?: Array<string>; alerts?: boolean; every?: string | null; };
+export type OutputOut = { name: string; in_settings: boolean; status: StreamOut | null; kind?: "webhook" | "mqtt" | "kafka" | "parquet" | null; target?: string; user?: string; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; every?: string | null; };
 export type OutputList = { items: Array<OutputOut>; next_cursor?: null; kinds: Array<string>; };
 export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
-export type CameraStreamsOut = { items: Array<CameraStreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; };
+export type CameraStreamsOut = { items: Array<CameraStreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; restream_urls?: Array<string>; };
 export type TimeZoneOut = { timezone: string; source: "chosen" | "settings" | "machine"; default: string; is_default_set: boolean; };
 export type NewTokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; token: string; };
 export type TokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; };
@@ -226,20 +228,20 @@ export type Operations = {
   export_cameras: [{ }, Blob];
   import_cameras: [{ dry_run?: boolean; idempotency_key?: string | null; body: Blob; }, ImportOut];
   get_device: [{ id: string; }, DeviceOut];
-  discover_cameras: [{ network?: string; }, DiscoveryOut];
+  discover_cameras: [{ network?: string; site?: string; }, DiscoveryOut];
   list_brands: [{ }, BrandList];
-  probe_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; }, ProbeOut];
-  find_streams: [{ url: string; onvif?: boolean; brand?: string; user?: string; password?: string; }, FoundStreamsOut];
+  probe_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; site?: string; }, ProbeOut];
+  find_streams: [{ url: string; onvif?: boolean; brand?: string; user?: string; password?: string; site?: string; }, FoundStreamsOut];
   find_sub_stream: [{ id: string; use?: "never" | "without_advice" | "always"; }, SubStreamOut];
   get_storage: [{ }, StorageOut];
   list_cameras: [{ cursor?: string | null; limit?: number; }, CameraList];
-  add_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id?: string; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; }, CameraOut];
+  add_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id?: string; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; site?: string; }, CameraOut];
   get_status: [{ cursor?: string | null; limit?: number; }, FleetStatusOut];
   get_camera: [{ id: string; }, CameraOut];
   change_camera: [{ id: string; url?: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; version?: number | null; }, CameraOut];
   remove_camera: [{ id: string; }, null];
   get_pipeline: [{ id: string; }, PipelineOut];
-  restore_camera: [{ id: string; version: number; }, CameraOut];
+  restore_camera: [{ id: string; version: number; site?: string; }, CameraOut];
   keep_footage: [{ idempotency_key?: string | null; cameras: Array<string>; from: string; to: string; name?: string; id?: string; note?: string; event?: string | null; masked?: boolean; }, CaseOut];
   list_cases: [{ }, CaseList];
   remove_case: [{ id: string; }, null];
@@ -254,8 +256,10 @@ export type Operations = {
   get_heat_map: [{ id: string; timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; }, HeatMapOut];
   show_digest: [{ day?: string | null; }, DigestOut];
   list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; plate?: string; plate_list?: string; limit?: number; cursor?: string | null; region?: string; }, EventList];
+  add_event: [{ camera: string; class: string; start?: string | null; end?: string | null; text?: string; }, EventOut];
   poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; region?: string; }, Changes];
   get_event: [{ id: string; }, OneEventOut];
+  list_event_classes: [{ }, EventClassList];
   get_export: [{ id: string; }, Blob];
   get_footage: [{ id: string; from: string; to: string; }, FootageOut];
   get_playlist: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; from: string; to?: string | null; }, Blob];
@@ -292,7 +296,7 @@ export type Operations = {
   remove_model: [{ name: string; }, null];
   list_models: [{ }, ModelList];
   list_notification_rules: [{ }, NotificationRuleList];
-  put_notification_rule: [{ id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; user?: string; paused_until?: string | null; services?: Array<string> | null; language?: string; other_language?: string; }, NotificationRuleOut];
+  put_notification_rule: [{ id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; webhook?: string | null; turn?: PresetTurn | null; user?: string; paused_until?: string | null; services?: Array<string> | null; language?: string; other_language?: string; }, NotificationRuleOut];
   remove_notification_rule: [{ id: string; }, null];
   send_test_notification: [{ id: string; }, DeliveryOut];
   preview_notification_rule: [{ rule: RuleConditions; }, RulePreviewOut];
@@ -348,8 +352,8 @@ export type Operations = {
   mute_camera: [{ id: string; }, null];
   unmute_camera: [{ id: string; }, null];
   list_outputs: [{ }, OutputList];
-  add_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; classes?: Array<string>; alerts?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
-  change_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; classes?: Array<string>; alerts?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
+  add_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
+  change_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
   remove_output: [{ name: string; }, null];
   get_streams: [{ id: string; }, CameraStreamsOut];
   get_timezone: [{ }, TimeZoneOut];
@@ -438,8 +442,10 @@ export const ROUTES = {
   get_heat_map: ["GET", "/v1/cameras/{id}/heat-map"],
   show_digest: ["GET", "/v1/digest"],
   list_events: ["GET", "/v1/events"],
+  add_event: ["POST", "/v1/events"],
   poll_events: ["GET", "/v1/events/poll"],
   get_event: ["GET", "/v1/events/{id}"],
+  list_event_classes: ["GET", "/v1/event-classes"],
   get_export: ["GET", "/v1/operations/{id}/file"],
   get_footage: ["GET", "/v1/cameras/{id}/footage"],
   get_playlist: ["GET", "/v1/cameras/{id}/hls/index.m3u8"],

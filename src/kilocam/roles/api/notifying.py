@@ -1,0 +1,134 @@
+"""Puts notifications together with what they watch: regions, and the health of cameras."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import partial
+
+from kilocam.api import Catalogue
+from kilocam.api.app import PROBLEMS
+from kilocam.api.catalogue import Caller
+from kilocam.api.operations.external.rule_actions import RuleActions
+from kilocam.api.operations.inbox import InboxOperations
+from kilocam.api.operations.notification_rules import NotificationRuleOperations
+from kilocam.api.problems import ProblemTranslator
+from kilocam.api.regions.notification_feed import RegionFollower
+from kilocam.api.regions.notified_events import NotifiedEvents
+from kilocam.core.types.geometry import Box
+from kilocam.database.exclusive_work import ExclusiveLock
+from kilocam.events import (
+    CameraFaultStore,
+    Event,
+    RuleHitStore,
+)
+from kilocam.fleet import (
+    AddressCipher,
+    Principal,
+    load_camera_rules,
+)
+from kilocam.ingest.tenant_networks import TenantNetworks
+from kilocam.installation.installation import Installation
+from kilocam.machines import MachinesUnavailable
+from kilocam.notifications import (
+    HealthMonitor,
+    Inbox,
+    NotificationSender,
+    NotificationService,
+    PushSender,
+)
+from kilocam.notifications.apprise_services import ServiceSender
+from kilocam.retention.storage_reports import StorageReport, is_short_of_space
+from kilocam.roles.api.camera_health import CameraHealthMonitor
+from kilocam.roles.api.machine_admin import MachineAdmin
+from kilocam.roles.api.operation_groups import (
+    OperationGroup,
+    report_reader,
+)
+from kilocam.roles.api.stores import ApiStores
+
+
+@dataclass(frozen=True, slots=True)
+class Notifying:
+    """Services that must run, and their operations."""
+
+    service: NotificationService
+    follower: RegionFollower
+    health: CameraHealthMonitor
+    operations: Sequence[OperationGroup]
+
+
+def build_notifying(
+    installation: Installation, stores: ApiStores, catalogue: Catalogue, networks: TenantNetworks
+) -> Notifying:
+    """Rules act by the operations of `catalogue`, which may be added later."""
+    documents = stores.fleet.documents
+    notified = NotifiedEvents(stores.events, stores.playback, stores.cameras, stores.regions)
+    actions = RuleActions(
+        catalogue=catalogue, documents=documents, cipher=AddressCipher(installation.keyring),
+        networks=networks, audit_log=stores.audit_log, translator=ProblemTranslator(PROBLEMS),
+        event=notified.event,
+    )  # fmt: skip
+    notifications = _notification_service(installation, stores, networks, notified, actions)
+    stores.users.on_administrator = notifications.add_fault_rule
+    faults = CameraFaultStore(stores.database)
+    follower = RegionFollower(notifications, faults, stores.cameras, stores.regions)
+    health = CameraHealthMonitor(
+        stores.database, stores.statuses, tenants=stores.fleet.tenant_ids,
+        footage=stores.playback.footage, is_checker=notifications.checks_health,
+        region_faults=follower.faults,
+    )  # fmt: skip
+    operations: Sequence[OperationGroup] = (
+        NotificationRuleOperations(
+            notifications, stores.fleet.rules, stores.cameras,
+            RuleHitStore(stores.database, load_camera_rules), stores.regions, actions=actions,
+        ),
+        InboxOperations(notifications.sender, notified),
+    )  # fmt: skip
+    return Notifying(notifications, follower, health, operations)
+
+
+def _notification_service(
+    installation: Installation,
+    stores: ApiStores,
+    networks: TenantNetworks,
+    notified: NotifiedEvents,
+    actions: RuleActions,
+) -> NotificationService:
+    async def visible(user: Principal, events: Sequence[Event]) -> Sequence[Event]:
+        return await stores.cameras.redact_events(
+            Caller(tenant=user.tenant, principal=user), events
+        )
+
+    async def shows_picture(user: Principal, camera: str, box: Box) -> bool:
+        caller = Caller(tenant=user.tenant, principal=user)
+        return await stores.cameras.shows_picture(caller, camera, box)
+
+    settings, keyring = installation.settings, installation.keyring
+    documents, inbox = stores.fleet.documents, Inbox(stores.database)
+    sender = NotificationSender(
+        documents=documents, users=stores.users, inbox=inbox,
+        picture=notified.picture, event=notified.event, actions=actions.receivers,
+        push=PushSender(keyring, settings.push), cipher=AddressCipher(keyring),
+        services=ServiceSender(networks.service_rule),
+        public_url=settings.http.public_url,
+    )  # fmt: skip
+    lock = ExclusiveLock(installation.database_url, installation.database_secrets, "health checks")
+    return NotificationService(
+        documents=documents, users=stores.users, events=stores.events, searches=stores.searches,
+        health=HealthMonitor(
+            stores.fleet, stores.events, stores.statuses.figures,
+            partial(is_short_of_space, report_reader(StorageReport, installation, stores)),
+            partial(_away_machines, MachineAdmin(installation, documents)),
+        ),
+        inbox=inbox, sender=sender, visible=visible, shows_picture=shows_picture,
+        language=settings.site.language,
+        health_lock=lock if installation.has_api_peers else None,
+    )  # fmt: skip
+
+
+async def _away_machines(machines: MachineAdmin) -> list[str]:
+    """The machines that are away, except drained ones: an administrator has planned that."""
+    try:
+        states = await machines.states()
+    except MachinesUnavailable:
+        return []
+    return [each.name for each in states.machines if each.state == "away" and not each.is_drained]
