@@ -97,3 +97,12 @@ def test_address_sorts_the_table_and_opens_a_camera(owner, system):
     owner.click("Check the file")
     owner.sees("Line 3: line 2 has the same address")
     owner.sees("the path of a stream")
+
+
+def test_camera_is_muted_and_unmuted(owner, system):
+    owner.page.goto(f"{system.url}/#/notifications")
+    for count in (1, 0):
+        owner.click("Mute cameras")
+        owner.page.get_by_role("dialog").get_by_role("checkbox").first.click()
+        owner.click("Save")
+        expect(owner.page.get_by_text("Muted for everybody")).to_have_count(count)

@@ -93,7 +93,7 @@ async def test_doctor_logs_in_at_the_broker_beside_the_running_output(tmp_path):
         async with MqttOutput(broker.stream(), FakeClock()) as output:
             await output.idle()
             found = await examine(tmp_path, broker.stream(), broker.stream(name="b", secret="no"))
-            assert not output._watching.done()
+            assert not output._tasks[0].done()
     finally:
         broker.kill()
     assert [each.ok for each in found] == [True, False]

@@ -77,8 +77,9 @@ class LastPictures:
             if event and event == picture.shown:
                 return
             jpeg = await self._home.picture(id_, event.best_us) if event else b""
-        except (KilocamError, OSError) as error:
-            _log.debug("camera %s: no picture for Home Assistant: %s", id_, error)
+        except Exception as error:  # noqa: BLE001 - one camera must not end the task of all
+            level = logging.DEBUG if isinstance(error, KilocamError) else logging.WARNING
+            _log.log(level, "camera %s: no picture for Home Assistant: %s", id_, error)
             picture.tries = picture.tries or tries - 1
             # The broker's picture is of another event, or lacks a new mask.
             event, jpeg = None, b""
