@@ -186,8 +186,8 @@ class LocalSiteStatus:
             self._upload = None  # made anew next time: its times may come from a wrong clock
             raise
         # Windows are analysed up to an hour late.
-        hours = await hourly_window_counts(self._database, self._tenant, from_us - HOUR_US)
-        hours = [hour for hour in hours if hour.hour_us >= first_us]
+        stored = await hourly_window_counts(self._database, self._tenant, from_us - HOUR_US)
+        hours = [hour for hour in stored if hour.hour_us >= first_us]
         counts = [{name: getattr(hour, name) for name in hour.__slots__} for hour in hours]
         for first in range(0, len(counts), _HOURS_AT_ONCE):
             await central.post("/v1/site/hours", {"hours": counts[first : first + _HOURS_AT_ONCE]})

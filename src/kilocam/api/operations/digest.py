@@ -12,9 +12,8 @@ from zoneinfo import ZoneInfo
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Operation, RegionalAnswer
+from kilocam.api.catalogue import NO_CAMERA, Caller, Catalogue, Operation, RegionalAnswer
 from kilocam.api.problems import Problem
-from kilocam.api.sites.camera_ids import NO_CAMERA
 from kilocam.api.sites.regions import Regions
 from kilocam.core import Clock, format_time
 from kilocam.core.cache import Cache

@@ -8,12 +8,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Annotated
 
-from kilocam.api.sites.links import LinkedSite
-from kilocam.api.sites.regions import Regions
 from pydantic import BaseModel, Field
 
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller
+from kilocam.api.sites.links import LinkedSite
+from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError, now_us
 from kilocam.core.units import HOUR_US
 from kilocam.events import Alert, SavedSearchStore

@@ -8,9 +8,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Protocol, TypeVar
 
-from kilocam.api.catalogue import Caller
+from kilocam.api.catalogue import NO_CAMERA, Caller
 from kilocam.api.problems import Problem
-from kilocam.api.sites.camera_ids import NO_CAMERA
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.events import EventFilter

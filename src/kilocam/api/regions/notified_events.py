@@ -5,11 +5,11 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Annotated
 
-from kilocam.api.sites.regions import Regions
 from pydantic import BaseModel, ConfigDict, Field
 
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller
+from kilocam.api.sites.regions import Regions
 from kilocam.events import Event, EventQueries, EventsNotFound
 from kilocam.fleet import Principal
 from kilocam.notifications import Notification

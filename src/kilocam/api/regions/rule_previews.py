@@ -2,10 +2,9 @@
 
 from dataclasses import dataclass, replace
 
-from kilocam.api.sites.regions import Regions
-
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller
+from kilocam.api.sites.regions import Regions
 from kilocam.core.units import find_timezone
 from kilocam.events import Event, RuleHitStore
 from kilocam.notifications import NotificationRule, NotificationService, Occurrence

@@ -8,6 +8,7 @@ from kilocam.api.operations.cameras import CameraStatusSource
 from kilocam.api.operations.health.camera_checks import CameraChecks
 from kilocam.api.operations.health.findings import Audience, HealthCheck, HealthFinding
 from kilocam.api.operations.health.overview import HealthOperations
+from kilocam.api.operations.health.site_checks import site_check
 from kilocam.api.operations.health.system_checks import SystemChecks
 from kilocam.api.operations.health.wall import WallOperations
 from kilocam.api.operations.model_catalogue import ModelSource
@@ -51,7 +52,9 @@ def health_operations(
     )
     cameras = CameraChecks(fleet, statuses, stores.events, system.is_analysis_off, clock)
     checks = [*cameras.checks(), *_shard_checks(stores.database), *system.checks()]
-    return HealthOperations(checks, fleet, system.storage, clock)
+    overview = HealthOperations(checks, fleet, system.storage, clock)
+    overview.add(site_check(stores.regions, overview.health))
+    return overview
 
 
 def wall_operations(stores: ApiStores, statuses: CameraStatusSource) -> WallOperations:

@@ -55,8 +55,9 @@ class RestreamPort:
 
     async def _open(self) -> None:
         tls = {"ssl": self._context, "ssl_handshake_timeout": _HANDSHAKE_S} if self._https else {}
+        host, port = split_address(self._listen)
         try:
-            await self._server.listen(*split_address(self._listen), backlog=_BACKLOG, **tls)
+            await self._server.listen(host, port, backlog=_BACKLOG, **tls)
         except OSError as error:
             cause = os.strerror(error.errno) if error.errno else error
             raise ConfigError(

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, tzinfo
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Operation, Reach
+from kilocam.api.catalogue import NO_CAMERA, BinaryAnswer, Caller, Catalogue, Operation, Reach
 from kilocam.api.operations.charts.schemas import (
     ChartFilter,
     CountByHour,
@@ -22,7 +22,6 @@ from kilocam.api.operations.events import check_labels, permitted_cameras, split
 from kilocam.api.operations.typed_times import ZoneOf
 from kilocam.api.problems import Problem
 from kilocam.api.regions.camera_split import refuse_if_silent, split_cameras
-from kilocam.api.sites.camera_ids import NO_CAMERA
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core import format_time
 from kilocam.core.types.analysis_results import TEXT

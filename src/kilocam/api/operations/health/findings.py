@@ -45,8 +45,10 @@ class HealthFinding:
 
     kind: str
     camera: str = ""
+    cameras: frozenset[str] | None = None
+    """Those of a site. Callers who see only other cameras do not learn of it."""
     subject: str = ""
-    """The name of a machine, a process, an output or a model."""
+    """The name of a site, a machine, a process, an output or a model."""
     cause: str = ""
     detail: str = ""
     since_us: int | None = None
@@ -78,4 +80,5 @@ class HealthCheck:
     audience: Audience = Audience.ALL
     is_for_tenant: bool = True
     """Otherwise all tenants share its result."""
+    is_shown_if_off: bool = True
     lifetime_us: int = 10 * SECOND_US

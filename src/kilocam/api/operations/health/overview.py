@@ -62,7 +62,8 @@ class HealthAreaOut(ApiModel):
     name: Annotated[
         str,
         Field(
-            description="cameras, analysis, database, shards, disks, outputs, machines or models."
+            description="cameras, analysis, database, shards, disks, outputs, machines, models "
+            "or sites."
         ),
     ]
     state: Annotated[_AreaState, Field(description="`off`: the installation does not use it.")]
@@ -102,7 +103,7 @@ class HealthOperations:
         storage: ReportReader[StorageReport],
         clock: Clock,
     ) -> None:
-        self._checks = checks
+        self._checks = list(checks)
         self._fleet = fleet
         self._storage = storage
         self._clock = clock
@@ -110,6 +111,10 @@ class HealthOperations:
         self._usage = SharedResults[HealthUsageOut](1, clock)
         self._starts: dict[tuple[str, str], ProblemStarts] = {}
         self._tenants: Sequence[str] = ()
+
+    def add(self, check: HealthCheck) -> None:
+        """Add a check that needs this object."""
+        self._checks.append(check)
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operation to the catalogue."""
@@ -124,7 +129,11 @@ class HealthOperations:
         """The caller's part of the shared results."""
         checks = [each for each in self._checks if each.audience.includes(caller)]
         results = await asyncio.gather(*(self._findings(each, caller.tenant) for each in checks))
-        found = {e.area: _visible(caller, its) for e, its in zip(checks, results, strict=True)}
+        found = {
+            check.area: _visible(caller, its)
+            for check, its in zip(checks, results, strict=True)
+            if check.is_shown_if_off or _state(its) != "off"
+        }
         areas = [HealthAreaOut(name=area, state=_state(its)) for area, its in found.items()]
         problems = [(area, each) for area, its in found.items() for each in its if each.is_problem]
         is_partial = any(each.state == "unchecked" for each in areas)
@@ -185,10 +194,12 @@ class HealthOperations:
 def _visible(caller: Caller, findings: Sequence[HealthFinding]) -> list[HealthFinding]:
     """Findings that differ only in a hidden name become one, which hides their number too."""
     audiences = {each for each in Audience if each.includes(caller)}
+    permitted = caller.principal.cameras
     shown = (
         each if each.detail_audience in audiences else replace(each, subject="", detail="")
         for each in findings
         if each.audience in audiences and (not each.camera or caller.principal.sees(each.camera))
+        if each.cameras is None or permitted is None or permitted & each.cameras
     )
     return list({each.key: each for each in shown}.values())
 

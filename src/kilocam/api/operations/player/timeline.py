@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
+from kilocam.api.catalogue import NO_CAMERA, Caller, Catalogue, Operation, Reach, RegionalAnswer
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.api.operations.events import Limit, Restricted, event_filter, permitted_cameras
 from kilocam.api.operations.footage import (
@@ -19,7 +19,6 @@ from kilocam.api.operations.footage import (
 from kilocam.api.problems import Problem
 from kilocam.api.regions.camera_split import split_cameras
 from kilocam.api.regions.event_lookup import RegionEvent
-from kilocam.api.sites.camera_ids import NO_CAMERA
 from kilocam.api.sites.regions import Regions
 from kilocam.core import Span, format_time
 from kilocam.core.languages import translate

@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo
 
 from kilocam.accounts import UserDirectory
 from kilocam.api.camera_lookup import CameraLookup
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.catalogue import NO_CAMERA, Caller, Catalogue, Nothing, Operation, Reach
 from kilocam.api.operations.digest import DigestOperations
 from kilocam.api.operations.events import (
     EventList,
@@ -53,7 +53,6 @@ from kilocam.api.problems import Problem
 from kilocam.api.regions.camera_split import CameraSplit, refuse_if_silent, split_cameras
 from kilocam.api.regions.pages import PageOrder, SortKey, merge_pages, page_start
 from kilocam.api.regions.positions import format_positions, parse_positions
-from kilocam.api.sites.camera_ids import NO_CAMERA
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core import format_time
 from kilocam.core.names import NamedCamera

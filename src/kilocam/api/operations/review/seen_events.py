@@ -7,12 +7,19 @@ from uuid import UUID, uuid4
 from pydantic import Field
 
 from kilocam.accounts import UserDirectory
-from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
+from kilocam.api.catalogue import (
+    NO_CAMERA,
+    Caller,
+    Catalogue,
+    Nothing,
+    Operation,
+    Reach,
+    RegionalAnswer,
+)
 from kilocam.api.operations.events import split_names
 from kilocam.api.operations.inbox import ListReviewed
 from kilocam.api.operations.review.schemas import SeenMark
 from kilocam.api.regions.camera_split import split_cameras
-from kilocam.api.sites.camera_ids import NO_CAMERA
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US

@@ -106,7 +106,7 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
     <div class={session.live_only ? undefined : "shell"}>
       {!session.live_only && (
         <>
-          <Navigation place={place} />
+          <Navigation key={region} place={place} />
           <TopBar {...{ place, wanted, want, isFirst }} unseen={inbox.data?.filter((each) => !each.acknowledged).length}>
             {isRegional(place) && <RegionSwitch {...{ region, setRegion }} />}
           </TopBar>

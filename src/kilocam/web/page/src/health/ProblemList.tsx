@@ -1,7 +1,7 @@
 // The problems, the most harmful first. Many cameras with one problem are one entry that opens.
 import { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { Boxes, Cctv, Database, HardDrive, LucideIcon, ScanEye, Send, Server, Wrench } from "lucide-preact";
+import { Boxes, Cctv, Database, MapPin, HardDrive, LucideIcon, ScanEye, Send, Server, Wrench } from "lucide-preact";
 import { HealthProblemOut } from "../operations";
 import { IconButton } from "../ui/IconButton";
 import { LastPicture } from "../live/Stills";
@@ -19,6 +19,7 @@ export const AREAS: Record<string, [string, LucideIcon]> = {
   analysis: [t("Analysis"), ScanEye],
   database: [t("Database"), Database],
   shards: [t("Shards"), Database],
+  sites: [t("Sites"), MapPin],
   disks: [t("Disks"), HardDrive],
   outputs: [t("Outputs"), Send],
   machines: [t("Machines"), Server],

@@ -25,6 +25,8 @@ const KINDS: Record<string, Words> = {
   shard_problem: [t("A shard needs attention"), t("It takes no new tenants.")],
   not_stored: [t("Footage is not stored"), t("Check the disk: it is full, slow or broken."), STORAGE],
   machine_away: [t("A machine is away"), t("Check its power and its network."), MACHINES],
+  site_silent: [t("A site does not answer"), t("Check its power and its network.")],
+  site_problem: [t("A site needs attention"), t("Sign in there, and open Health.")],
   process_down: [t("A process is not ready"), READ_LOG, MACHINES],
   frozen: [t("Frozen picture"), t("Restart the camera.")],
   covered: [t("Covered"), t("Check what is in front of its lens.")],

@@ -1,5 +1,5 @@
 // The site or region to which Live, Review, Charts and Search are narrowed; empty: all.
-import { REGION_PATHS, SiteOut } from "../operations";
+import { REGION_PATHS, ROUTES, SiteOut } from "../operations";
 
 export const CENTRAL = "_central";
 const KEY = "region";
@@ -12,7 +12,8 @@ export const chooseRegion = (name: string): void => sessionStorage.setItem(KEY, 
 export function inRegion(url: string): string {
   const [path = "", query] = url.split("?");
   const place = location.hash.split("?")[0]!.split("/")[1] ?? "";
-  if (!chosenRegion() || !isRegional(place) || !REGION_PATHS.includes(path)) return url;
+  const isShown = isRegional(place) || path === ROUTES.count_incidents[1]; // the badge of Review
+  if (!chosenRegion() || !isShown || !REGION_PATHS.includes(path)) return url;
   return `${url}${query ? "&" : "?"}region=${encodeURIComponent(chosenRegion())}`;
 }
 

@@ -27,7 +27,7 @@ type Given = {
 };
 
 export function TopBar({ place, wanted, want, unseen, isFirst, children }: Given) {
-  const { session, cameras } = useShared();
+  const { session, cameras, sites } = useShared();
   const isPhone = useMedia(PHONE);
   const example = cameras.find(({ status }) => status.state === "recording") ?? cameras[0];
   return (
@@ -41,7 +41,7 @@ export function TopBar({ place, wanted, want, unseen, isFirst, children }: Given
         </span>
       )}
       {isFirst && place !== "welcome" && !!cameras.length && (
-        <IconButton icon={UserPlus} label={t("Create your account")} href="#/welcome/account" showLabel={!isPhone} />
+        <IconButton icon={UserPlus} label={t("Create your account")} href="#/welcome/account" showLabel={!isPhone && !sites?.length} />
       )}
       <OperationsSign />
       <HealthStatus />
