@@ -186,7 +186,7 @@ def make_app(services: ApiServices, sites: SiteCalls | None = None) -> FastAPI:
     identity = services.identity
     install_error_handlers(app, translator)
     large = {each.path: each.body_bytes for each in services.catalogue if each.accepts}
-    large[CALL_PATH + "search_picture"] = 12 << 20  # the same picture, in Base64
+    large[CALL_PATH + "{name}"] = 16 << 20  # a picture in Base64, or all lists of plates
     app.add_middleware(BodyLimitMiddleware, others=large)
     app.add_middleware(GzipRequestMiddleware)
     app.add_middleware(HeadRequestMiddleware)

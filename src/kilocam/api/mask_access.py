@@ -148,15 +148,9 @@ class MaskAccess:
         names = dict.fromkeys([*self._stored, *map(str, added_masks())])
         return [name.removeprefix(owned) for name in names if name.startswith(owned)]
 
-    def known_masks(
-        self, tenant: str, cameras: Iterable[str], prefix: str
-    ) -> dict[str, Redactions]:
-        """The masks of cameras whose ids have a prefix, also of removed ones, from memory."""
-        return dict.fromkeys(cameras, self._default) | {
-            name.partition("/")[2]: hidden
-            for name, hidden in self._stored.items()
-            if name.startswith(f"{tenant}/{prefix}")
-        }
+    def known_masks(self, tenant: str, cameras: Iterable[str]) -> dict[str, Redactions]:
+        """The masks of some cameras, also of removed ones, from memory."""
+        return {each: self._stored.get(f"{tenant}/{each}", self._default) for each in cameras}
 
     async def check_view(self, caller: Caller, key: CameraKey, view: ViewOptions) -> None:
         """Raise if the caller's masks are no longer those of `view`; long answers check this."""

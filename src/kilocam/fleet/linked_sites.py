@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import ClassVar
@@ -26,7 +26,7 @@ _MAX_TENANTS = 10_000
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LinkedSite:
-    """A site as it reported last. Once its tokens are revoked, it has the defaults."""
+    """A site as it reported last. Once its tokens are revoked, it allows nothing."""
 
     tenant: str
     name: str
@@ -34,6 +34,8 @@ class LinkedSite:
     events: SiteEventMode = "send"
     cameras: frozenset[str] = frozenset()
     """Their ids on this server."""
+    removed: frozenset[str] = frozenset()
+    """Those of `cameras` of which a region has only events and footage left."""
 
 
 class _SiteTerms(Document):
@@ -60,7 +62,10 @@ class _Reading:
 class SiteDirectory:
     """Caches the sites. The last answer holds while the database is away."""
 
-    def __init__(self, database: TenantDatabase) -> None:
+    def __init__(
+        self, database: TenantDatabase, refresh_groups: Callable[[str], Awaitable[None]]
+    ) -> None:
+        self._refresh_groups = refresh_groups
         self._database = database
         self.documents = DocumentStore(database)
         self._readings = Cache[str, _Reading](_MAX_TENANTS)
@@ -71,6 +76,11 @@ class SiteDirectory:
         if reading.sites is not None:
             return reading.sites
         return await asyncio.shield((self._begin(tenant) if reading.task.done() else reading).task)
+
+    def had_none(self, tenant: str) -> bool:
+        """Whether a tenant had no site at the last reading; a new site causes another one."""
+        reading = self._readings.get(tenant)
+        return reading is not None and reading.sites == ()
 
     async def site_of(self, tenant: str, camera: str) -> LinkedSite | None:
         """The site of a camera, as far as it is known."""
@@ -86,9 +96,10 @@ class SiteDirectory:
         if (known.allow, known.events) != (site.allow, site.events):
             terms = _SiteTerms(id=site.name, allow=site.allow, events=site.events)
             await self.documents.put(site.tenant, terms)
-        elif not site.cameras or site.cameras == known.cameras:
+        elif not site.cameras or site.cameras == known.cameras - known.removed:
             return False
         await self.reload(site.tenant)
+        await self._refresh_groups(site.tenant)  # a new camera is in the group of its site
         return True
 
     async def reload(self, tenant: str) -> None:
@@ -115,16 +126,25 @@ class SiteDirectory:
     async def _read(self, tenant: str) -> Sequence[LinkedSite]:
         try:
             async with tenant_transaction(self._database, tenant) as transaction:
-                rows = await transaction.fetch(_SQL["site_cameras"], tenant, f"{SITE_SCHEME}://")
+
+                async def by_site(query: str) -> dict[str, frozenset[str]]:
+                    rows = await transaction.fetch(_SQL[query], tenant, f"{SITE_SCHEME}://")
+                    return {row["site"]: frozenset(row["cameras"]) for row in rows}
+
+                cameras = await by_site("site_cameras")
                 stored = await transaction.fetch(_SQL["site_terms"], tenant, _SiteTerms.KIND)
+                removed = await by_site("removed_site_cameras") if stored else {}
         except FleetNotFound:
             return ()
-        cameras = {row["site"]: frozenset(row["cameras"]) for row in rows}
         terms = defaultdict(_SiteTerms, {row["id"]: _SiteTerms(**row["data"]) for row in stored})
-        return tuple(
-            LinkedSite(
-                tenant=tenant, name=name, allow=terms[name].allow, events=terms[name].events,
-                cameras=cameras.get(name, frozenset()),
-            )
-            for name in sorted(cameras.keys() | terms.keys())
-        )  # fmt: skip
+        active = {row["id"] for row in stored if row["has_token"]}
+
+        def site(name: str) -> LinkedSite:
+            events = terms[name].events
+            gone = frozenset(removed.get(name, ()) if events == "stay" else ())
+            return LinkedSite(
+                tenant=tenant, name=name, allow=terms[name].allow if name in active else "none",
+                events=events, cameras=gone.union(cameras.get(name, ())), removed=gone,
+            )  # fmt: skip
+
+        return tuple(map(site, sorted(cameras.keys() | active)))

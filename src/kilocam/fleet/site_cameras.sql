@@ -26,6 +26,18 @@ group by 1;
 
 -- name: site_terms
 -- What sites have reported about themselves. A site whose tokens are all revoked is retired.
-select id, data from document
-where tenant = $1 and kind = $2
-  and id in (select name from token where tenant = $1 and role = 'site' and revoked is null);
+select id, data,
+  id in (select name from token where tenant = $1 and role = 'site' and revoked is null) as has_token
+from document where tenant = $1 and kind = $2;
+
+-- name: removed_site_cameras
+-- The removed cameras of each site, unless another camera has taken the id since.
+select split_part(url, '/', 3) as site, array_agg(id) as cameras from (
+  select distinct on (aggregate) split_part(aggregate, '/', 2) as id, data->>'url' as url
+  from fleet_event
+  where tenant = $1 and kind = 'camera_added'
+    and split_part(aggregate, '/', 2) not in (select id from camera where tenant = $1)
+  order by aggregate, version desc
+) removed
+where starts_with(url, $2) and id = split_part(url, '/', 3) || '-' || split_part(url, '/', 4)
+group by 1;

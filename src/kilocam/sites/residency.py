@@ -1,4 +1,4 @@
-"""What a site has seen up to the end of `edge.events = "stay"` is not sent afterwards either."""
+"""What a site has seen up to the end of `edge.events = "stay"` is never sent unasked."""
 
 import logging
 from dataclasses import replace

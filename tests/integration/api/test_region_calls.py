@@ -10,6 +10,7 @@ from tests.fakes.whole_api import ok, refused_field
 from kilocam.api.catalogue import Caller
 from kilocam.api.problems import Problem
 from kilocam.api.sites.regions import CENTRAL, SILENT_S
+from kilocam.core.units import DAY_US
 from kilocam.fleet import Principal, Role
 
 pytestmark = pytest.mark.asyncio
@@ -79,9 +80,38 @@ async def test_regions_answer_or_are_named(postgres, tmp_path, ten_seconds, monk
             listed = ok(await admin.get("/v1/events", params={"region": region}))
             assert [each["id"] for each in listed["items"]] == [event]
 
+        assert ok(await admin.get("/v1/cameras/north-gate"))["groups"] == ["north"]
+
+        ok(await north.api.admin().put("/v1/privacy", json={"plates": False}))
+        assert ok(await admin.get("/v1/events?plate=MAB1234"))["silent_regions"] == ["north"]
+
+        ok(await admin.delete("/v1/cameras/north-gate"))
+        assert there in (await admin.get("/v1/events")).text
+        picture = ok(await admin.get(f"/v1/events/{there}"))["snapshot_url"]
+        assert (await admin.get(picture)).status_code == 200
+        ok(await admin.post("/v1/cameras", json={"id": "north-gate", "url": "rtsp://127.0.0.1:9/"}))
+        await regions.links.directory.reload("default")
+        found = str(ok(await admin.post("/v1/search", json={"query": "person"}))["items"])
+        assert (here in found, there in found) == (True, False)
+
         await north.disconnect()
+        assert ok(await admin.get("/v1/alerts"))["silent_regions"] == ["north"]
         assert await site_problems(admin) == [("site_silent", "north")]
         assert await site_problems(outsider) == []
+
+
+async def test_masks_and_retention_of_a_site_need_admin(postgres, tmp_path, ten_seconds):
+    async with linked_sites(postgres, tmp_path, ten_seconds, north={}) as linked:
+        north, admin, path = linked.sites["north"], linked.centre.admin(), "/v1/cameras/north-gate"
+        ok(await admin.patch(path, json={"keep": "2d"}))
+        for api, camera in ((linked.centre, "north-gate"), (north.api, "gate")):
+            assert (await api.stores.fleet.camera("default", camera)).keep_us == 2 * DAY_US
+        mask = {"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1]]}
+        ok(await north.api.admin().put("/v1/cameras/gate/rules/window", json=mask))
+        await north.report(allow="view")
+        assert (await admin.delete(f"{path}/rules/site-0")).status_code == 403
+        await north.report(allow="view", events="stay")
+        assert (await admin.patch(path, json={"keep": "1d"})).status_code == 403
 
 
 @pytest.mark.full

@@ -119,7 +119,11 @@ async def test_view_applies_the_masks_of_both_sides_until_the_site_retires(
                 await waiting
         await until(lambda: "403" in north.dialler.problem)
         await links.directory.reload("default")
-        assert (await north.linked()).events == "send"
+        assert ok(await centre.admin().get("/v1/events"))["silent_regions"] == ["north"]
+        for camera in ("north-gate", "north-yard"):
+            ok(await centre.admin().delete(f"/v1/cameras/{camera}"))
+        await links.directory.reload("default")
+        assert await links.sites("default") == ()
 
 
 @pytest.mark.full

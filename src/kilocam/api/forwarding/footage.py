@@ -60,7 +60,8 @@ class SiteFootage:
     ) -> object:
         """The site's streams; while it is away, this server's answer has that state."""
         with suppress(SiteSilent):
-            return await self._calls.call(caller, site, operation, given)
+            there = await self._calls.call(caller, site, operation, given)
+            return there.model_copy(update={"restream_urls": []})  # they hold only at the site
         return await operation.call(caller, given)
 
     async def media(

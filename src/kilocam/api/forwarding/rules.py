@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import TypeAlias
 
 from kilocam.api.catalogue import Caller
+from kilocam.api.forwarding.setup import need_admin
 from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
 from kilocam.api.operations.rules import (
     Definition,
@@ -46,7 +47,8 @@ class SiteRules:
     ) -> object:
         """Get, put or remove a rule."""
         if site.events == "send":
-            if site.allow == "admin" and operation.method != "GET":
+            if SITE_MASK_NAME.fullmatch(given.name) and operation.method != "GET":
+                need_admin(site)
                 await self._change_original(operation, caller, site, given)
             return await operation.call(caller, given)
         is_mask = isinstance(given, PutRule) and given.kind in _HIDING
@@ -61,9 +63,7 @@ class SiteRules:
     async def _change_original(
         self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: _NamedRule
     ) -> None:
-        """If the rule is the copy of a site's mask, do the same to that mask."""
-        if not SITE_MASK_NAME.fullmatch(given.name):
-            return
+        """The rule is the copy of a site's mask: do the same to that mask."""
         copies = [_shape(e) for e in await self._here(caller, given.id) if e.name == given.name]
         there = await self._calls.call(caller, site, self._listing, RulesOfCamera(id=given.id))
         for rule in there.items:

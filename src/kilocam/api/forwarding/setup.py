@@ -42,7 +42,7 @@ class SiteCameraSetup:
         sites = () if caller.is_forwarded else await self._calls.links.sites(caller.tenant)
         for site in sites:
             if site.name == name:
-                _need_admin(site)
+                need_admin(site)
                 return site
         text = f"site {name!r} has never connected: check its name, and `edge.allow` at the site"
         raise InvalidField("site", text)
@@ -98,12 +98,13 @@ class SiteCameraSetup:
     async def change(
         self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: ChangeCamera
     ) -> CameraOut:
-        """Without `admin`, `keep` is the retention of the footage that has come here."""
-        own = _OWN_FIELDS if site.allow == "admin" else _OWN_FIELDS | {"keep"}
+        """`keep` holds for the footage that a site has sent, and with `admin` at the site."""
+        own = _OWN_FIELDS | {"keep"} if site.events == "send" else _OWN_FIELDS
         changed, there = given.model_fields_set, None
-        if changed - own - {"id", "version"}:
-            _need_admin(site)
-            there = await self._calls.call(caller, site, operation, _only(given, changed - own))
+        sent = changed - (_OWN_FIELDS if site.allow == "admin" else own)
+        if sent - {"id", "version"}:
+            need_admin(site)
+            there = await self._calls.call(caller, site, operation, _only(given, sent))
         if changed & own:
             await operation.call(caller, _only(given, changed & own))
         here = await self._get.call(caller, OneCamera(id=given.id))
@@ -116,7 +117,7 @@ class SiteCameraSetup:
         asked = operation if site.allow == "admin" else self._get
         try:
             await self._calls.call(caller, site, asked, given)
-            _need_admin(site)
+            need_admin(site)
         except Problem as problem:
             if problem.status != 404:
                 raise
@@ -140,7 +141,8 @@ class SiteCameraSetup:
         await self._calls.links.directory.reload(caller.tenant)
 
 
-def _need_admin(site: LinkedSite) -> None:
+def need_admin(site: LinkedSite) -> None:
+    """Raise 403 unless the site allows set-up."""
     if site.allow != "admin":
         raise Problem(
             403, "forbidden",

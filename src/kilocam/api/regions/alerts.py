@@ -45,6 +45,7 @@ class AlertReader:
             caller.tenant, after, limit=limit
         )
         found, unread = await self.resolve(caller, references)
+        await self._regions.note_disconnected(caller)
         found += await visible_alerts(self._searches, self._cameras, caller, local)
         return sorted(found, key=lambda each: each.number), unread, last
 

@@ -9,7 +9,8 @@ from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup, access_filter
 from kilocam.api.catalogue import Caller
-from kilocam.api.regions.camera_split import split_cameras
+from kilocam.api.problems import Problem
+from kilocam.api.regions.camera_split import CameraSplit, split_cameras
 from kilocam.api.regions.event_lookup import RegionEvent
 from kilocam.api.regions.pages import PageOrder, SortKey, merge_pages, page_start
 from kilocam.api.sites.regions import CENTRAL, Regions
@@ -58,7 +59,7 @@ class RegionalEventList:
             return ResultPage(items=here.events, next_cursor=here.next_cursor)
         for region in split.sites:
             _sort_key(page_start(cursor, region))  # a bad cursor is not the region's fault
-        cameras = caller.narrow(wanted.cameras) or await self._all_cameras(caller)
+        cameras = caller.narrow(wanted.cameras) or await self._all_cameras(caller, split)
         named = replace(without_names(wanted), cameras=tuple(cameras))
 
         def request_for(region: str) -> _PageRequest:
@@ -71,11 +72,13 @@ class RegionalEventList:
         order = PageOrder(_positions, _sort_key)
         return merge_pages(pages, split.sites.keys() - pages, order, cursor, limit)
 
-    async def _all_cameras(self, caller: Caller) -> set[str]:
+    async def _all_cameras(self, caller: Caller, split: CameraSplit) -> set[str]:
         present = (await self._cameras.query_context(caller)).cameras
-        return {each.id for each in present}.union(await self._events.cameras(caller.tenant))
+        at_regions = (site.cameras for site in split.sites.values())
+        return {e.id for e in present}.union(await self._events.cameras(caller.tenant), *at_regions)
 
     async def _read_here(self, caller: Caller, request: _PageRequest) -> _Page:
+        await refuse_unread_plates(self._cameras, caller, request.wanted)
         wanted = replace(request.wanted, cameras=caller.narrow(request.wanted.cameras))
         tenant, cursor, limit = caller.tenant, request.cursor, request.limit
         visible = access_filter(caller, self._cameras.redact_events)
@@ -87,6 +90,12 @@ class RegionalEventList:
                 tenant, wanted, cursor=cursor, limit=limit, access_filter=visible
             )
         return _Page(page.items, page.next_cursor)
+
+
+async def refuse_unread_plates(cameras: CameraLookup, caller: Caller, wanted: EventFilter) -> None:
+    """A region that reads no plates cannot tell that a vehicle was not there."""
+    if caller.is_forwarded and wanted.plates and await cameras.plates.load(caller.tenant) is None:
+        raise Problem(403, "forbidden", "number plates are switched off")
 
 
 def without_names(wanted: EventFilter) -> EventFilter:

@@ -10,6 +10,7 @@ import re
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import filterfalse
 from typing import Annotated
 
 from pydantic import BaseModel, Field
@@ -90,7 +91,7 @@ class RegionFollower:
 
         async def follow_regions() -> None:
             present = set()
-            for tenant in await tenants():
+            for tenant in filterfalse(self._regions.links.directory.had_none, await tenants()):
                 with skip_partial_outage():
                     present |= {(tenant, name) for name in await self._sites(tenant)}
             for key in started.keys() - present:

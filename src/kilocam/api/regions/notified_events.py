@@ -69,6 +69,7 @@ class NotifiedEvents:
         self, caller: Caller, stored: Sequence[Notification]
     ) -> Sequence[Notification]:
         """The notifications with the labels that their regions can tell now."""
+        await self._regions.note_disconnected(caller)
         if not (cameras := {each.camera for each in stored if each.region}):
             return stored
 

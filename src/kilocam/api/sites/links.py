@@ -28,7 +28,10 @@ _REDIAL_S = 2.0
 _EXPECTED_S = 10.0
 """A tunnel is expected for this time after its end, and after the start of this process."""
 _CAMERA_PATH = re.compile(r"/v1/(?:cameras|media/[^/]+/[^/]+)/([^/?]+)/")
-_WITHOUT_EVENTS = re.compile(r"/v1/media/|/v1/cameras/[^/]+/(live|talk|ptz|hls|\w+\.(jpg|mp4))")
+_WITHOUT_EVENTS = re.compile(
+    r"/v1/media/|/v1/cameras/[^/]+/"
+    r"(live|talk|ptz|hls|footage|streams|controls|presets|\w+\.(jpg|mp4))"
+)
 """These need no privacy switches, so they work while the database is away."""
 _DROPPED_HEADERS = frozenset({
     CALLER_HEADER, "authorization", "cookie", "content-length", "transfer-encoding", "expect",
@@ -120,10 +123,7 @@ class SiteLinks:
             cameras &= {key.camera}
             masks = {key.camera: await self._masks.masks(key)}
         else:
-            masks = self._masks.known_masks(site.tenant, cameras, prefix)
-            for other in await self.sites(site.tenant) if masks.keys() - cameras else ():
-                if other.name != site.name:
-                    masks = {id_: each for id_, each in masks.items() if id_ not in other.cameras}
+            masks = self._masks.known_masks(site.tenant, cameras)
 
         def at_site(ids: Collection[str]) -> frozenset[str]:
             return frozenset(id_.removeprefix(prefix) for id_ in cameras.intersection(ids))

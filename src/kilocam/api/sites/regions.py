@@ -82,6 +82,11 @@ class Regions:
         caller.asked_regions.update(site.name for site in regions)
         return regions
 
+    async def note_disconnected(self, caller: Caller) -> None:
+        """For a list that regions fill in the background: their news may be missing."""
+        regions = await self.concerned(caller)
+        caller.silent_regions.update(e.name for e in regions if not self.links.is_connected(e))
+
     async def of_camera(self, caller: Caller, camera: str) -> LinkedSite | None:
         """The region that keeps the events of a camera; None: they are here."""
         return next(iter(await self.concerned(caller, [camera])), None)
@@ -147,6 +152,7 @@ class RegionCall(Generic[In, Out]):
         try:
             return self._parse(await self._exchange(caller, site, json.dumps(sent)), site)
         except Problem as problem:
+            _log.debug("region %s: %s has status %d", site.name, self.name, problem.status)
             if problem.status >= 500:
                 caller.silent_regions.add(site.name)
             raise

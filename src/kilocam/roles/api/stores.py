@@ -127,7 +127,7 @@ async def open_stores(
     worker = OperationWorker(
         operations, f"{installation.machine_name}/{process}", lambda e: errors.problem(e).body()
     )
-    site_links = SiteLinks(SiteDirectory(database), masks)
+    site_links = SiteLinks(SiteDirectory(database, users.refresh), masks)
     regions = Regions(site_links)
     classes = EventClasses(StoredClasses(database), regions)
     return ApiStores(

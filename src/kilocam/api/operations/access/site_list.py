@@ -50,7 +50,7 @@ class SiteListOperations:
             SiteOut(
                 name=site.name, allow=site.allow, events=site.events,
                 connected=self._links.is_connected(site),
-                cameras=sorted(filter(principal.sees, site.cameras)),
+                cameras=sorted(filter(principal.sees, site.cameras - site.removed)),
             )
             for site in sorted(await self._links.sites(caller.tenant), key=lambda site: site.name)
         ]  # fmt: skip

@@ -19,8 +19,8 @@ from typing_extensions import override
 
 from kilocam.api.camera_lookup import CameraLookup, access_filter
 from kilocam.api.catalogue import Caller
-from kilocam.api.regions.camera_split import split_cameras
-from kilocam.api.regions.event_list import without_names
+from kilocam.api.regions.camera_split import CameraSplit, split_cameras
+from kilocam.api.regions.event_list import refuse_unread_plates, without_names
 from kilocam.api.regions.event_lookup import EventLookup, RegionEvent
 from kilocam.api.regions.pages import PageOrder, SortKey, merge_pages, page_start
 from kilocam.api.regions.questions.inquiries import Inquiries, Inquiry
@@ -107,6 +107,7 @@ class SharedQueries:
 
     async def narrow(self, caller: Caller, wanted: EventFilter) -> EventFilter:
         """The filter for the cameras that the caller sees, and for which no region answers."""
+        await refuse_unread_plates(self._cameras, caller, wanted)
         cameras, split = caller.narrow(wanted.cameras), await split_cameras(self.regions, caller)
         if not split.sites:
             return replace(wanted, cameras=cameras)
@@ -151,6 +152,7 @@ class _RegionalSearch(EventSearch):
         self._shared = shared
         self._inquiry = inquiry
         self._caller = inquiry.caller
+        self._split = CameraSplit(inquiry.regions)
 
     @override
     async def events(
@@ -183,8 +185,11 @@ class _RegionalSearch(EventSearch):
         answers = await self._shared.matches.gather(self._caller, step, step.wanted.cameras)
         limits = divide_candidates({name: each.starts for name, each in answers.items()})
         again = await asyncio.gather(*(self._rank_again(step, *each) for each in limits.items()))
-        kept = [each.found for name, each in answers.items() if name not in limits]
-        return keep_best_matches(step, (each for found in (*kept, *again) for each in found))
+        found = {name: each.found for name, each in answers.items()}
+        found.update(zip(limits, again, strict=True))
+        region_of = self._split.region_of
+        own = (e for name, its in found.items() for e in its if region_of(e.event.camera) == name)
+        return keep_best_matches(step, own)
 
     async def _rank_again(
         self, step: SearchStep, name: str, limits: CandidateLimits
@@ -220,7 +225,10 @@ class _RegionalSearch(EventSearch):
             self._caller, lambda name: replace(request, cursor=page_start(cursor, name)), cameras
         )
         pages = {
-            name: ResultPage(items=tuple(await visible(each.events)), next_cursor=each.next_cursor)
+            name: ResultPage(
+                items=tuple(await visible(self._split.join({name: each.events}))),
+                next_cursor=each.next_cursor,
+            )
             for name, each in parts.items()
         }
         return merge_pages(
