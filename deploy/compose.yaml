@@ -9,6 +9,8 @@ services:
     build:
       context: ..
       dockerfile: deploy/Dockerfile
+      args:
+        MODELS: ${MODELS:-}
     restart: unless-stopped
     # Kilocam stops its processes in order, the database last.
     stop_grace_period: 2m

@@ -51,11 +51,11 @@ select each.rule, newest.last from unnest($2::text[]) each (rule), lateral (
 update notification set acknowledged = true where tenant = $1 and owner = $2 and id = any($3);
 
 -- name: claim_due
--- Take notifications to send. If this process dies, they are due again after two minutes.
+-- Take notifications to send, new ones first. If this process dies, they are due again after two minutes.
 update notification set due = now() + interval '2 minutes', attempts = attempts + 1
 where tenant = $1 and id in (
   select id from notification where tenant = $1 and due <= now() and region = $3
-  order by due limit $2 for update skip locked
+  order by attempts > 0, due limit $2 for update skip locked
 )
 returning id, rule, rule_name, kind, camera, label, event, at as at_us, count, acknowledged,
   attempts, reached, problem, not_checked, region;

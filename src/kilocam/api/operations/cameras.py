@@ -35,6 +35,7 @@ from kilocam.fleet import (
     share_login,
     with_login,
 )
+from kilocam.notifications.muted_cameras import set_muted
 
 CameraId = Annotated[str, Field(description="Id of the camera, unique in its tenant.")]
 DetectUrl = Annotated[
@@ -411,6 +412,7 @@ class CameraOperations:
         self._networks.note_change(caller.tenant)
         details = CameraDetails(id=added.id, **given.model_dump(include=set(_DETAILS)))
         await self._fleet.documents.put(caller.tenant, details)
+        await set_muted(self._fleet.documents, caller.tenant, added.id, muted=False)  # a reused id
         return added
 
     async def change(self, caller: Caller, given: ChangeCamera) -> CameraOut:

@@ -85,8 +85,10 @@ class FrigateAddresses:
         return "" if is_source and not is_loopback(host) else name
 
     def _source(self, stream: Setting, notes: list[str]) -> str:
-        """The first source; further ones add sound or a back channel."""
-        source = self._fill(next(iter(stream.texts()), "")).removeprefix("ffmpeg:")
+        """The first source that Kilocam reads; further ones add sound or a back channel."""
+        sources = [each.removeprefix("ffmpeg:") for each in stream.texts()]
+        known = [e for e in sources if e[:1] == "{" or url_scheme(e) in {*REMOTE_SCHEMES, "rtspx"}]
+        source = self._fill(next(iter(known or sources), "")).removeprefix("ffmpeg:")
         if re.search("#(video=(?!copy)|rotate=|width=|height=|raw=)", source):
             notes.append(f"{stream} converts the picture, and Kilocam does not: check the zones")
         return re.sub("^rtspx:", "rtsps:", _OPTIONS.sub("", source))

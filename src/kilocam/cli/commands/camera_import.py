@@ -3,7 +3,7 @@
 import os
 import re
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 from http import HTTPStatus
 from pathlib import Path
@@ -18,11 +18,12 @@ from kilocam.core import ConfigError, format_duration, parse_duration, redact_ca
 if TYPE_CHECKING:
     from kilocam.camera_setup.frigate.conversion import FrigateCamera
 
-_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+_FILE = click.Path(dir_okay=False, path_type=Path)
 _CAMERAS_KEY = re.compile(rb'^cameras:|"cameras"\s*:', re.MULTILINE)
 _VARIABLE = re.compile(
     r"""^\s*(?:export\s+)?(FRIGATE_\w+) *= *(["']?)(.*?)\2(?: +#.*)? *$""", re.MULTILINE
 )
+_MAX_BYTES = 4 << 20
 _CSV_S = 600.0
 _REFUSALS = (HTTPStatus.CONFLICT, HTTPStatus.UNPROCESSABLE_ENTITY)
 _RETENTION = "/v1/retention/rules"
@@ -50,10 +51,10 @@ def import_(
     From Frigate come streams, groups, zones, masks and retention; the command lists what it leaves
     out. You can repeat it. The exit status is 1 if a camera is refused.
     """
-    data = file.read_bytes()
+    data = _read(file)
     importer = _Importer(client, tenant, dry_run=dry_run, may_shorten=shorten_retention)
     if file.suffix.lower() in (".yml", ".yaml", ".json") or _CAMERAS_KEY.search(data):
-        lines = env_file.read_text("utf-8-sig", "replace") if env_file else ""
+        lines = _read(env_file).decode("utf-8-sig", "replace").replace("\r", "") if env_file else ""
         variables = {name: value for name, _, value in _VARIABLE.findall(lines)}
         importer.import_frigate(data, {**os.environ, **variables})
     else:
@@ -62,6 +63,21 @@ def import_(
     click.echo(f"\n{counts or 'no cameras'}{'; dry run, nothing was stored' if dry_run else ''}")
     if importer.results["refused"]:
         raise click.exceptions.Exit(1)
+
+
+def _read(file: Path) -> bytes:
+    try:
+        with file.open("rb") as opened:
+            data = opened.read(_MAX_BYTES + 1)
+    except OSError as error:
+        raise ConfigError(f"{file} cannot be read: {error.strerror}") from None
+    if len(data) > _MAX_BYTES:
+        raise ConfigError(f"{file} has over {_MAX_BYTES >> 20} MiB: choose the settings file")
+    return data
+
+
+def _comparable(url: str) -> str:
+    return re.sub(r"^(rtsp://[^/?]+):554\b", r"\1", redact_camera_url(url))
 
 
 class _Importer:
@@ -96,13 +112,15 @@ class _Importer:
         from kilocam.camera_setup.frigate.conversion import convert_settings  # loads OpenCV
 
         cameras, left_out = convert_settings(data, environment)
-        urls = {e["id"]: e["url"] for e in self._client.pages("/v1/cameras", tenant=self._tenant)}
+        existing = self._client.pages("/v1/cameras", tenant=self._tenant)
+        urls = {each["id"]: _comparable(each["url"]) for each in existing}
         named = {each.id for each in cameras}
-        other_ids = {url: id_ for id_, url in urls.items() if id_ not in named}
+        # Addresses with hidden parts may differ in them.
+        other_ids = {url: id_ for id_, url in urls.items() if id_ not in named and "***" not in url}
         retention = self._call("GET", _RETENTION)
         rules = {each["camera"]: each["rule"] for each in retention["items"]}
         for camera in cameras:
-            url = redact_camera_url(str(camera.fields.get("url", "")))
+            url = _comparable(str(camera.fields.get("url", "")))
             id_ = camera.id if camera.id in urls else other_ids.get(url, camera.id)
             try:
                 if camera.problem or urls.get(id_, url) != url:
@@ -111,15 +129,21 @@ class _Importer:
                 elif id_ in urls:
                     self._complete(id_, camera, rules.get(id_, retention["default"]))
                 else:
-                    self._add(camera)
+                    self._add(camera, retention["items"])
             except ServerError as error:
                 if error.status not in _REFUSALS:
                     raise
                 self._report(id_, "refused", str(error))
         _print_left_out(left_out)
 
-    def _add(self, camera: "FrigateCamera") -> None:
-        fields = camera.fields
+    def _add(self, camera: "FrigateCamera", rules: Sequence[Any]) -> None:
+        fields: Mapping[str, Any] = camera.fields
+        retention_us, kept = dict(camera.retention_us), []
+        for each in () if self._may_shorten else rules:
+            for name in list(retention_us) if each["group"] in fields["groups"] else ():
+                if retention_us[name] < parse_duration(each["rule"][name]):
+                    del retention_us[name]
+                    kept.append(f"{name} follows the longer rule of the group {each['group']}")
         if not self._dry_run:
             self._call("POST", "/v1/cameras", body={"id": camera.id, **fields})
         self._report(
@@ -127,7 +151,7 @@ class _Importer:
             "" if fields["enabled"] else "switched off",
             *(f"{name}: {redact_camera_url(str(fields[name]))}"
               for name in ("detect_url", "onvif_url") if fields[name]),
-            *self._store(camera.id, camera.retention_us, camera.rules), *camera.notes,
+            *self._store(camera.id, retention_us, camera.rules), *kept, *camera.notes,
         )  # fmt: skip
 
     def _complete(self, id_: str, camera: "FrigateCamera", present: Mapping[str, str]) -> None:

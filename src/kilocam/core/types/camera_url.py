@@ -91,12 +91,21 @@ def redact_camera_url(address: str) -> str:
     scheme, mark, rest = address.partition("://")
     if not mark:
         return "***" if "@" in address else _SECRETS.sub(r"\1***", address)
-    # A password may contain an unescaped '/', '?' or '#', so the last '@' ends it.
-    rest = rest.rpartition("@")[2]
+    # A password may contain an unescaped '/', '?' or '#', so the last '@' ends it,
+    # unless that is part of a later parameter such as `password=`.
+    hidden = rest.rpartition("@")[0]
+    authority = re.split(r"[/?]", rest, maxsplit=1)[0]
+    is_in_parameter = _SECRETS.search(hidden, len(authority)) and not is_ambiguous_url(address)
+    if is_in_parameter and _is_host(authority.rpartition("@")[2]):
+        rest = authority.rpartition("@")[2] + rest[len(authority) :]
+    else:
+        rest = rest.rpartition("@")[2]
     if scheme.lower() in ("rtsp", "rtsps"):
         return f"{scheme}://" + _SECRETS.sub(r"\1***", rest)
     path, mark, query = rest.partition("?")
-    return f"{scheme}://{path}{mark}" + "&".join(map(_redact_parameter, query.split("&")))
+    path = _SECRETS.sub(r"\1***", path) if "@" in path else path
+    parameters = re.split("&(?=[^&]*=)", query)  # without a name, it is a part of the last value
+    return f"{scheme}://{path}{mark}" + "&".join(map(_redact_parameter, parameters))
 
 
 def redact_url_paths(text: str) -> str:

@@ -40,7 +40,7 @@ async def test_repeated_requests_are_one_event_and_bad_ones_are_refused(api):
     assert (longer["id"], longer["end"]) == (first["id"], SPAN["to"])
     assert ok(await add(admin)) == longer
     ok(await add(admin, text="another receipt"))
-    for label in ("", "a,b", "x" * 41, "speech", "offline", "bag"):
+    for label in ("", "a,b", "x" * 41, "speech", "offline", "bag", "intruder"):
         assert refused_field(await add(admin, label)) == "class"
     for field, seconds in (("start", 3600), ("start", -8 * 86400), ("end", 3600), ("end", -86400)):
         given = {field: format_time(now_us() + seconds * S)}
@@ -49,6 +49,9 @@ async def test_repeated_requests_are_one_event_and_bad_ones_are_refused(api):
     assert (await add(admin, camera="vault")).status_code == 404
     assert len(await items(admin, "/v1/events")) == 2
     assert "Refund" not in str(await api.audit())
+    assert refused_field(await add(admin, start=None, end=SPAN["to"])) == "start"
+    cut = ok(await add(admin, start=format_time(T0 - 3700 * S), end=format_time(T0)))
+    assert cut["end"] == format_time(T0 - 100 * S)
 
 
 async def test_lists_search_questions_outputs_and_rules_find_it(api):
@@ -58,7 +61,7 @@ async def test_lists_search_questions_outputs_and_rules_find_it(api):
         rule = {"name": name, "classes": classes, "paused_until": format_time(T0)}
         ok(await ann.put(f"/v1/notification-rules/{name}", json=rule))
     bell = ok(await add(ann, "doorbell", text=""))["id"]
-    door = ok(await add(ann, "door_contact", text=""))["id"]
+    door = ok(await add(ann, "Door-Contact", text=None))["id"]
     sale = ok(await add(ann, camera="yard", text=""))["id"]
     await api.see()
     assert await items(ann, "/v1/event-classes") == ["door_contact", "doorbell", "till"]

@@ -1,6 +1,7 @@
 """`kilocam camera import` against the API."""
 
 import asyncio
+import json
 from pathlib import Path
 
 import pytest
@@ -54,3 +55,20 @@ async def test_import_can_be_tried_and_repeated_and_shortens_nothing_unasked(api
     assert "--shorten-retention" in await run(tmp_path / "list.csv", status=1)
     assert "gate" not in await retention(api)
     assert "1 changed" in await run(tmp_path / "list.csv", "--shorten-retention")
+
+
+async def test_import_keeps_similar_cameras_apart_and_follows_groups(api, run, tmp_path):
+    url, admin = "http://127.0.0.1:9/flv?camera={}&password=a@hidden&hidden", api.admin()
+    ok(await admin.post("/v1/cameras", json={"id": "one", "url": url.format(1)}))
+    ok(await admin.patch("/v1/retention/rules", json={"group": "Front", "keep": "90d"}))
+    inputs = [{"path": "rtsp://127.0.0.1:8554/two", "roles": ["record"]}]
+    settings = {
+        "go2rtc": {"streams": {"two": ["ffmpeg:two#audio=opus", url.format(2)]}},
+        "record": {"enabled": True, "retain": {"days": 14}},
+        "cameras": {"two": {"ffmpeg": {"inputs": inputs}}},
+        "camera_groups": {"Front": {"cameras": ["two"]}},
+    }
+    assert "cannot be read" in await run(tmp_path / "config.json", status=1)
+    (tmp_path / "config.json").write_text(json.dumps(settings))
+    assert "1 added" in await run(tmp_path / "config.json")
+    assert (await retention(api))["two"][0] == "90d"

@@ -1,5 +1,7 @@
 """Events from outside: a doorbell, a door contact or a till marks the footage of a camera."""
 
+import asyncio
+import re
 from dataclasses import dataclass
 from typing import Annotated
 
@@ -9,10 +11,12 @@ from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.operations.footage import Moment
 from kilocam.api.sites.regions import Regions
 from kilocam.core import CameraKey, check_id, format_time, now_us
+from kilocam.core.types.analysis_results import ResultDeferred
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
 from kilocam.core.types.reported_events import (
     EXTERNAL_LABEL,
     FAULT_LABELS,
+    SIGNAL_LABELS,
     EventSource,
     ReportedEvent,
 )
@@ -26,12 +30,14 @@ from kilocam.events import (
 )
 from kilocam.events.errors import map_event_errors
 from kilocam.events.public_event import EventOut, event_out
+from kilocam.events.search.query_parser import class_of
 from kilocam.events.store.reported_events import MAX_TEXT_LENGTH
 from kilocam.fleet import Fleet, InvalidField, Role
 
 _NAME = "add_event"
 _MAX_AGE_US = 7 * DAY_US
 _MAX_AHEAD_US = 60 * SECOND_US
+_PARTITION_WAITS_S = (0.5, 1, 1.5, 2)
 _RESERVED = TEXT_AND_AUDIO_CLASSES.union(FAULT_LABELS)
 """Masks, retention and health checks give these classes a meaning of their own."""
 
@@ -51,9 +57,11 @@ class AddEvent(ApiModel):
         ),
     ] = None
     end_us: Annotated[
-        Moment | None, Field(alias="end", description="At most an hour later. Default: `start`.")
+        Moment | None, Field(alias="end", description="Cut to an hour after `start`, the default.")
     ] = None
-    text: Annotated[str, Field(max_length=MAX_TEXT_LENGTH, description="Words for search.")] = ""
+    text: Annotated[
+        str | None, Field(max_length=MAX_TEXT_LENGTH, description="Words for search.")
+    ] = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -88,11 +96,13 @@ class ExternalEventOperations:
 
     async def add(self, caller: Caller, given: AddEvent) -> EventOut:
         """The event as it is stored. A site that sends its events also sends this one."""
+        if given.start_us is None and given.end_us is not None:
+            raise InvalidField("start", "an event with an end needs its start, too")
         start_us = now_us() if given.start_us is None else given.start_us
         event = _NewEvent(
-            camera=given.camera, label=given.label.strip().lower(), start_us=start_us,
-            end_us=start_us if given.end_us is None else given.end_us,
-            text=" ".join(given.text.split()),
+            camera=given.camera, label=re.sub("[ -]", "_", given.label.strip().lower()),
+            start_us=start_us, end_us=start_us if given.end_us is None else given.end_us,
+            text=" ".join((given.text or "").split()),
         )  # fmt: skip
         _check(caller, event)
         site = await self._regions.links.site_of(caller.tenant, event.camera)
@@ -105,14 +115,23 @@ class ExternalEventOperations:
         await self._fleet.camera(caller.tenant, given.camera)
         event = ReportedEvent(
             key=CameraKey(caller.tenant, given.camera), source=EventSource.EXTERNAL,
-            label=given.label, start_us=given.start_us, end_us=given.end_us, text=given.text,
-            channel=given.text,
+            label=given.label, start_us=given.start_us, text=given.text, channel=given.text,
+            end_us=min(given.end_us, given.start_us + HOUR_US),
         )  # fmt: skip
         with map_event_errors():
-            await self._store.save([event])
+            await self._store_in_its_day(event)
         if caller.is_forwarded:
             caller.audit(_NAME, given.camera, repeats=True)
         return await self._events.event(caller.tenant, event.id)
+
+    async def _store_in_its_day(self, event: ReportedEvent) -> None:
+        """The first attempt orders the partition of a past day, and few senders repeat."""
+        for wait_s in _PARTITION_WAITS_S:
+            try:
+                return await self._store.save([event])
+            except ResultDeferred:
+                await asyncio.sleep(wait_s)
+        return await self._store.save([event])
 
 
 def _check(caller: Caller, event: _NewEvent) -> None:
@@ -120,13 +139,14 @@ def _check(caller: Caller, event: _NewEvent) -> None:
     caller.for_camera(camera).need(Role.OPERATOR, _NAME, reach=Reach.CAMERA)
     if not EXTERNAL_LABEL.fullmatch(label):
         raise InvalidField("class", "write 2 to 40 of a-z, 0-9 and _, such as door_contact")
-    if label in _RESERVED or label not in stored_labels([label]):
-        raise InvalidField("class", f"{label!r} has another meaning here: choose another word")
+    is_synonym = label not in SIGNAL_LABELS and class_of(label) not in (None, label)
+    if is_synonym or label in _RESERVED or label not in stored_labels([label]):
+        raise InvalidField("class", f"{label!r} has another meaning here: try {label}_signal")
     clock = f"the server's clock shows {format_time(now)}: check the sender's clock and time zone"
     if event.start_us < now - _MAX_AGE_US:
         raise InvalidField("start", f"it is over 7 days ago; {clock}")
     for field, at_us in (("start", event.start_us), ("end", event.end_us)):
         if at_us > now + _MAX_AHEAD_US:
             raise InvalidField(field, f"it is in the future; {clock}")
-    if not 0 <= event.end_us - event.start_us <= HOUR_US:
-        raise InvalidField("end", "give a time within one hour after start")
+    if event.end_us < event.start_us:
+        raise InvalidField("end", "it is before the start: swap or correct them")
