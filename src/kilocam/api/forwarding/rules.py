@@ -46,9 +46,11 @@ class SiteRules:
         self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: _NamedRule
     ) -> object:
         """Get, put or remove a rule."""
+        changes_copy = SITE_MASK_NAME.fullmatch(given.name) and operation.method != "GET"
+        if changes_copy:
+            need_admin(site)
         if site.events == "send":
-            if SITE_MASK_NAME.fullmatch(given.name) and operation.method != "GET":
-                need_admin(site)
+            if changes_copy:
                 await self._change_original(operation, caller, site, given)
             return await operation.call(caller, given)
         is_mask = isinstance(given, PutRule) and given.kind in _HIDING
