@@ -590,7 +590,7 @@ class ClientOperations:
         class_: str,
         start: str | None = ...,
         end: str | None = ...,
-        text: str = ...,
+        text: str | None = ...,
     ) -> EventOut:
         """Add an event of another system, such as a doorbell or a till."""
 

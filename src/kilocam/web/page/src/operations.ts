@@ -256,7 +256,7 @@ export type Operations = {
   get_heat_map: [{ id: string; timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; }, HeatMapOut];
   show_digest: [{ day?: string | null; }, DigestOut];
   list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; plate?: string; plate_list?: string; limit?: number; cursor?: string | null; region?: string; }, EventList];
-  add_event: [{ camera: string; class: string; start?: string | null; end?: string | null; text?: string; }, EventOut];
+  add_event: [{ camera: string; class: string; start?: string | null; end?: string | null; text?: string | null; }, EventOut];
   poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; region?: string; }, Changes];
   get_event: [{ id: string; }, OneEventOut];
   list_event_classes: [{ }, EventClassList];
