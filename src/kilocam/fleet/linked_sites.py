@@ -63,7 +63,9 @@ class SiteDirectory:
     """Caches the sites. The last answer holds while the database is away."""
 
     def __init__(
-        self, database: TenantDatabase, refresh_groups: Callable[[str], Awaitable[None]]
+        self,
+        database: TenantDatabase,
+        refresh_groups: Callable[[str], Awaitable[None]] | None = None,
     ) -> None:
         self._refresh_groups = refresh_groups
         self._database = database
@@ -99,7 +101,8 @@ class SiteDirectory:
         elif not site.cameras or site.cameras == known.cameras - known.removed:
             return False
         await self.reload(site.tenant)
-        await self._refresh_groups(site.tenant)  # a new camera is in the group of its site
+        if self._refresh_groups:  # a new camera is in the group of its site
+            await self._refresh_groups(site.tenant)
         return True
 
     async def reload(self, tenant: str) -> None:
