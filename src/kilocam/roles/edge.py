@@ -231,10 +231,10 @@ async def main(child: RoleProcess) -> None:
                 pictures=settings.pictures, free=sync.may_upload,
             )  # fmt: skip
             events = CentralEventOutput(central, sync.masks_are_reported)
-            if settings.has_tunnel:
-                events.poll_s = 1.0  # leaves time for a link that a download fills
             deliveries = _deliveries(database, status.residency, central, events, footage)
             work = [each.run() for each in deliveries]
+            if settings.has_tunnel:
+                work.append(events.pace())
         else:
             work = [status.residency.hold()]
         tunnel = None

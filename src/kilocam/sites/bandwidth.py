@@ -34,6 +34,7 @@ class BandwidthLimiter:
         self._quiet.set()
         self._turn = asyncio.Lock()
         self._spending = asyncio.Lock()
+        self.tunnel_bytes = 0
         self.sent = 0
         """Approximate number of bytes sent."""
 
@@ -58,6 +59,7 @@ class BandwidthLimiter:
 
     async def wait_for_frame(self, size: int) -> None:
         """Wait until the tunnel may send a frame. Frames are short, so events hardly wait."""
+        self.tunnel_bytes += size
         await self._spend(size + _FRAME_OVERHEAD_BYTES)
 
     async def _spend(self, size: int) -> None:

@@ -23,6 +23,8 @@ from kilocam.sites.central_client import CentralClient
 
 _log = logging.getLogger(__name__)
 REPORT_S, ACCOUNT_S = 5.0, 60.0
+_TUNNEL_POLL_S, _BUSY_POLL_S = 1.0, 0.2
+_BUSY_BYTES_PER_S = 16_000
 AGAIN_S = 2.0
 _LEAD_US = 2_000_000
 _LONGEST_US = 120_000_000
@@ -104,6 +106,15 @@ class CentralEventOutput(_CentralOutput):
     def __init__(self, central: CentralClient, masks_reported: asyncio.Event) -> None:
         self._central = central
         self._masks_reported = masks_reported
+
+    async def pace(self) -> None:
+        """Look for events more often while video fills the link, which makes each request slow."""
+        limiter, self.poll_s = self._central.limiter, _TUNNEL_POLL_S
+        while True:
+            before = limiter.tunnel_bytes
+            await asyncio.sleep(1)
+            is_busy = limiter.tunnel_bytes - before > _BUSY_BYTES_PER_S
+            self.poll_s = _BUSY_POLL_S if is_busy else _TUNNEL_POLL_S
 
     async def deliver(self, items: Sequence[OutgoingEvent], after: str) -> None:
         """Return once the central server has stored all events."""
