@@ -213,7 +213,12 @@ async def add_walkers(data, config):
 
 def _pack(place, file):
     """The directory without what is worthless after a stop."""
-    for each in ("run", "nats/nats.log", "postgres/postgres.log"):
+    for each in (
+        "run",
+        "nats/nats.log",
+        "postgres/postgres.log",
+        "postgres/cluster/postmaster.opts",
+    ):
         path = place / "data" / each
         shutil.rmtree(path) if path.is_dir() else path.unlink(missing_ok=True)
     with tarfile.open(file, "w:xz", preset=9) as archive:
