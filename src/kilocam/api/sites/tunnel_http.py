@@ -25,7 +25,7 @@ class SiteSilent(Problem):
     """A site is not connected, or its answer has broken off."""
 
     def __init__(self, site: str) -> None:
-        detail = f"site {site!r} does not answer: check its connection, and `kilocam status` there"
+        detail = f"site {site!r} does not answer: check its connection, and the log of edge-0 there"
         super().__init__(503, "unavailable", detail)
 
 
