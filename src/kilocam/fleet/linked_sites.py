@@ -136,7 +136,8 @@ class SiteDirectory:
 
                 cameras = await by_site("site_cameras")
                 stored = await transaction.fetch(_SQL["site_terms"], tenant, _SiteTerms.KIND)
-                removed = await by_site("removed_site_cameras") if stored else {}
+                has_region = any(row["data"].get("events") == "stay" for row in stored)
+                removed = await by_site("removed_site_cameras") if has_region else {}
         except FleetNotFound:
             return ()
         terms = defaultdict(_SiteTerms, {row["id"]: _SiteTerms(**row["data"]) for row in stored})
