@@ -1,7 +1,7 @@
 """Work that runs beside a block of code."""
 
 import asyncio
-from collections.abc import AsyncIterator, Coroutine
+from collections.abc import AsyncIterator, Collection, Coroutine
 from contextlib import asynccontextmanager, suppress
 
 
@@ -15,3 +15,10 @@ async def in_background(work: Coroutine[object, object, object]) -> AsyncIterato
         task.cancel()
         with suppress(asyncio.CancelledError):
             await task
+
+
+async def cancel_tasks(tasks: Collection[asyncio.Task[object]]) -> None:
+    """Cancel tasks and wait for their ends; their errors are dropped."""
+    for task in tasks:
+        task.cancel()
+    await asyncio.gather(*tasks, return_exceptions=True)

@@ -23,6 +23,7 @@ from kilocam.analysis.model_catalogue.installer import ModelInstaller
 from kilocam.analysis.model_catalogue.status import catalogue_status, is_writable
 from kilocam.analysis.models.manifest import is_installed, models_directory
 from kilocam.bus import Bus, PeerGroup
+from kilocam.core.background import cancel_tasks
 from kilocam.core.child_process import start_process
 from kilocam.core.types.model_states import CatalogueStatus, MachineModels
 
@@ -72,7 +73,7 @@ class ModelManager:
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        await _stop([*self._background, *self._installs.values()])
+        await cancel_tasks([*self._background, *self._installs.values()])
 
     async def machines(self) -> list[MachineModels]:
         """The models of this machine, then those of the other running machines by name."""
@@ -124,7 +125,7 @@ class ModelManager:
 
     async def _stop_here(self, name: str) -> None:
         if name in self._installs:
-            await _stop([self._installs.pop(name)])
+            await cancel_tasks([self._installs.pop(name)])
         if not is_installed(name, self._directory):
             await self._remove_here(name)
 
@@ -134,7 +135,7 @@ class ModelManager:
 
     async def _remove_here(self, name: str) -> None:
         if name in self._installs:
-            await _stop([self._installs.pop(name)])
+            await cancel_tasks([self._installs.pop(name)])
         if await asyncio.to_thread(is_writable, self._directory):
             await asyncio.to_thread(ModelInstaller(CATALOGUE[name], self._directory).remove)
 
@@ -187,9 +188,3 @@ class ModelManager:
 async def _receive(follow: Callable[[str], Awaitable[None]], body: bytes) -> None:
     if (name := body.decode(errors="replace")) in CATALOGUE:  # a later release has more models
         await follow(name)
-
-
-async def _stop(tasks: list[asyncio.Task[None]]) -> None:
-    for task in tasks:
-        task.cancel()
-    await asyncio.gather(*tasks, return_exceptions=True)

@@ -13,6 +13,7 @@ from enum import IntEnum
 from typing import Any
 
 from kilocam.core import KilocamError, SystemClock
+from kilocam.core.background import cancel_tasks
 from kilocam.sites.bandwidth import BandwidthLimiter, SendWindow
 
 TUNNEL_PATH = "/v1/site/tunnel"
@@ -164,9 +165,7 @@ class Tunnel:
             self.is_closed = True
             for stream in list(self._streams.values()):
                 self._forget(stream)
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            await cancel_tasks(tasks)
 
     def open(self, *, is_live: bool = False) -> TunnelStream:
         """A new stream, which can be written at once: it costs no round trip."""

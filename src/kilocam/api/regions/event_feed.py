@@ -22,6 +22,7 @@ from kilocam.api.regions.positions import format_positions, parse_positions
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core import ConfigError, KilocamError, check_id, now_us
+from kilocam.core.background import cancel_tasks
 from kilocam.core.units import MINUTE_US
 from kilocam.events import (
     ChangeCursor,
@@ -197,9 +198,7 @@ class EventFollower:
 
     async def aclose(self) -> None:
         """End the open polls."""
-        for task in self._polls.values():
-            task.cancel()
-        await asyncio.gather(*self._polls.values(), return_exceptions=True)
+        await cancel_tasks(self._polls.values())
 
     async def _read(self, region: str, wait_s: float) -> _Batch | None:
         position = self._positions.get(region, "")

@@ -15,6 +15,7 @@ from kilocam.api.regions.camera_split import refuse_if_silent
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError
+from kilocam.core.background import cancel_tasks
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.events import Event, EventQueries, EventsNotFound
 
@@ -85,9 +86,7 @@ class EventLookup:
                 except Problem as problem:
                     refusal = problem
         finally:
-            for each in tasks:
-                each.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            await cancel_tasks(tasks)
         if refusal:
             raise refusal
         return None

@@ -18,6 +18,7 @@ from kilocam.api.problems import Problem
 from kilocam.api.sites.camera_ids import from_site, to_site
 from kilocam.api.sites.links import LinkedSite, SiteLinks
 from kilocam.core import KilocamError
+from kilocam.core.background import cancel_tasks
 from kilocam.fleet import Role
 
 CENTRAL = "_central"
@@ -135,9 +136,7 @@ class RegionCall(Generic[In, Out]):
                     caller.silent_regions.add(region)
             return answers
         finally:
-            for task in tasks.values():
-                task.cancel()
-            await asyncio.gather(*tasks.values(), return_exceptions=True)
+            await cancel_tasks(tasks.values())
 
     async def at(self, caller: Caller, site: LinkedSite, value: In) -> Out:
         """The answer of one region.

@@ -11,6 +11,7 @@ from kilocam.api import Caller, Problem, RateLimit
 from kilocam.api.catalogue import Reach
 from kilocam.api.mask_access import MaskAccess
 from kilocam.core import SITE_SCHEME, CameraKey, SystemClock, now_us, url_scheme
+from kilocam.core.background import cancel_tasks
 from kilocam.core.cache import Cache
 from kilocam.core.token_bucket import TokenBucket
 from kilocam.core.types.camera_rules import Redactions
@@ -101,9 +102,7 @@ class RestreamAccess:
     async def close(self) -> None:
         """End the running queries."""
         tasks = [*self._tokens.tasks.values(), *self._masks.tasks.values()]
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await cancel_tasks(tasks)
 
     async def grant(self, bearer: str, wanted: StreamAddress, address: str) -> StreamGrant:
         """Admit the client at an IP address, or raise."""

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 
 from kilocam.api import Problem
 from kilocam.core import CameraKey, CameraSession, KilocamError, Piece, url_scheme
+from kilocam.core.background import cancel_tasks
 from kilocam.footage_server import FollowPieces
 from kilocam.rtsp import ChannelMap, RelayedMedia, map_channels
 
@@ -207,6 +208,4 @@ class SharedStreams:
 
     async def _stop(self, keys: list[CameraKey]) -> None:
         tasks = [self._streams.pop(key).reading for key in keys]
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await cancel_tasks(tasks)

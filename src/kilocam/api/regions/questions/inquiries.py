@@ -15,6 +15,7 @@ from kilocam.api.catalogue import Caller
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core import KilocamError
+from kilocam.core.background import cancel_tasks
 from kilocam.core.languages import translate
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.zone_name import ZoneName
@@ -118,9 +119,7 @@ class Inquiries:
                     return result
                 attempt.cancel()
         finally:
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            await cancel_tasks(tasks)
 
     async def _begin_here(self, caller: Caller, subject: InquirySubject) -> list[CameraZone]:
         if name := _AUDITED_FIELDS.get(subject.operation):
