@@ -19,6 +19,7 @@ from tests.fakes.memory_output import outgoing
 from tests.integration.outputs.conftest import OutputsFixture, caught_up, running, until
 
 from kilocam.core.settings import StreamSettings
+from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.engines.nats import find_server
 from kilocam.outputs import OutgoingEvent, OutputUnavailable
 from kilocam.outputs.home_assistant.bridge import RELOAD_US
@@ -131,7 +132,7 @@ async def test_home_assistant_discovers_cameras_and_presence(broker: Broker) -> 
             await receiver.deliver([at(clock, 1), old, gone, *seen], "")
             await receiver.deliver([at(clock, 6)], "")
         # The last it says, on leaving, reaches a subscriber after the broker has taken it.
-        await until(lambda: b"offline" in dict(heard).values() and len(found) >= 2)
+        await until(lambda: b"offline" in dict(heard).values() and len(found) >= 17)
     events = [json.loads(body)["id"] for topic, body in heard if topic.endswith("/event")]
     assert events == [f"event-{n}" for n in range(1, 7)]
     assert sorted(t for t, body in heard if body == b"ON") == [
@@ -143,6 +144,11 @@ async def test_home_assistant_discovers_cameras_and_presence(broker: Broker) -> 
         "homeassistant/binary_sensor/kilocam_default_gate/person/config",
         "homeassistant/binary_sensor/kilocam_default_gate/vehicle/config",
     ]
+    others = ["cycle", "animal", "sound", "class_dog", "class_truck", "fault"]
+    assert sorted(topic for topic, _ in found[2:]) == sorted(
+        f"homeassistant/binary_sensor/kilocam_default_gate/{each}/config"
+        for each in (*others, *(f"fault_{label}" for label in FAULT_LABELS))
+    )
     person = json.loads(found[0][1])
     assert person["unique_id"] == "kilocam_default_gate_person"
     assert person["state_topic"] == "kilocam/default/gate/person"
