@@ -9,6 +9,7 @@ from typing import Annotated, ClassVar, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from kilocam.core.failures import FailureReport
 from kilocam.machines.uncopied import UncopiedFootage
 
 PROTOCOL = 1
@@ -70,6 +71,8 @@ class MachineReport(SharedValue):
     """The footage that only it has; None while that is unknown."""
     outputs: tuple[str, ...] | None = None
     """`tenant/name` of each output in its settings; None from versions that do not report it."""
+    failures: tuple[FailureReport, ...] = ()
+    """The lasting failures of its processes, for Health."""
     is_stopping: bool = False
     has_stopped: bool = False
 

@@ -7,6 +7,7 @@ from typing import Literal
 
 from pydantic import BaseModel, ConfigDict
 
+from kilocam.core.failures import FailureReport
 from kilocam.machines.clock_offsets import MAX_OFFSET_US, clock_offsets
 from kilocam.machines.records import PROTOCOL, MachineReport, PlacementPlan
 from kilocam.machines.uncopied import UncopiedFootage, describe_loss
@@ -35,6 +36,7 @@ class MachineState(BaseModel):
     uncopied: UncopiedFootage | None = None
     """The footage that only it has; None if that is unknown."""
     problems: dict[str, str] = {}
+    failures: tuple[FailureReport, ...] = ()
 
 
 class MachineStates(BaseModel):
@@ -77,6 +79,7 @@ def describe_machines(view: MachinesView, own_keys: str) -> MachineStates:
             clock_offset_us=offsets.get(name, 0), problems=problems,
             away_since_us=view.stamps[name].at_us if is_away else None,
             uncopied=report.uncopied if report.recorders else UncopiedFootage(),
+            failures=() if is_away else report.failures,
         ))  # fmt: skip
     return MachineStates(
         machines=tuple(machines),

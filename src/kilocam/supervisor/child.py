@@ -86,6 +86,7 @@ class SupervisedChild:
             says=self._liveness.state,
             figures=dict(self._liveness.figures),
             load=self._liveness.load,
+            failures=self._liveness.failures if self._pid else (),
         )
 
     def begin(self, tasks: asyncio.TaskGroup) -> None:

@@ -7,6 +7,7 @@ from enum import StrEnum
 from pathlib import Path
 
 from kilocam.core import KilocamError
+from kilocam.core.failures import FailureReport
 
 
 class NotServing(KilocamError):
@@ -171,3 +172,4 @@ class ChildStatus:
     figures: Mapping[str, float]
     load: float = 0.0
     """1 if the process can do no more; see `RoleProcess`."""
+    failures: tuple[FailureReport, ...] = ()

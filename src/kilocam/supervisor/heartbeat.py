@@ -7,6 +7,7 @@ import os
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
+from kilocam.core.failures import FailureReport
 from kilocam.supervisor.child_spec import NeedsRestart, NotServing
 
 _LINE_LIMIT = 65_536
@@ -37,6 +38,7 @@ class Liveness:
         self.figures: dict[str, float] = {}
         self.load = 0.0
         self.has_clients = False
+        self.failures: tuple[FailureReport, ...] = ()
 
     def add_silence(self, seconds: float, *, at_most: float) -> None:
         """Add `seconds` without a heartbeat, but no more than `at_most`."""
@@ -101,6 +103,7 @@ class HeartbeatReader:
         self.liveness.figures = {str(k): float(v) for k, v in message.get("figures", {}).items()}
         self.liveness.load = float(message.get("load", 0))
         self.liveness.has_clients = message.get("has_clients") is True
+        self.liveness.failures = tuple(FailureReport(**e) for e in message.get("failures", ()))
         self.liveness.beat(ready=message.get("ready") is True)
 
 

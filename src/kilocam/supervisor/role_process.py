@@ -15,7 +15,7 @@ import signal
 import sys
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +27,7 @@ from kilocam.core.imports import import_program
 from kilocam.core.metrics import Metrics, MetricsPage
 from kilocam.supervisor.exec_wrapper import die_with_parent
 from kilocam.supervisor.logging_setup import set_up_logging
+from kilocam.supervisor.status import own_failures
 from kilocam.supervisor.trace_setup import exporting_traces
 
 _BEAT_S = 1.0
@@ -116,6 +117,7 @@ class RoleProcess:
             "figures": self._figures,
             "load": self._load(),
             "has_clients": self.has_clients(),
+            "failures": [asdict(each) for each in own_failures()],
         }
         try:
             os.write(self._beat_fd, json.dumps(message).encode() + b"\n")

@@ -5,14 +5,16 @@ import json
 import os
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
-from kilocam.core import ConfigError, now_us
+from kilocam.core import ConfigError, now_us, redact_url_paths
 from kilocam.core.data_dir import data_dir_error
+from kilocam.core.failures import FailureReport, current_failures
 from kilocam.core.files import write_atomic
 from kilocam.supervisor.child_spec import ChildStatus
+from kilocam.supervisor.logging_setup import redact
 
 STATUS_VERSION = 1
 _MAX_STATUS_AGE_US = 10_000_000
@@ -79,6 +81,29 @@ def read_loads(run_dir: Path) -> dict[str, float]:
         return {child["name"]: float(child["load"]) for child in _read_children(run_dir)}
     except (OSError, ValueError, KeyError):
         return {}
+
+
+def read_failures(run_dir: Path) -> list[FailureReport]:
+    """The lasting failures of all children; none without a current status.json."""
+    try:
+        children = _read_children(run_dir)
+        found = [FailureReport(**each) for child in children for each in child.get("failures", ())]
+    except (OSError, ValueError, KeyError, TypeError):
+        return []
+    found.sort(key=lambda each: each.since_us, reverse=True)  # of equal ones, the oldest stays
+    return [*{(each.kind, each.subject, each.tenant): each for each in found}.values()][::-1]
+
+
+def own_failures() -> list[FailureReport]:
+    """The lasting failures of this process, without secrets."""
+    return [
+        replace(each, subject=_without_secrets(each.subject), detail=_without_secrets(each.detail))
+        for each in current_failures()
+    ]
+
+
+def _without_secrets(text: str) -> str:
+    return redact_url_paths(redact(text))
 
 
 def _read_children(run_dir: Path) -> list[dict[str, Any]]:  # Any: values of JSON

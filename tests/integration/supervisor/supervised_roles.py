@@ -8,6 +8,7 @@ import warnings
 from pathlib import Path
 
 from kilocam.core import ConfigError, KilocamError
+from kilocam.core.failures import LastingFailure
 from kilocam.supervisor.role_process import RoleProcess
 
 
@@ -102,3 +103,11 @@ async def writes_plain_text(child: RoleProcess) -> None:
     subprocess.run([sys.executable, "-c", "raise MemoryError"], check=False)
     warnings.warn("old call", stacklevel=1)
     raise ValueError("password=hunter2hunter2")
+
+
+async def failing(child: RoleProcess) -> None:
+    """Reports a failure, but not after a restart."""
+    if not Path(str(child.config["journal"])).stat().st_size:
+        failure = LastingFailure("link_down", "sites", after_s=0)
+        failure.report("https://me:hunter2@central/key refuses token=hunter2hunter2")
+    await steady(child)

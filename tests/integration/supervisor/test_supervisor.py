@@ -14,7 +14,9 @@ from pathlib import Path
 
 import pytest
 
+from kilocam.cli.doctor import examine_failures
 from kilocam.core import ConfigError, KilocamError
+from kilocam.core.data_dir import DataDir
 from kilocam.core.files import write_atomic
 from kilocam.supervisor.child_spec import (
     Backoff,
@@ -28,7 +30,7 @@ from kilocam.supervisor.child_spec import (
     RoleChild,
 )
 from kilocam.supervisor.process_group import descendants
-from kilocam.supervisor.status import DataLock
+from kilocam.supervisor.status import DataLock, read_failures
 from kilocam.supervisor.supervisor import Supervisor
 
 HERE = Path(__file__).parent
@@ -556,3 +558,17 @@ async def test_further_process_runs_only_while_load_or_clients_need_it(
         assert child(supervisor, "b").restarts == 0
     assert events(journal, "start") == ["a", "b", "b"]
     assert sorted(events(journal, "stop")) == ["a", "b", "b"]
+
+
+@pytest.mark.asyncio
+async def test_failure_has_no_secrets_and_ends_with_its_process(
+    run_dir: Path, journal: Path
+) -> None:
+    async with running(run_dir, [role("a", "failing", journal)]) as supervisor:
+        await until(lambda: bool(read_failures(run_dir)))
+        (line,) = examine_failures(DataDir(run_dir.parent))
+        assert (line.name, line.ok) == ("link down", False)
+        assert "central refuses" in line.text
+        assert "hunter2" not in (run_dir / "status.json").read_text()
+        os.kill(child(supervisor, "a").pid or pytest.fail("no process"), signal.SIGKILL)
+        await until(lambda: not read_failures(run_dir))

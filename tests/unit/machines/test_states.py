@@ -1,8 +1,9 @@
 import pytest
 from tests.fakes.machines import KEYS, join, replan, view_of
 
+from kilocam.core.failures import FailureReport
 from kilocam.machines import clock_offsets, describe_machines
-from kilocam.machines.records import NameClaim
+from kilocam.machines.records import MachineReport, NameClaim
 
 MINUTE = 60_000_000
 
@@ -65,3 +66,12 @@ def test_machine_without_encryption_is_named_if_another_one_encrypts():
     join(view, "safe", encrypts=True)
     machines = describe_machines(view, KEYS).machines
     assert [each.name for each in machines if "encryption" in each.problems] == ["plain"]
+
+
+def test_failures_of_a_machine_end_when_it_is_away():
+    view, failure = view_of("a"), FailureReport(kind="broken", area="models")
+    join(view, "b", failures=(failure,))
+    view.reports["b"] = MachineReport.unpack(view.reports["b"].pack())
+    assert describe_machines(view, KEYS).machines[1].failures == (failure,)
+    view.timer.ended.add("b")
+    assert describe_machines(view, KEYS).machines[1].failures == ()

@@ -6,6 +6,7 @@ from functools import partial
 
 from kilocam.api.operations.cameras import CameraStatusSource
 from kilocam.api.operations.health.camera_checks import CameraChecks
+from kilocam.api.operations.health.failure_checks import FailureChecks
 from kilocam.api.operations.health.findings import Audience, HealthCheck, HealthFinding
 from kilocam.api.operations.health.overview import HealthOperations
 from kilocam.api.operations.health.site_checks import site_check
@@ -24,7 +25,7 @@ from kilocam.retention.storage_reports import StorageReport
 from kilocam.retention.store_reports import StoreReport
 from kilocam.roles.api.machine_admin import MachineAdmin
 from kilocam.roles.api.stores import ApiStores
-from kilocam.supervisor.status import read_readiness
+from kilocam.supervisor.status import read_failures, read_readiness
 
 
 def health_operations(
@@ -52,7 +53,13 @@ def health_operations(
     )
     cameras = CameraChecks(fleet, statuses, stores.events, system.is_analysis_off, clock)
     checks = [*cameras.checks(), *_shard_checks(stores.database), *system.checks()]
-    overview = HealthOperations(checks, fleet, system.storage, clock)
+    failures = FailureChecks(
+        lambda: asyncio.to_thread(read_failures, run_dir),
+        installation.machine_name if installation.is_shared else "",
+        system.machines if installation.is_shared else None,
+        clock,
+    )
+    overview = HealthOperations(checks, failures, fleet, system.storage, clock)
     overview.add(site_check(stores.regions, overview.health))
     return overview
 

@@ -16,6 +16,7 @@ from pathlib import Path
 from kilocam import __version__
 from kilocam.bus import Bus, BusError, StreamPosition
 from kilocam.core import RetryDelay
+from kilocam.core.failures import FailureReport
 from kilocam.core.files import write_atomic
 from kilocam.core.machine_list import KnownMachine
 from kilocam.fleet import AddressCipher
@@ -41,6 +42,7 @@ from kilocam.roles.machine.overview import MachineOverview
 from kilocam.roles.machine.recording import MachineRecording, RecordingState
 from kilocam.roles.machine.uncopied_files import UncopiedFiles
 from kilocam.supervisor.role_process import RoleProcess
+from kilocam.supervisor.status import read_failures
 
 HANDOVER_S = 10.0
 """How long a machine that stops waits until others record its cameras."""
@@ -51,6 +53,8 @@ _WITHOUT_PLAN_S = 15.0
 _CLOCK_WAIT_S = 8.0
 _PROBE_EVERY_S = 5.0
 _PROBE_S = 3.0
+_FAILURES_EVERY_S = 5.0
+_MAX_FAILURES = 100
 _OLD_RELEASE_EVERY_S = 15.0
 _OLD_RELEASE = (
     "a Kilocam that knows only one machine uses the queue, and the others cannot read its footage: "
@@ -100,6 +104,7 @@ class _Machine:
             has_store=bool(installation.settings.storage.cold),
         )
         self._uncopied: UncopiedFootage | None = None
+        self._failures: tuple[FailureReport, ...] = ()
         self._declaration: Declaration | None = None
         self._address = self._assign_error = ""
         self._missed_probes: dict[str, int] = {}
@@ -116,6 +121,7 @@ class _Machine:
             "publishing the cameras of the settings file": (self._declare, 0.5),
             "looking for an old release": (self._find_old_release, _OLD_RELEASE_EVERY_S),
             "writing the list of machines": (self._show, 0.25),
+            "reading the failures of processes": (self._read_failures, _FAILURES_EVERY_S),
         }
         if self._recording is not None:
             steps["assigning cameras"] = self._assign, 0.1
@@ -145,6 +151,7 @@ class _Machine:
             encrypts=settings.storage.encrypt,
             outputs=tuple(f"{each.tenant}/{each.name}" for each in settings.stream),
             uncopied=self._uncopied,
+            failures=self._failures,
             is_stopping=self._is_stopping,
             has_stopped=has_stopped,
         )
@@ -184,6 +191,10 @@ class _Machine:
 
     async def _find_address(self) -> None:
         self._address = await asyncio.to_thread(announced_address, self._installation.settings)
+
+    async def _read_failures(self) -> None:
+        found = await asyncio.to_thread(read_failures, self._child.run_dir)
+        self._failures = tuple(found[:_MAX_FAILURES])
 
     async def _declare(self) -> None:
         installation, view = self._installation, self._registry.view

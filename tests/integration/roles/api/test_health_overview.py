@@ -170,3 +170,28 @@ async def test_wall_screen_gets_last_picture_and_activity_of_own_cameras(api, mo
     monkeypatch.setattr(wall, "now_us", lambda: T0 + 5 * S)
     assert ok(await api.admin().get("/v1/active-cameras"))["items"] == ["yard", "gate"]
     assert ok(await screen.get("/v1/active-cameras"))["items"] == ["gate"]
+
+
+async def test_reported_failure_reaches_only_its_audience(api):
+    report(api, roles=("recorder", "api"))
+    file = api.installation.data.run / "status.json"
+    status = json.loads(file.read_text())
+    for number, child in enumerate(status["children"]):
+        failure = {"subject": "task", "detail": "db.internal", "since_us": T0 + number}
+        child["failures"] = [
+            {"kind": "common", "area": "sites", **failure},
+            {"kind": "theirs", "area": "outputs", "tenant": "other", **failure},
+        ]
+    file.write_text(json.dumps(status))
+
+    async def seen(client):
+        found = ok(await client.get("/v1/health"))["problems"]
+        assert {each["since"] for each in found} <= {format_time(T0)}
+        return sorted((e["area"], e["kind"], e["subject"], e["detail"]) for e in found)
+
+    common = "sites", "common", "task", "db.internal"
+    theirs = "outputs", "theirs", "task, tenant other", "db.internal"
+    assert await seen(api.owner()) == [theirs, common]
+    assert await seen(api.admin()) == [common]
+    assert await seen(api.admin("other")) == [("outputs", "theirs", "", "")]
+    assert await seen(await api.user("Vi", grants=FRONT)) == []

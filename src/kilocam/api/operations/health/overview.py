@@ -14,6 +14,7 @@ from pydantic import Field
 from kilocam import __version__
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.mask_access import redact_urls_for
+from kilocam.api.operations.health.failure_checks import FailureChecks
 from kilocam.api.operations.health.findings import (
     OFF,
     UNCHECKED,
@@ -99,11 +100,13 @@ class HealthOperations:
     def __init__(
         self,
         checks: Sequence[HealthCheck],
+        failures: FailureChecks,
         fleet: Fleet,
         storage: ReportReader[StorageReport],
         clock: Clock,
     ) -> None:
         self._checks = list(checks)
+        self._failures = failures
         self._fleet = fleet
         self._storage = storage
         self._clock = clock
@@ -134,6 +137,9 @@ class HealthOperations:
             for check, its in zip(checks, results, strict=True)
             if check.is_shown_if_off or _state(its) != "off"
         }
+        for area, its in (await self._failures.find(caller.tenant)).items():
+            if shown := _visible(caller, its):
+                found[area] = [*found.get(area, ()), *shown]
         areas = [HealthAreaOut(name=area, state=_state(its)) for area, its in found.items()]
         problems = [(area, each) for area, its in found.items() for each in its if each.is_problem]
         is_partial = any(each.state == "unchecked" for each in areas)

@@ -9,6 +9,7 @@ const [STORAGE, OUTPUTS, MACHINES, MODELS] = ["storage", "outputs", "machines", 
   (part) => `#/settings/${part}`,
 );
 const CHECK_CAMERA = t("Check its settings and its network.");
+const SEE_DETAILS = t("The details tell why. Kilocam keeps trying.");
 const READ_LOG = t("The log on the server tells why.");
 
 /** The most harmful first. Without an address, the repair is in the settings of the camera. */
@@ -27,6 +28,9 @@ const KINDS: Record<string, Words> = {
   machine_away: [t("A machine is away"), t("Check its power and its network."), MACHINES],
   site_silent: [t("A site does not answer"), t("Check its power and its network.")],
   site_problem: [t("A site needs attention"), t("Sign in there, and open Health.")],
+  link_down: [t("No link to the central server"), t("Recording goes on here. The details tell why.")],
+  machine_clock: [t("The server's clock is wrong"), t("Set a time server on this machine.")],
+  short_of_memory: [t("Too little memory"), t("Add memory, or switch off what the details name.")],
   process_down: [t("A process is not ready"), READ_LOG, MACHINES],
   frozen: [t("Frozen picture"), t("Restart the camera.")],
   covered: [t("Covered"), t("Check what is in front of its lens.")],
@@ -40,6 +44,9 @@ const KINDS: Record<string, Words> = {
   not_analysed: [t("Footage is not analysed"), t("Events and messages are missing."), "#/system"],
   mostly_skipped: [t("Analysis skips most footage"), t("Events and messages are missing."), "#/system"],
   model_problem: [t("A model does not work"), t("Add the model again."), MODELS],
+  endpoint_failing: [t("A language model does not answer"), SEE_DETAILS],
+  restream_failing: [t("The restream does not work"), SEE_DETAILS],
+  task_failing: [t("A background task keeps failing"), SEE_DETAILS],
   output_failing: [t("An output fails"), t("Check its receiver. Events wait until it works."), OUTPUTS],
   output_stopped: [t("An output does not run"), t("No machine sends its events."), OUTPUTS],
   machine_problem: [t("A machine needs attention"), "", MACHINES],

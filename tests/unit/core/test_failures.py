@@ -1,0 +1,49 @@
+"""When a failure counts as lasting, and when it ends."""
+
+import json
+from dataclasses import asdict
+
+import pytest
+from bench.harness.clock import FakeClock
+
+from kilocam.core import failures
+from kilocam.core.failures import MAX_FAILURES, LastingFailure, current_failures
+
+S = 1_000_000
+T0 = 1_800_000_000 * S
+
+
+@pytest.fixture(autouse=True)
+def no_earlier_failures(monkeypatch):
+    monkeypatch.setattr(failures, "_episodes", {})
+
+
+def test_failure_shows_once_it_repeats_after_its_patience():
+    failure = LastingFailure("broken", "models", "a", clock=(clock := FakeClock(T0)))
+    failure.report("first")
+    clock.advance(61 * S)
+    assert current_failures() == []
+    failure.report("second")
+    assert [(each.detail, each.since_us) for each in current_failures()] == [("second", T0)]
+    failure.clear()
+    failure.report("third")
+    assert current_failures() == []
+
+
+def test_failure_of_work_that_is_not_tried_again_ends():
+    failure = LastingFailure("broken", "models", after_s=0, clock=(clock := FakeClock(T0)))
+    failure.report("why", valid_s=10)
+    assert len(current_failures()) == 1
+    clock.advance(10 * S)
+    assert current_failures() == []
+
+
+def test_many_long_failures_fit_into_a_heartbeat_and_hide_no_other_kind():
+    for number in range(100):
+        failure = LastingFailure("many", "outputs", f"{number} " + "äää " * 99, after_s=0)
+        failure.report("😀😀😀\0\ud800\n" * 999)
+    LastingFailure("single", "disks", after_s=0).report("x " * 240 + "rtsp://user:" + "p" * 99)
+    found = current_failures()
+    assert len(found) == MAX_FAILURES
+    assert len(json.dumps([asdict(each) for each in found])) < 50_000
+    assert found[1].detail.endswith("x ...")
