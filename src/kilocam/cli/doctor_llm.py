@@ -1,5 +1,6 @@
 """Tests the language models: the picture check on a known picture, and a known plan."""
 
+import re
 import time
 from collections.abc import AsyncIterator
 
@@ -31,6 +32,21 @@ _CONTEXT = (
     "llama.cpp, --max-model-len for vLLM)"
 )
 _SPEED = "name a smaller model, or give it a faster machine"
+_KEY = "correct llm.api_key, and check that the key may use this model"
+_BUSY = "try again later, and check the credit and the rate limits of your account"
+_SERVER = "look into the log of that server, or try again later"
+_PICTURE_WORDS = re.compile("image|vision|modal|mmproj", re.IGNORECASE)
+_REMEDIES = {
+    LlmFailure.UNREACHABLE: _START,
+    LlmFailure.LATE: _SPEED,
+    LlmFailure.CUT_OFF: f"check http or https in llm.base_url; {_SERVER}",
+    LlmFailure.BUSY: _BUSY,
+    LlmFailure.REFUSED: "remove the cause that the server names, or name another model",
+    LlmFailure.BROKEN: _SERVER,
+    LlmFailure.MALFORMED: "correct llm.base_url: it ends before /chat/completions, often with /v1",
+    LlmFailure.TOO_LONG: "name a server that keeps to max_tokens in llm.base_url",
+    LlmFailure.THINKING: "switch its thinking off, or name another model in llm.model",
+}
 
 
 async def try_model(settings: LlmSettings) -> AsyncIterator[CheckResult]:
@@ -74,19 +90,22 @@ async def _try_plan(model: LanguageModel) -> CheckResult:
     try:
         fault = await try_known_plan(model)
     except LlmError as error:
-        remedy = _CONTEXT if "context" in str(error) else _remedy(error, _PLANS)
-        return CheckResult(name=name, ok=False, text=str(error), remedy=remedy)
+        return CheckResult(name=name, ok=False, text=str(error), remedy=_remedy(error, _PLANS))
     text = fault or f"it fills in a known plan in {time.monotonic() - begun_s:.1f} s"
     return CheckResult(name=name, ok=not fault, text=text, remedy=_PLANS)
 
 
 def _remedy(error: LlmError, otherwise: str) -> str:
-    match error.trouble:
-        case LlmFailure.UNREACHABLE:
-            return _START
-        case LlmFailure.LATE:
-            return _SPEED
-        case LlmFailure.THINKING:
-            return "switch its thinking off, or name another model in llm.model"
-        case _:
-            return otherwise
+    """What to do about a failure; `otherwise` if it may be one of the model's abilities."""
+    text = str(error).partition(" refused (")[2].lower()
+    if error.status in (401, 403) or re.search("api.?key", text.partition("; check")[0]):
+        return _KEY
+    if error.status == 402 or re.search("credit|billing|quota", text):
+        return _BUSY
+    if "context" in str(error):
+        return _CONTEXT
+    if _PICTURE_WORDS.search(str(error).partition("(")[2]):  # llama.cpp says it with status 500
+        return otherwise
+    if error.status in (404, 405) or 300 <= error.status < 400:
+        return "correct llm.base_url and llm.model; the server must have a model of that name"
+    return _REMEDIES.get(error.trouble, otherwise)

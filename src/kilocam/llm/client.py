@@ -1,8 +1,8 @@
 """HTTP client for `POST BASE_URL/chat/completions`, as in OpenAI's API.
 
 It works with OpenAI, llama.cpp, vLLM, Ollama and others, without streaming. A request is sent once,
-unless the endpoint wants it in another form (`dialect.py`). Redirects are not followed, so the key
-reaches no other host.
+unless the endpoint wants it in another form (`dialect.py`) or later. Redirects are not followed, so
+the key reaches no other host.
 """
 
 import asyncio
@@ -12,13 +12,19 @@ import ssl
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any, Self
+from typing import Self
 
 import httpx2
 
 from kilocam.core import Clock, SystemClock, parse_retry_after
 from kilocam.core.tracing import child_span, describe_span
-from kilocam.llm.dialect import RequestDialect, refusal_reason, strip_reasoning
+from kilocam.llm.dialect import (
+    RequestDialect,
+    is_length_reached,
+    message_content,
+    refusal_reason,
+    strip_reasoning,
+)
 from kilocam.llm.endpoint import Endpoint
 from kilocam.llm.errors import LlmError, LlmFailure
 from kilocam.llm.requests import PictureQuestion, build_picture_request, build_text_request
@@ -30,13 +36,16 @@ CONNECT_S = 10.0
 MAX_ANSWER_BYTES = 256 * 1024
 """An answer of a few sentences has some KB, its JSON included."""
 _MAX_REASON_BYTES = 16 * 1024
+_BUSY_WAITS_US = (500_000, 1_500_000)
+"""Before each repetition, if a busy endpoint names no time. Used-up credit looks the same."""
+_LENGTH_FINISHES = ("length", "max_tokens", "model_length")
 
 
 @dataclass(frozen=True, slots=True)
 class _Completion:
     """One completion of the endpoint; its content is not checked yet."""
 
-    message: dict[str, Any]
+    content: object
     logprobs: object
     is_truncated: bool
     """The answer reached its maximum length."""
@@ -46,10 +55,8 @@ class _Completion:
 class _Rejected(LlmError):
     """The endpoint refused the content of a request."""
 
-    def __init__(
-        self, text: str, trouble: LlmFailure, *, wait_us: int = 0, reason: str = ""
-    ) -> None:
-        super().__init__(text, trouble, wait_us=wait_us)
+    def __init__(self, text: str, *, wait_us: int, status: int, reason: str) -> None:
+        super().__init__(text, LlmFailure.REFUSED, wait_us=wait_us, status=status)
         self.reason = reason
 
 
@@ -59,17 +66,27 @@ class LanguageModel:
     Args:
         endpoint: address, model and key.
         limit_s: seconds for one request, from the first byte to the last.
-        clock: needed where `Retry-After` is a date.
+        patience_s: for so long, a request waits for a busy endpoint and is repeated.
+        clock: for `Retry-After`.
     """
 
     def __init__(
-        self, endpoint: Endpoint, *, limit_s: float = 60.0, clock: Clock | None = None
+        self,
+        endpoint: Endpoint,
+        *,
+        limit_s: float = 60.0,
+        patience_s: float = 0.0,
+        clock: Clock | None = None,
     ) -> None:
         self.endpoint = endpoint
         self._limit_s = limit_s
         self._clock = clock or SystemClock()
         self._client: httpx2.AsyncClient | None = None
         self._dialect = RequestDialect()
+        self._patience_us = round(patience_s * 1e6)
+        self._not_before_us = 0
+        """No request is sent before the time that the endpoint has asked for."""
+        self._busy_text = ""
 
     async def __aenter__(self) -> Self:
         """Create the HTTP client; it does not connect yet."""
@@ -121,7 +138,7 @@ class LanguageModel:
         return self._text(await self._complete(request))
 
     def _text(self, completion: _Completion) -> str:
-        content = completion.message.get("content")
+        content = completion.content
         if content is not None and not isinstance(content, str):
             raise self._error(LlmFailure.MALFORMED, "answered with something other than text")
         answer = strip_reasoning(content or "")
@@ -131,7 +148,7 @@ class LanguageModel:
 
     async def _complete_with_logprobs(self, request: Mapping[str, object]) -> _Completion:
         """They are given up only if the same request then succeeds: a bad picture fails twice."""
-        if not self._dialect.drops_logprobs:
+        if not (self._dialect.drops_logprobs or self._dialect.uses_reasoning):
             with suppress(_Rejected):
                 options = {"logprobs": True, "top_logprobs": TOP_TOKENS}
                 return await self._complete({**request, **options})
@@ -142,21 +159,49 @@ class LanguageModel:
     async def _complete(self, request: Mapping[str, object]) -> _Completion:
         """Send a request; if reasoning used up the whole answer, send it again with more room."""
         had_extra_tokens = self._dialect.uses_reasoning
-        completion = await self._call(request)
+        completion = await self._call_patiently(request)
         if _only_reasoning(completion) and not had_extra_tokens:
             if not self._dialect.uses_reasoning:
                 _log.info(
                     "%s reasons before it answers, so answers take longer", self.endpoint.label
                 )
             self._dialect.uses_reasoning = True
-            completion = await self._call(request)
+            completion = await self._call_patiently(request)
         return completion
+
+    async def _call_patiently(self, request: Mapping[str, object]) -> _Completion:
+        """Send a request, and again while the endpoint is busy and the patience lasts."""
+        until_us, waits_us = self._clock.monotonic_us() + self._patience_us, iter(_BUSY_WAITS_US)
+        while True:
+            while (wait_us := self._not_before_us - self._clock.monotonic_us()) > 0:
+                if self._not_before_us > until_us:
+                    raise LlmError(self._busy_text, LlmFailure.BUSY, wait_us=wait_us)
+                await asyncio.sleep(wait_us / 1e6)
+            try:
+                return await self._call(request)
+            except LlmError as error:
+                if error.trouble not in (LlmFailure.BUSY, LlmFailure.BROKEN):
+                    raise
+                now_us = self._clock.monotonic_us()
+                if error.wait_us:
+                    self._not_before_us = max(self._not_before_us, now_us + error.wait_us)
+                    self._busy_text = str(error)
+                is_busy = error.trouble is LlmFailure.BUSY
+                wait_us = error.wait_us or (next(waits_us, 0) if is_busy else 0)
+                if not wait_us or now_us + wait_us > until_us:
+                    raise
+            await asyncio.sleep(wait_us / 1e6)
 
     async def _call(self, request: Mapping[str, object]) -> _Completion:
         model = self.endpoint.model
         attributes = {"gen_ai.operation.name": "chat", "gen_ai.request.model": model}
         with child_span(f"chat {model}", attributes, calls_out=True):
-            completion = self._completion(await self._post(request))
+            try:
+                completion = self._completion(await self._post(request))
+            except _Rejected as error:
+                if not is_length_reached(error.reason):
+                    raise
+                completion = _Completion(None, None, is_truncated=True, prompt_tokens=None)
             if completion.prompt_tokens is not None:
                 describe_span({"gen_ai.usage.input_tokens": completion.prompt_tokens})
             return completion
@@ -175,6 +220,8 @@ class LanguageModel:
                     try:
                         return await self._exchange(adapted)
                     except _Rejected as error:
+                        if is_length_reached(error.reason):
+                            raise
                         self._dialect.learn_from_refusal(error.reason, adapted)
                         if self._dialect.adapt_request(request) == adapted:
                             raise
@@ -214,40 +261,44 @@ class LanguageModel:
         reason = "" if status in (401, 403) else refusal_reason(body, self.endpoint.api_key)
         status_text = f"status {status}: {reason}" if reason else f"status {status}"
         if status in (429, 503):
-            return self._error(LlmFailure.BUSY, f"is too busy ({status_text})", wait_us)
+            return self._error(LlmFailure.BUSY, f"is too busy ({status_text})", wait_us, status)
         if status >= 500:
-            return self._error(LlmFailure.BROKEN, f"failed ({status_text})", wait_us)
+            return self._error(LlmFailure.BROKEN, f"failed ({status_text})", wait_us, status)
         text = f"{self.endpoint.label} refused ({status_text})"
         if not reason:
             text += "; check llm.base_url, llm.model and llm.api_key"
         learnable = reason if status in (400, 422) else ""
-        return _Rejected(text, LlmFailure.REFUSED, wait_us=wait_us, reason=learnable)
+        return _Rejected(text, wait_us=wait_us, status=status, reason=learnable)
 
     def _completion(self, body: bytes) -> _Completion:
         try:
             response = json.loads(body)
             choice = response["choices"][0]
-            message, finish = choice["message"], choice.get("finish_reason")
+            message, finish = choice.get("message") or {}, choice.get("finish_reason")
             prompt_tokens = (response.get("usage") or {}).get("prompt_tokens")
         except (ValueError, RecursionError, LookupError, TypeError, AttributeError):
             message = finish = prompt_tokens = None
-        if not isinstance(message, dict) or "content" not in message:
+        # Gemini leaves the content out if the answer ends before its text.
+        if not isinstance(message, dict) or not ("content" in message or finish):
+            # OpenRouter sends some errors with status 200.
+            if b'"error"' in body and (reason := refusal_reason(body, self.endpoint.api_key)):
+                raise self._error(LlmFailure.BROKEN, f"failed ({reason})")
             text = "does not answer like a chat completions API; check llm.base_url"
             raise self._error(LlmFailure.MALFORMED, text)
         return _Completion(
-            message,
+            message_content(message),
             choice.get("logprobs"),
-            finish == "length",
+            str(finish).lower() in _LENGTH_FINISHES,
             prompt_tokens if isinstance(prompt_tokens, int) else None,
         )
 
-    def _error(self, trouble: LlmFailure, text: str, wait_us: int = 0) -> LlmError:
-        return LlmError(f"{self.endpoint.label} {text}", trouble, wait_us=wait_us)
+    def _error(self, trouble: LlmFailure, text: str, wait_us: int = 0, status: int = 0) -> LlmError:
+        return LlmError(f"{self.endpoint.label} {text}", trouble, wait_us=wait_us, status=status)
 
 
 def _only_reasoning(completion: _Completion) -> bool:
     """Whether the answer reached its maximum length before its text began."""
-    content = completion.message.get("content") or ""
+    content = completion.content or ""
     has_text = isinstance(content, str) and strip_reasoning(content).strip()
     return completion.is_truncated and not has_text
 

@@ -10,12 +10,15 @@ import re
 from collections.abc import Mapping
 
 _MAX_REASON_LENGTH = 300
+_REASON_KEYS = ("error", "errors", "message", "detail", "msg")
 _REASONING_TOKENS = 4000
 """Added to the maximum length of an answer if the model reasons first."""
 _REASONING = re.compile(
     r"\s*(?:<(think|thinking|thought|reasoning)>|\[THINK\]).*?(?:</\1>|\[/THINK\]|\Z)", re.DOTALL
 )
 _END_OF_REASONING = "</think>"
+_MIN_LENGTH = re.compile(r"max\w*_tokens.*?(?:>=|at least|or equal to) (\d{1,4})\b", re.IGNORECASE)
+_LENGTH_REACHED = re.compile(r"(?:max\w*_tokens|output limit).{0,40} reached", re.IGNORECASE)
 
 
 class RequestDialect:
@@ -24,6 +27,7 @@ class RequestDialect:
     def __init__(self) -> None:
         self._renames_length = False
         self._drops_temperature = False
+        self._min_length = 0
         self.drops_logprobs = False
         """Not every endpoint names this reason, so it is learnt by a trial."""
         self.uses_reasoning = False
@@ -34,18 +38,37 @@ class RequestDialect:
         adapted = dict(request)
         if self._drops_temperature:
             adapted.pop("temperature", None)
+        if self.uses_reasoning:  # Ollama sends them for each token of the reasoning
+            adapted.pop("logprobs", None)
+            adapted.pop("top_logprobs", None)
         length = adapted.pop("max_tokens")
         assert isinstance(length, int)
         name = "max_completion_tokens" if self._renames_length else "max_tokens"
-        adapted[name] = length + _REASONING_TOKENS * self.uses_reasoning
+        adapted[name] = max(length, self._min_length) + _REASONING_TOKENS * self.uses_reasoning
         return adapted
 
     def learn_from_refusal(self, reason: str, request: Mapping[str, object]) -> None:
         """Learn from the reason for which a request was refused."""
-        if "max_completion_tokens" in reason and "max_tokens" in request:
+        if least := _MIN_LENGTH.search(reason):
+            self._min_length = max(self._min_length, int(least[1]))
+        elif "max_completion_tokens" in reason and "max_tokens" in request:
             self._renames_length = True
         elif "temperature" in reason and "temperature" in request:
             self._drops_temperature = True
+
+
+def is_length_reached(reason: str) -> bool:
+    """Whether a refusal stands for an answer that reached its maximum length, as at OpenAI."""
+    return bool(_LENGTH_REACHED.search(reason))
+
+
+def message_content(message: Mapping[str, object]) -> object:
+    """The content of a message. Mistral's is a list of parts if the model reasons."""
+    content = message.get("content")
+    parts = [e for e in content if isinstance(e, dict)] if isinstance(content, list) else []
+    if not any(each.get("type") == "thinking" for each in parts):
+        return content
+    return "".join(str(each.get("text", "")) for each in parts if each.get("type") == "text")
 
 
 def strip_reasoning(text: str) -> str:
@@ -62,10 +85,11 @@ def refusal_reason(body: bytes, secret: str) -> str:
         reason = json.loads(body)
     except (ValueError, RecursionError):
         return ""
-    while isinstance(reason, dict):  # {"error": {"message": …}}, {"error": …}, {"message": …}
-        reason = next(
-            (reason[key] for key in ("error", "message", "detail") if reason.get(key)), ""
-        )
+    while reason and isinstance(reason, dict | list):
+        if isinstance(reason, list):  # Gemini: [{"error": …}]
+            reason = reason[0]
+        else:  # {"error": {"message": …}}, {"error": …}, {"message": …}
+            reason = next((reason[key] for key in _REASON_KEYS if reason.get(key)), "")
     if not isinstance(reason, str):
         return ""
     if secret:

@@ -39,11 +39,15 @@ _NOT_ASKED = {LlmFailure.UNREACHABLE, LlmFailure.BUSY, LlmFailure.REFUSED, LlmFa
 class LlmError(KilocamError):
     """There is no usable answer."""
 
-    def __init__(self, text: str, trouble: LlmFailure, *, wait_us: int = 0) -> None:
+    def __init__(
+        self, text: str, trouble: LlmFailure, *, wait_us: int = 0, status: int = 0
+    ) -> None:
         super().__init__(text)
         self.trouble = trouble
         self.wait_us = wait_us
         """How long the endpoint wants no request; 0 if it does not say."""
+        self.status = status
+        """The HTTP status of a refusal; 0 for other failures."""
 
     @property
     def is_charged(self) -> bool:

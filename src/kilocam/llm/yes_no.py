@@ -4,7 +4,8 @@ import math
 import re
 from typing import Any
 
-ANSWER_TOKENS = 8
+ANSWER_TOKENS = 16
+"""OpenAI's newer models refuse a lower limit."""
 TOP_TOKENS = 5
 """Probabilities to ask for; some endpoints allow no more."""
 _FIRST_WORD = re.compile(r"[\W_]{0,20}(?:answer\W{1,5})?([a-z]+)")

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 from bench.harness.large_models import link_model
-from tests.fakes.llm_server import Act, model_server, refuses, says
+from tests.fakes.llm_server import Act, answers, model_server, refuses, says
 
 from kilocam.cli.check_result import CheckResult
 from kilocam.cli.doctor_llm import try_model
@@ -74,3 +74,23 @@ async def test_local_model_is_missing_and_then_passes(tmp_path: Path) -> None:
     link_model(VISION_MODEL, tmp_path / "models")
     [sees] = [each async for each in try_model(LlmSettings())]
     assert sees.ok, sees.text
+
+
+@pytest.mark.parametrize(
+    ("act", "remedy"),
+    [
+        (refuses("no", 401), "llm.api_key"),
+        (refuses("API key not valid"), "llm.api_key"),
+        (refuses("You exceeded your current quota", 429), "credit"),
+        (refuses("Your credit balance is too low"), "credit"),
+        (answers(b"", 404), "llm.base_url"),
+        (answers(b"<html>"), "llm.base_url"),
+        (refuses("out of memory", 500), "log"),
+        (refuses("max_tokens or model output limit was reached"), "thinking"),
+        (refuses("image input is not supported", 500), "sees pictures"),
+    ],
+)
+async def test_remedy_fits_the_failure(act: Act, remedy: str) -> None:
+    [sees] = await tried(act, tokens_per_question=0)
+    assert not sees.ok
+    assert remedy in sees.remedy

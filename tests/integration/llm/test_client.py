@@ -1,6 +1,7 @@
 """The client for language models against a fake endpoint that misbehaves."""
 
 import asyncio
+import json
 import logging
 from collections.abc import AsyncIterator
 
@@ -281,3 +282,78 @@ async def test_reasoning_model_gets_longer_answers(
     with pytest.raises(LlmError) as caught:
         await ask(server)
     assert caught.value.trouble is LlmFailure.THINKING
+
+
+LENGTH_REACHED = (
+    "Could not finish the message because max_tokens or model output limit was reached. "
+    "Please try again with higher max_tokens."
+)
+
+
+def choice(**fields: object) -> Act:
+    return answers(json.dumps({"choices": [fields]}).encode())
+
+
+async def ask_yes_no(server: ModelServer, patience_s: float = 0) -> float | None:
+    endpoint = Endpoint(base_url=server.base_url, model="m")
+    async with LanguageModel(endpoint, patience_s=patience_s) as model:
+        return await model.ask_yes_no(b"", "A hat?")
+
+
+@pytest.mark.parametrize(
+    "out_of_tokens",
+    [
+        choice(message={"role": "assistant"}, finish_reason="length"),
+        choice(finish_reason="MAX_TOKENS"),
+        says([{"type": "thinking", "thinking": []}], "length"),
+        refuses(LENGTH_REACHED),
+        says("", "length"),
+    ],
+)
+async def test_reasoning_model_is_asked_again_without_probabilities(
+    server: ModelServer, out_of_tokens: Act
+) -> None:
+    server.will(out_of_tokens, says([{"type": "thinking"}, {"type": "text", "text": "Yes"}]))
+    assert await ask_yes_no(server) == 1
+    first, second = (each.body for each in server.asked)
+    assert (first["max_tokens"], first["logprobs"]) == (16, True)
+    assert second["max_tokens"] > 1000
+    assert not {"logprobs", "top_logprobs"} & set(second)
+
+    server.will(out_of_tokens)
+    with pytest.raises(LlmError) as caught:
+        await ask_yes_no(server)
+    assert caught.value.trouble is LlmFailure.THINKING
+
+
+async def test_least_length_is_learnt_from_a_refusal(server: ModelServer) -> None:
+    low = "Invalid 'max_output_tokens': integer below minimum value. Expected a value >= 32, but"
+    server.will(refuses(low), says("No"))
+    assert await ask_yes_no(server) == 0
+    assert [each.body["max_tokens"] for each in server.asked] == [16, 32]
+
+
+@pytest.mark.parametrize("status", [200, 400, 429])
+async def test_reason_is_read_from_a_list(server: ModelServer, status: int) -> None:
+    server.will(answers(b'[{"error": {"code": 400, "message": "key expired"}}]', status))
+    with pytest.raises(LlmError, match="key expired"):
+        await ask(server)
+
+
+@pytest.mark.parametrize("header", ["Retry-After: 1\r\n", ""])
+async def test_busy_endpoint_is_asked_again(server: ModelServer, header: str) -> None:
+    server.will(answers(b"", 429, header), says("Yes"))
+    assert await ask_yes_no(server, patience_s=60) == 1
+    assert len(server.asked) == 2
+
+
+async def test_no_request_is_sent_before_retry_after(server: ModelServer) -> None:
+    server.will(answers(b'{"error": "slow down"}', 429, "Retry-After: 30\r\n"), says("Yes"))
+    endpoint, clock = Endpoint(base_url=server.base_url, model="m"), FakeClock(0)
+    async with LanguageModel(endpoint, patience_s=18, clock=clock) as model:
+        for _ in range(3):
+            with pytest.raises(LlmError, match="slow down"):
+                await model.ask_yes_no(b"", "A hat?")
+        assert len(server.asked) == 1
+        clock.advance(30_000_000)
+        assert await model.ask_yes_no(b"", "A hat?") == 1

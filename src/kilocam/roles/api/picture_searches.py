@@ -10,6 +10,7 @@ from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.core import SystemClock
 from kilocam.events import HybridSearch, SimilarityIndex
+from kilocam.events.alerts.checker import MAX_CHECK_S
 from kilocam.events.embeddings.description_search import DescriptionSearch
 from kilocam.events.embeddings.nearest_vectors import NearestVectors
 from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
@@ -24,6 +25,8 @@ from kilocam.roles.api.vision_socket import SharedVisionModel, share_vision_mode
 from kilocam.roles.api.vision_worker import LocalVisionModel
 
 _log = logging.getLogger(__name__)
+_ANSWER_S = 2.0
+"""Left for the answer of an endpoint that was busy."""
 _MEMORY_DIVISOR = 16
 """Copies of embeddings take at most 1/16 of the memory in the first API process, and as much in all
 further ones together."""
@@ -76,8 +79,8 @@ async def _open_vision_model(
 
         endpoint = llm_endpoint(settings)
         _log.info("pictures for questions and alerts are sent to %s", endpoint.label)
-        chat = await stack.enter_async_context(LanguageModel(endpoint))
-        return EndpointVisionModel(chat, settings)
+        chat = LanguageModel(endpoint, patience_s=MAX_CHECK_S - _ANSWER_S)
+        return EndpointVisionModel(await stack.enter_async_context(chat), settings)
     if not is_first:
         return SharedVisionModel(models_directory(), data.vision_socket)
     model = LocalVisionModel(models_directory())

@@ -7,6 +7,7 @@ from contextlib import asynccontextmanager
 from kilocam.core.settings import LlmSettings
 from kilocam.core.settings.site import SiteSettings
 from kilocam.events.ask import AskService, PlanModel
+from kilocam.events.ask.service import MODEL_TIMEOUT_S
 from kilocam.llm import llm_endpoint
 
 _log = logging.getLogger(__name__)
@@ -25,6 +26,6 @@ async def question_service(settings: LlmSettings, site: SiteSettings) -> AsyncIt
     if endpoint.is_unencrypted:
         sent = "questions and pictures" if settings.looks else "questions"
         _log.warning("%s are sent to %s unencrypted; use https", sent, endpoint.label)
-    async with LanguageModel(endpoint) as chat:
+    async with LanguageModel(endpoint, patience_s=MODEL_TIMEOUT_S / 2) as chat:
         model = PlanModel(chat=chat, name=settings.model, max_tokens=settings.tokens_per_question)
         yield AskService(model, zone=site.zone, language=site.language)
