@@ -20,7 +20,6 @@ from pathlib import Path
 
 import httpx
 from bench.harness.page_user import (
-    CHROMIUM,
     CHROMIUM_ARGUMENTS,
     SIZES,
     KilocamProcess,
@@ -28,6 +27,7 @@ from bench.harness.page_user import (
 )
 from bench.harness.postgres import open_directory
 from bench.harness.report import load_average, parse_options, print_checks, within
+from bench.harness.requirements import find_chromium
 from playwright.sync_api import sync_playwright
 
 from kilocam.client import Client
@@ -128,7 +128,9 @@ def main() -> int:
     options = parse_options(__doc__, detections=10)
     with (
         sync_playwright() as playwright,
-        playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGUMENTS) as browser,
+        playwright.chromium.launch(
+            executable_path=find_chromium(), args=CHROMIUM_ARGUMENTS
+        ) as browser,
         empty_installation(1) as it,
         browser.new_context(viewport=SIZES["desktop"]) as context,
     ):

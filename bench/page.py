@@ -16,8 +16,9 @@ import psutil
 from bench.harness.browsers import open_browser
 from bench.harness.live_view import PLAYING, wait_for
 from bench.harness.measurements import recording_kilocam
-from bench.harness.page_user import CHROMIUM, CHROMIUM_ARGUMENTS, REFUSED
+from bench.harness.page_user import CHROMIUM_ARGUMENTS, REFUSED
 from bench.harness.report import Check, at_least, at_most, parse_options, print_checks, within
+from bench.harness.requirements import find_chromium
 from bench.harness.running_kilocam import RunningKilocam
 from playwright.sync_api import Browser, sync_playwright
 
@@ -101,7 +102,9 @@ def main() -> int:
             cameras=options.cameras - 3, extra=offline, roles="recorder,control,api"
         ) as it,
         sync_playwright() as playwright,
-        playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGUMENTS) as browser,
+        playwright.chromium.launch(
+            executable_path=find_chromium(), args=CHROMIUM_ARGUMENTS
+        ) as browser,
     ):
         time.sleep(10)  # the recorder reports, and the browser finishes its own start
         checks = measure_wall(browser, it)

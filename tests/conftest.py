@@ -8,10 +8,13 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from bench.harness.requirements import cache_of_tests, search_path
 from hypothesis import HealthCheck, settings
 
 if TYPE_CHECKING:
     from bench.harness.s3 import S3Server
+
+pytest_plugins = ["tests.missing_requirements"]
 
 # Machines are shared, and no test asserts on time.
 settings.register_profile("kilocam", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -41,7 +44,7 @@ LONGEST = (
 
 
 def pytest_configure() -> None:
-    """Tests and their processes take no clock, language, umask or settings from the machine.
+    """Tests and their processes take no clock, language, umask, settings or cache from the user.
 
     A proxy stays for downloads, but gets no requests for the tests' own servers.
     """
@@ -49,7 +52,9 @@ def pytest_configure() -> None:
         is_setting = name.startswith("KILOCAM_") and "__" in name
         if is_setting or name.startswith("LC_") or name == "LANGUAGE":
             del os.environ[name]
-    os.environ.update(TZ="UTC", LANG="C.UTF-8")
+    os.environ.update(TZ="UTC", LANG="C.UTF-8", PATH=search_path())
+    # Some tests change HOME.
+    os.environ["KILOCAM_CACHE"] = os.environ["KILOCAM_TEST_CACHE"] = str(cache_of_tests())
     os.environ["OPENBLAS_NUM_THREADS"] = "1"  # its idle threads spin in each process with NumPy
     time.tzset()
     os.umask(0o022)

@@ -1,11 +1,27 @@
-# Sourced by ./start and ./test: makes .venv from locked requirements, installs Kilocam into it,
-# fetches and converts models, fetches the demo's footage (both into KILOCAM_CACHE or ~/.cache).
-#   setup run|test
-# A stamp of what was installed makes the next call a no-op. No global changes, no root.
-setup() {
-  set -eu
+# Sourced by ./start and ./test: makes .venv from locked requirements, and installs Kilocam into it.
+# No global changes, no root.
+
+make_venv() {
+  [ -x .venv/bin/python ] && [ -x .venv/bin/pip ] && return 0
+  python="${KILOCAM_PYTHON:-python3}"
+  command -v "$python" >/dev/null || {
+    echo "'$python' is missing: install Python 3.11 to 3.14, or set KILOCAM_PYTHON=/path/to/python3" >&2
+    exit 1
+  }
+  [ -n "${KILOCAM_PYTHON:-}" ] || python=$("$python" tools/choose_python.py)
+  "$python" tools/platform_check.py || exit 1
+  "$python" -m venv .venv || {
+    echo "cannot make .venv with '$python -m venv'; on Debian: apt-get install python3-venv" >&2
+    exit 1
+  }
+}
+
+# install_kilocam run|test [COMMAND…]: installs the packages of that lock and Kilocam, then runs the command.
+# A stamp of what was installed makes the next call a no-op.
+install_kilocam() {
   lock="requirements/$1.txt"
   stamp=".venv/.kilocam-$1"
+  shift
   # The page and the compiled modules are built when Kilocam is installed: newer ones are a reason to install it again.
   want=$( (cat "$lock" pyproject.toml hatch_build.py tools/setup.sh src/kilocam/__init__.py
     find src/kilocam -name node_modules -prune -o -name "*.[ch]" -print | sort | xargs cat
@@ -14,17 +30,6 @@ setup() {
       -name node_modules -prune -o -name __pycache__ -prune -o -type f -print |
       sort | xargs cat) | sha256sum)
   [ "$(cat "$stamp" 2>/dev/null || true)" = "$want" ] && return 0
-  python="${KILOCAM_PYTHON:-python3}"
-  command -v "$python" >/dev/null || {
-    echo "'$python' is missing: install Python 3.11 to 3.14, or set KILOCAM_PYTHON=/path/to/python3" >&2
-    exit 1
-  }
-  [ -n "${KILOCAM_PYTHON:-}" ] || python=$("$python" tools/choose_python.py)
-  "$python" tools/platform_check.py || exit 1
-  [ -x .venv/bin/python ] || "$python" -m venv .venv || {
-    echo "cannot make .venv with '$python -m venv'; on Debian: apt-get install python3-venv" >&2
-    exit 1
-  }
   echo "setting up .venv (first time: a few minutes)" >&2
   step "installing packages" .venv/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r "$lock" >&2
   step "building Kilocam" .venv/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation -e . >&2
@@ -33,7 +38,7 @@ setup() {
     echo "Kilocam uses slower code in place of its compiled modules; see docs/how-to/install.md" >&2
   # Otherwise each process of the first start compiles the same sources.
   step "compiling Kilocam" .venv/bin/python -m compileall -q -x node_modules src
-  .venv/bin/kilocam setup
+  "$@"
   echo "$want" > "$stamp"
 }
 

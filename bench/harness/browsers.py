@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Any, Protocol, TypeVar
 from urllib.request import Request, urlopen
 
+from bench.harness.requirements import find_chromium, find_webkit, require
 from websockets.sync.client import ClientConnection, connect
 
 T = TypeVar("T")
@@ -35,7 +36,6 @@ _SCRIPT_S = 180.0
 _MESSAGE_BYTES = 64 << 20
 SIZE = (1280, 900)
 """Width and height of the window."""
-_WEBKIT = "usr/lib/*/webkit2gtk-4.*/MiniBrowser"
 _FIREFOX = {
     "browser.shell.checkDefaultBrowser": False,
     "datareporting.policy.dataSubmissionEnabled": False,
@@ -64,6 +64,7 @@ class Browser(Protocol):
 @contextmanager
 def open_browser(engine: str, size: tuple[int, int] = SIZE) -> Iterator[Browser]:
     """A browser with a profile of its own, closed in the end."""
+    require(engine)
     with ExitStack() as stack:
         home = Path(tempfile.mkdtemp(prefix=f"{engine}-"))
         stack.callback(shutil.rmtree, home, ignore_errors=True)
@@ -102,7 +103,7 @@ class _Chromium:
             f"--window-size={size[0]},{size[1]}", "--disable-background-networking",
             "--disable-component-update", "--disable-sync",
         ]  # fmt: skip
-        _start(["chromium", *options, "about:blank"], home, stack)
+        _start([find_chromium(), *options, "about:blank"], home, stack)
         port = _wait(lambda: _read(home / "DevToolsActivePort").split("\n")[0])
         pages = _get(f"http://127.0.0.1:{port}/json")
         url = next(page["webSocketDebuggerUrl"] for page in pages if page["type"] == "page")
@@ -188,7 +189,7 @@ class _WebKit:
         _start(["WebKitWebDriver", f"--port={port}"], home, stack, display)
         driver = f"http://127.0.0.1:{port}"
         _wait(lambda: _answers(port))
-        [binary] = Path("/").glob(_WEBKIT)
+        binary = find_webkit()
         geometry = f"--geometry={size[0]}x{size[1]}"
         wanted = {
             "webkitgtk:browserOptions": {"binary": str(binary), "args": ["--automation", geometry]},
@@ -253,7 +254,7 @@ def _start(
     keep: int | None = None,
 ) -> Path:
     """Run a program until the end; its output is in the file."""
-    log = home / f"{command[0]}.log"
+    log = home / f"{Path(command[0]).name}.log"
     environment = {**os.environ, "HOME": str(home), "XDG_RUNTIME_DIR": str(home), **(others or {})}
     with log.open("wb") as output:
         process = subprocess.Popen(

@@ -7,22 +7,18 @@ otherwise spend CPU time on it in every test.
 import shutil
 from pathlib import Path
 
-from kilocam.analysis.models.manifest import cache_directory, is_installed
-
-_CACHE = cache_directory().absolute()
-"""As at the start: tests point `KILOCAM_CACHE` to folders of their own."""
+from bench.harness.requirements import cache_of_tests, require
 
 
 def large_models_directory() -> Path:
     """The folder of models that holds SigLIP2, DETR and SmolVLM."""
-    return _CACHE / "large" / "models"
+    return cache_of_tests() / "large" / "models"
 
 
 def link_model(name: str, models_folder: Path) -> None:
     """Install a large model in another folder of models, without copying its weights."""
+    require(name)
     source = large_models_directory()
-    if not is_installed(name, source):
-        raise FileNotFoundError(f"run ./test, or kilocam models add {name} --cache {source.parent}")
     models_folder.mkdir(parents=True, exist_ok=True)
     (models_folder / name).symlink_to(source / name, target_is_directory=True)
     unfinished = shutil.copyfile(source / f"{name}.json", models_folder / f"{name}.new")

@@ -11,6 +11,7 @@ from pathlib import Path
 from bench.harness.large_models import large_models_directory
 from bench.harness.ports import free_port
 from bench.harness.recorder_harness import wait_until
+from bench.harness.requirements import find_program, require
 from bench.harness.s3 import DIE_WITH_PARENT
 from bench.harness.smolvlm_gguf import write_picture_model, write_text_model
 
@@ -20,14 +21,12 @@ from kilocam.analysis.model_catalogue.sources import download_sources
 from kilocam.analysis.models.setup.http_download import PATIENCE_S
 from kilocam.core.types.model_states import VISION_MODEL
 
-_PROGRAM = "llama-server"
-
 
 @contextmanager
 def llama_server() -> Iterator[str]:
     """Run the server; yields its `base_url`."""
-    program = shutil.which(_PROGRAM, path=Path(sys.executable).parent) or shutil.which(_PROGRAM)
-    assert program, f"{_PROGRAM} is missing: `./test --full` installs it"
+    require("llama.cpp")
+    program = find_program("llama-server")
     folder, port = _converted_model(), free_port()
     command = [
         sys.executable, "-c", DIE_WITH_PARENT, program,
@@ -38,13 +37,13 @@ def llama_server() -> Iterator[str]:
     with subprocess.Popen(command, cwd=folder) as server:
 
         def is_ready() -> bool:
-            assert server.poll() is None, f"{_PROGRAM} has ended"
+            assert server.poll() is None, "llama-server has ended"
             with suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{port}/health"):
                 return True
             return False
 
         try:
-            wait_until(is_ready, 120, _PROGRAM)
+            wait_until(is_ready, 120, "llama-server")
             yield f"http://127.0.0.1:{port}/v1"
         finally:
             server.kill()

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from bench.harness.ports import free_port
+from bench.harness.requirements import require
 
 DEPLOY = Path(__file__).parents[2] / "deploy"
 _FILES = {"haproxy": "haproxy.cfg", "nginx": "nginx.conf"}
@@ -37,6 +38,7 @@ def load_balancer(
     kind: str, folder: Path, servers: Sequence[str], balance: str = "", tls: Path | None = None
 ) -> Iterator[str]:
     """Run it; yields its URL. Without a certificate in `tls` it speaks plain HTTP."""
+    require(kind)
     port = free_port()
     file, text = folder / _FILES[kind], configuration(kind, port, servers, balance, tls)
     if kind == "nginx":

@@ -14,11 +14,9 @@ from pathlib import Path
 
 from bench.harness.accessibility import find_serious_faults
 from bench.harness.recorder_harness import wait_until
+from bench.harness.requirements import find_chromium, require
 from playwright.sync_api import Browser, expect, sync_playwright
 
-CHROMIUM = "/usr/bin/chromium"
-HEADLESS_SHELL = "/usr/bin/chromium-headless-shell"
-"""Chromium without its own user interface, which costs more CPU than most tests of the page."""
 CHROMIUM_ARGUMENTS = [
     "--no-sandbox", "--disable-gpu", "--disable-background-networking",
     "--disable-component-update", "--no-first-run", "--disable-sync",
@@ -32,10 +30,12 @@ REFUSED = "rtsp://127.0.0.1:9/nobody"
 @contextmanager
 def launch_chromium() -> Iterator[Browser]:
     """Playwright holds the event loop of this thread meanwhile."""
+    require("chromium")
+    program = find_chromium(is_headless=True)
     expect.set_options(timeout=30_000)  # a busy machine may take long
     with (
         sync_playwright() as playwright,
-        playwright.chromium.launch(executable_path=HEADLESS_SHELL, args=CHROMIUM_ARGUMENTS) as it,
+        playwright.chromium.launch(executable_path=program, args=CHROMIUM_ARGUMENTS) as it,
     ):
         yield it
 

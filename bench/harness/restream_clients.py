@@ -11,6 +11,8 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from urllib.parse import urlsplit, urlunsplit
 
+from bench.harness.requirements import require
+
 WIDTH, HEIGHT = 320, 240
 """Of the pictures that are hashed."""
 _PICTURE_BYTES = WIDTH * HEIGHT * 3 // 2
@@ -19,6 +21,7 @@ _LIMITED = ("timeout", "-k", "2", "60")
 
 def ffmpeg(url: str, *output: str) -> list[str]:
     """The command; it tries UDP first, and by default writes raw pictures."""
+    require("ffmpeg")
     raw = ("-an", "-fps_mode", "passthrough", "-f", "rawvideo")
     reading = ("-nostdin", "-v", "error", "-threads", "1", "-i", url)
     return [*_LIMITED, "ffmpeg", *reading, *(output or raw), "-"]
@@ -26,6 +29,7 @@ def ffmpeg(url: str, *output: str) -> list[str]:
 
 def gstreamer(url: str, codec: str) -> list[str]:
     """The same with GStreamer; it accepts any certificate."""
+    require("gstreamer")
     pipeline = (
         f"rtspsrc location={url} tls-validation-flags=0 ! rtp{codec}depay ! {codec}parse "
         f"! avdec_{codec} ! video/x-raw,format=I420 ! fdsink"

@@ -2,7 +2,6 @@
 
 import json
 import secrets
-import shutil
 import socket
 import subprocess
 import sys
@@ -10,6 +9,7 @@ import time
 from pathlib import Path
 
 from bench.harness.ports import free_ports
+from bench.harness.requirements import find_program, require
 
 from kilocam.core.settings import StorageSettings
 from kilocam.object_store import Bucket, ObjectStoreError
@@ -87,7 +87,8 @@ class S3Server:
             self.kill()
 
     def _command(self) -> list[str]:
-        program = shutil.which("weed", path=Path(sys.executable).parent) or "weed"
+        require("seaweedfs")
+        program = find_program("weed")
         return [
             *(sys.executable, "-c", DIE_WITH_PARENT, program, "-logtostderr", "server", "-s3"),
             *("-dir=data", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", f"-s3.ip.bind={self._host}"),

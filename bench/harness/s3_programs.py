@@ -2,7 +2,6 @@
 
 import os
 import secrets
-import shutil
 import subprocess
 import sys
 from contextlib import suppress
@@ -10,6 +9,7 @@ from pathlib import Path
 
 from bench.harness.ports import free_port
 from bench.harness.recorder_harness import wait_until
+from bench.harness.requirements import find_program, require
 from bench.harness.s3 import BUCKET, DIE_WITH_PARENT
 
 from kilocam.core.settings import StorageSettings
@@ -34,8 +34,8 @@ class S3Program:
 
     def __init__(self, name: str, folder: Path) -> None:
         self._name, self._folder, self.port = name, folder, free_port()
-        self._program = shutil.which(name, path=Path(sys.executable).parent) or shutil.which(name)
-        assert self._program, f"{name} is missing: `./test --full` installs it"
+        require(name)
+        self._program = find_program(name)
         self._process: subprocess.Popen[bytes] | None = None
         self._needs_set_up = name == "garage"
         self.storage = StorageSettings(

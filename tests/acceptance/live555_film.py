@@ -6,7 +6,6 @@ as it is, without the rest of that package: some seconds, then it lies in the ca
 
 import hashlib
 import os
-import shutil
 import subprocess
 import sys
 import tarfile
@@ -14,7 +13,7 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import pytest
+from bench.harness.requirements import require
 
 from kilocam.analysis.models.manifest import cache_directory
 
@@ -33,8 +32,7 @@ def live555_film() -> Path:
     version = hashlib.sha256(_PROGRAM.read_bytes() + _SHA256.encode()).hexdigest()[:16]
     program = cache_directory() / "live555" / version
     if not program.exists():
-        if shutil.which("g++") is None:
-            pytest.skip("live555 is built from its source, which needs g++")
+        require("compiler")
         program.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=program.parent) as work:
             _build(_source(Path(work))).replace(program)

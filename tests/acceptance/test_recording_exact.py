@@ -19,6 +19,7 @@ from bench.harness.recorder_harness import (
     recorder,
     wait_until,
 )
+from bench.harness.requirements import require
 from tests.acceptance.live555_film import live555_film
 
 from kilocam.bitstream import H264NalKind, h264_nal_kind
@@ -99,6 +100,7 @@ def source(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture(scope="module")
 def recording(source: Path) -> Iterator[RecorderProcess]:
     """One recorder with a camera for each of `SERVERS`."""
+    require("gstreamer")
     gstreamer = ["/usr/bin/python3", str(Path(__file__).with_name("gst_film.py"))]
     commands = {"gstreamer": gstreamer, "live555": [str(live555_film())]}
     with ExitStack() as stack:

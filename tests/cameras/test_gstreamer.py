@@ -128,6 +128,7 @@ OURS_ONLY = {
 
 
 @pytest.mark.asyncio
+@pytest.mark.needs("gstreamer")
 async def test_gstreamer_plays_each_camera(tmp_path: Path) -> None:
     pipelines = GStreamerPipelines(tmp_path)
 

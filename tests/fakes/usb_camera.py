@@ -3,14 +3,13 @@
 It is there for each process that is started with `environment`.
 """
 
-import shutil
 import subprocess
 from collections.abc import Iterable
 from fractions import Fraction
 from pathlib import Path
 
 import av
-import pytest
+from bench.harness.requirements import require
 
 WIDTH, HEIGHT, FPS = 640, 480, 15
 _ENCODERS = {"MJPG": ("mjpeg", "yuvj420p"), "H264": ("libx264", "yuv420p")}
@@ -24,8 +23,7 @@ class UsbCamera:
     """
 
     def __init__(self, folder: Path) -> None:
-        if shutil.which("gcc") is None:
-            pytest.skip("the stand-in for a USB camera needs gcc")
+        require("compiler")
         self.device = folder / "video0"
         self._library = folder / "usb_camera.so"
         self.environment = {"LD_PRELOAD": str(self._library), "USB_CAMERA": str(self.device)}

@@ -8,8 +8,9 @@ from types import SimpleNamespace
 
 import pytest
 from bench.harness.accessibility import find_serious_faults
-from bench.harness.page_user import CHROMIUM, CHROMIUM_ARGUMENTS, KilocamProcess
+from bench.harness.page_user import CHROMIUM_ARGUMENTS, KilocamProcess
 from bench.harness.postgres import open_directory
+from bench.harness.requirements import find_chromium
 from playwright.sync_api import Page, expect
 from tests.acceptance.page.screen import PHONE, SHOWS
 from tests.fakes.ptz_camera import decode, pitch_of, tone
@@ -73,7 +74,7 @@ def site(chromium):
             "--no-proxy-server",
         ]
         camera.browser = chromium.browser_type.launch(
-            executable_path=CHROMIUM, args=[*CHROMIUM_ARGUMENTS, *microphone]
+            executable_path=find_chromium(), args=[*CHROMIUM_ARGUMENTS, *microphone]
         )
         stack.callback(camera.browser.close)
         expect.set_options(timeout=60_000)

@@ -11,7 +11,6 @@ from pathlib import Path
 
 import pytest
 from bench.harness.page_user import (
-    CHROMIUM,
     CHROMIUM_ARGUMENTS,
     PASSWORD,
     SIZES,
@@ -21,6 +20,7 @@ from bench.harness.page_user import (
 )
 from bench.harness.postgres import open_directory
 from bench.harness.recorder_harness import wait_until
+from bench.harness.requirements import find_chromium
 from playwright.sync_api import expect
 
 from kilocam.analysis import cache_directory
@@ -329,7 +329,10 @@ def sign_in_again(owner):
 def install_app_and_get_a_push(chromium, origin, profile):
     """DevTools stand in for the push service. Private windows have neither apps nor push."""
     with chromium.browser_type.launch_persistent_context(
-        profile, executable_path=CHROMIUM, args=CHROMIUM_ARGUMENTS, permissions=["notifications"]
+        profile,
+        executable_path=find_chromium(),
+        args=CHROMIUM_ARGUMENTS,
+        permissions=["notifications"],
     ) as context:
         [page] = context.pages
         page.goto(origin)

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from bench.harness.postgres import Installation
+from bench.harness.requirements import require
 from tests.integration.api.conftest import SPEC, Stored, open_gateway
 from tests.integration.api.test_events import GatewayFixture, gateway, served
 
@@ -29,6 +30,7 @@ def examples(heading: str) -> list[str]:
 
 
 async def said(command: str, folder: Path, variables: Mapping[str, str]) -> str:
+    require("curl", "jq")
     running = await asyncio.create_subprocess_exec(
         "bash", "-euo", "pipefail", "-c", command, cwd=folder,
         env={"PATH": "/usr/bin:/bin", **variables}, stdout=asyncio.subprocess.PIPE,

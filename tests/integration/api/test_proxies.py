@@ -12,6 +12,7 @@ from pathlib import Path
 import httpx
 import pytest
 from bench.harness.ports import free_port
+from bench.harness.requirements import require
 from tests.integration.api.conftest import ServedGateway
 from websockets.asyncio.client import connect
 
@@ -59,6 +60,7 @@ def running(*command: str) -> Iterator[None]:
 
 @contextmanager
 def proxy(kind: str, served: ServedGateway, folder: Path, certificate: Path) -> Iterator[int]:
+    require(kind.removesuffix("file"))
     port, file = free_port(), folder / kind
     text = example(kind, served, port, certificate)
     if kind == "nginx":

@@ -15,7 +15,7 @@ from tests.integration.ingest.test_gstreamer_source import program, recorded, se
 from kilocam.rtsp import AccessUnit, AccessUnitReader, UnitKind
 
 SERVER = Path(camera_matrix.__file__).with_name("gst_server.py")
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.asyncio, pytest.mark.needs("gstreamer")]
 
 
 async def record_until(url: str, is_enough: Callable[[list[AccessUnit]], bool]) -> list[AccessUnit]:

@@ -9,6 +9,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
+from bench.harness.requirements import require
 from tests.fakes.listening import listening
 from tests.integration.ingest.test_bad_cameras import answers, server
 from tests.integration.ingest.test_transports import (
@@ -42,6 +43,7 @@ def certificate(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @contextmanager
 def gst_server(scheme: str, *arguments: str) -> Iterator[str]:
+    require("gstreamer")
     command = ("/usr/bin/python3", str(SERVER), *arguments)
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as running:
         assert running.stdout is not None
@@ -72,6 +74,7 @@ async def test_self_signed_certificate_is_accepted_when_pinned(certificate: Path
 
 
 @pytest.mark.asyncio
+@pytest.mark.needs("gstreamer")
 async def test_gstreamer_accepts_only_the_named_certificate(
     certificate: Path, url: str, tmp_path: Path
 ) -> None:

@@ -20,6 +20,7 @@ import numpy as np
 import psutil
 import pytest
 from bench.harness.ports import free_port
+from bench.harness.requirements import require
 from tests.fakes.memory_sink import MemoryPieceSink
 
 from kilocam.bitstream import H264NalKind, h264_nal_kind
@@ -45,6 +46,8 @@ from kilocam.media import GStreamerPipelines, MediaFile, decode_pictures, open_m
 from kilocam.roles.recorder.camera_status_writer import CameraStatusWriter
 from kilocam.rtsp import AccessUnit, AccessUnitReader, Credentials, UnitKind
 from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
+
+pytestmark = pytest.mark.needs("gstreamer", "ffmpeg")
 
 # Audio that always changes, so that no two frames are the same.
 FILM = (
@@ -132,6 +135,7 @@ def hls(video_file: Path, folder: Path) -> Iterator[str]:
 
 @contextmanager
 def rtmp(video_file: Path, folder: Path) -> Iterator[str]:
+    require("nginx-rtmp")
     """With nginx, to which cameras send and from which players read."""
     port = free_port()
     (folder / "nginx.conf").write_text(

@@ -97,6 +97,7 @@ def leading_to(target):
 @pytest.mark.parametrize(
     "form", ["rtsp://{}/a", "gst+rtsp://{}/a", "http://{}/a", "http://{}/a.m3u8"]
 )
+@pytest.mark.needs("gstreamer")
 async def test_redirects_and_playlists_lead_to_no_closed_address(form, tmp_path):
     pipelines = GStreamerPipelines(tmp_path)
     async with (
@@ -127,6 +128,7 @@ async def test_no_pipeline_starts_for_a_closed_address(url):
         await connect_camera(url, TcpDialler(), NoPipelines())
 
 
+@pytest.mark.needs("gstreamer")
 async def test_a_pipeline_plays_from_an_open_address(tmp_path):
     async def serve(reader, writer):
         with closing(writer):

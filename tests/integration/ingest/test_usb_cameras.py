@@ -23,6 +23,8 @@ from kilocam.core import GapCause
 from kilocam.ingest import ConnectFailed, TcpDialler, connect_camera
 from kilocam.media import GStreamerPipelines
 
+pytestmark = pytest.mark.needs("gstreamer")
+
 SECONDS = 2
 
 

@@ -22,6 +22,7 @@ def frames(camera, track: int) -> list[bytes]:
     return found
 
 
+@pytest.mark.needs("gstreamer")
 async def test_gap_is_filled_frame_for_frame_from_gstreamer(tmp_path):
     file = tmp_path / "card.mp4"
     async with card_camera(tmp_path / "whole") as whole:

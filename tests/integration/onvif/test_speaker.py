@@ -143,6 +143,7 @@ async def test_sound_takes_the_transport_of_the_camera(tls, transport):
     assert pitch_of(decode(each.payload for each in listener.heard)) == 400
 
 
+@pytest.mark.needs("gstreamer")
 async def test_gst_rtsp_server_hears_the_tone(tmp_path):
     heard, script = tmp_path / "heard.raw", Path(__file__).with_name("gst_speaker.py")
     server = await asyncio.create_subprocess_exec(

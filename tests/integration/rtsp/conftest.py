@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
+from bench.harness.requirements import require
 from tests.integration.rtsp.servers import Footage, GstServer, SocketServer
 
 from kilocam.rtsp import Credentials, Description, SdpMedia, ServerQuirk, build_sdp
@@ -58,6 +59,7 @@ def serve(footage: Footage) -> Iterator[Callable[..., SocketServer]]:
 @pytest.fixture
 def gst_server(request: pytest.FixtureRequest) -> Iterator[GstServer]:
     """Parametrised indirectly with `none`, `basic`, `digest` or `h265`, which needs no password."""
+    require("gstreamer")
     script = Path(__file__).with_name("gst_server.py")
     with subprocess.Popen(
         ["/usr/bin/python3", str(script), request.param], stdout=subprocess.PIPE, text=True

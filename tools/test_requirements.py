@@ -1,0 +1,123 @@
+"""The steps of `./test` that get programs and models, and its report of the missing ones.
+
+No step fails because something cannot be had: the tests that need it are skipped.
+"""
+
+import argparse
+import json
+import os
+import shutil
+import subprocess
+import sys
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from bench.harness.requirements import LARGE_MODELS, REQUIREMENTS, cache_of_tests, is_present
+
+_VENV = Path(sys.prefix)
+_SERVICE_POLICY = Path("/usr/sbin/policy-rc.d")
+
+
+def install_programs(*, is_full: bool) -> None:
+    """Install Debian's packages if this is root, and those of conda-forge into `.venv`."""
+    missing = {
+        name: each
+        for name, each in REQUIREMENTS.items()
+        if (is_full or not each.is_only_for_full) and not is_present(name)
+    }
+    groups = [each.debian.split() for each in missing.values() if each.debian]
+    if groups and os.geteuid() == 0 and shutil.which("apt-get"):
+        _install_from_apt(groups)
+    if conda := next(filter(None, map(shutil.which, ("micromamba", "mamba", "conda"))), None):
+        for name, each in missing.items():
+            if each.conda:
+                _install_from_conda(conda, _VENV / "programs" / name, each.conda, each.programs)
+
+
+def _install_from_apt(groups: list[list[str]]) -> None:
+    packages = [package for group in groups for package in group]
+    print("installing system packages for the tests:", *packages, file=sys.stderr)
+    install = ("apt-get", "install", "-y", "-qq", "--no-install-recommends")
+    _run("apt-get", "update", "-qq")
+    with _without_services():
+        if not _run(*install, *packages):  # Ubuntu lacks some of them
+            for group in groups:
+                _run(*install, *group)
+
+
+@contextmanager
+def _without_services() -> Iterator[None]:
+    """The tests start the proxies themselves; they must not run as services of this machine."""
+    if _SERVICE_POLICY.exists():
+        yield
+        return
+    _SERVICE_POLICY.write_text("#!/bin/sh\nexit 101\n")
+    _SERVICE_POLICY.chmod(0o755)
+    try:
+        yield
+    finally:
+        _SERVICE_POLICY.unlink()
+
+
+def _install_from_conda(conda: str, prefix: Path, package: str, programs: tuple[str, ...]) -> None:
+    print(f"installing {package} for the tests", file=sys.stderr)
+    channel = ("--override-channels", "--channel", "conda-forge")
+    if _run(conda, "create", "--quiet", "--yes", "--prefix", prefix, *channel, package):
+        for program in programs:
+            link = _VENV / "bin" / program
+            link.unlink(missing_ok=True)
+            link.symlink_to(prefix / "bin" / program)
+
+
+def install_models() -> None:
+    """Fill the cache of the tests. Files in the folder `KILOCAM_TEST_MODELS` replace downloads."""
+    kilocam, cache = _VENV / "bin" / "kilocam", cache_of_tests()
+    folder = os.environ.get("KILOCAM_TEST_MODELS")
+    copy = Path(folder or "", "yolox_nano.onnx")
+    if folder and copy.is_file() and not (cache / "models" / "yolox-nano.json").exists():
+        _run(kilocam, "models", "add", "yolox-nano", "--from", copy, "--cache", cache)
+    # Most tests must not see the large models (bench/harness/large_models.py).
+    subprocess.run([kilocam, "setup", "--cache", cache], stdout=sys.stderr, check=False)
+    for model in LARGE_MODELS:
+        _run(kilocam, "models", "add", model, "--cache", cache / "large")
+
+
+def _run(*argv: str | Path) -> bool:
+    env = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}
+    return subprocess.run(argv, env=env, stdout=subprocess.DEVNULL, check=False).returncode == 0
+
+
+def describe_missing(lines: str) -> str:
+    """Sum up the lines that `pytest --missing-file` wrote."""
+    counts = sum((Counter(json.loads(line)) for line in lines.splitlines()), Counter[str]())
+    if not counts:
+        return "No test was skipped for a missing program or model."
+    width = max(map(len, counts))
+    rows = [
+        f"  {name:{width}} {count:4} skipped   {REQUIREMENTS[name].remedy}"
+        for name, count in sorted(counts.items())
+    ]
+    if any(REQUIREMENTS[name].debian for name in counts):
+        rows.append("The packages are Debian's. Other systems have them under similar names.")
+    return "\n".join(["Tests were skipped, because these programs or models are missing:", *rows])
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    steps = parser.add_subparsers(dest="step", required=True)
+    steps.add_parser("programs").add_argument("--full", action="store_true")
+    steps.add_parser("models")
+    steps.add_parser("report").add_argument("file", type=Path)
+    given = parser.parse_args()
+    if given.step == "programs":
+        install_programs(is_full=given.full)
+    elif given.step == "models":
+        install_models()
+    else:
+        print(describe_missing(given.file.read_text()))
+
+
+if __name__ == "__main__":
+    main()
