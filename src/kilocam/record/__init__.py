@@ -17,6 +17,7 @@ from kilocam.record.maintain.footage_transfer import (
     MAX_CLOCK_AHEAD_US,
     FootageImporter,
     coverage_records,
+    tolerated_ahead_us,
 )
 from kilocam.record.maintain.retention_clock import BootTimeClock, RetentionClock
 from kilocam.record.maintain.retention_policy import (
@@ -90,5 +91,6 @@ __all__ = [
     "read_contents",
     "replay",
     "rewrite_file",
+    "tolerated_ahead_us",
     "verify_files",
 ]

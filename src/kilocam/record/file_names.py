@@ -9,6 +9,7 @@ files also have their first and last moment, so a listing shows which files cove
 
 import contextlib
 import errno
+import hashlib
 import os
 import re
 import time
@@ -39,6 +40,9 @@ _NAME = re.compile(
 )
 """Numbers have one spelling, so that `str` of a parsed name is the name on disk."""
 _RECORDER = re.compile(r"[a-z0-9][a-z0-9-]{0,31}")
+IMPORTER = "parcel"
+"""The recorder in the names of imported files without footage, and of all of earlier releases."""
+_IMPORTERS = re.compile(rf"{IMPORTER}(-of-[0-9a-f]{{2}})?")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, order=True)
@@ -70,9 +74,24 @@ class FileName:
         """Whether the file holds only sub streams that are analysed, and not recorded."""
         return self.keep_s * 1_000_000 == ANALYSIS_KEEP_US
 
+    @property
+    def is_imported(self) -> bool:
+        """Whether a site has sent the file."""
+        return _IMPORTERS.fullmatch(self.recorder) is not None
+
+    @property
+    def stored_us(self) -> int:
+        """When its last record was stored here. Old footage of a site may have just arrived."""
+        return self.created_us if self.is_imported else self.last_us
+
     def after_sealing(self, first_us: int, last_us: int) -> "FileName":
         """The name of this file once it is sealed."""
         return replace(self, first_us=first_us, last_us=last_us, sealed=True)
+
+
+def importer_of(sender: str) -> str:
+    """The recorder in the names of a site's footage. There are 256, as readers visit each one."""
+    return f"{IMPORTER}-of-{hashlib.sha256(sender.encode()).hexdigest()[:2]}"
 
 
 def parse_name(name: str) -> FileName | None:

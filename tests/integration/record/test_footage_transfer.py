@@ -6,20 +6,24 @@ from pathlib import Path
 
 import pytest
 from bench.harness.footage import GATE, FootageSpec, Outage, store_footage
+from tests.unit.record.maintain.test_retention import SmallDisk
 
-from kilocam.core import CameraKey, GapCause
+from kilocam.core import CameraKey, GapCause, SystemClock
 from kilocam.record import (
     Archive,
     FileOk,
     FootageImporter,
     FormatError,
+    LogOptions,
     coverage_records,
     log_files,
     prepare_paths,
     verify_files,
 )
+from kilocam.record.disk import Disk
 from kilocam.record.file_names import parse_name
 from kilocam.record.maintain.footage_transfer import import_footage
+from kilocam.record.maintain.retention import Retention
 
 HERE = CameraKey("acme", "north-gate")
 DAY_US = 86_400_000_000
@@ -169,3 +173,58 @@ def test_import_needs_the_disk_of_its_path(tmp_path: Path) -> None:
         importer.add("north/one", 0, b"part", 100, _named)
     assert refused.value.errno == errno.ENODEV
     assert list((tmp_path / "log").iterdir()) == []
+
+
+def test_footage_of_a_clock_in_the_wrong_time_zone_is_imported(
+    site: tuple[Archive, int], tmp_path: Path
+) -> None:
+    archive, start_us = site
+    upload = tmp_path / "upload"
+    upload.write_bytes(b"".join(archive.records(GATE, start_us, start_us + 4_000_000)))
+    assert import_footage(upload, tmp_path, _named, 3600, start_us - DAY_US * 14 // 24)
+
+
+@pytest.mark.parametrize("limit", ["max_size", "disk"])
+def test_site_that_sends_too_much_displaces_only_its_own_footage(
+    site: tuple[Archive, int], tmp_path: Path, limit: str
+) -> None:
+    archive, start_us = site
+    importer, log = _arrivals(tmp_path), tmp_path / "log"
+
+    def send(name: str, from_s: int, to_s: int) -> Path:
+        before = set(log_files([log]))
+        span = start_us + from_s * 1_000_000, start_us + to_s * 1_000_000
+        upload = b"".join(archive.records(GATE, *span))
+        importer.add(name, 0, upload, len(upload), _named)
+        [new] = set(log_files([log])) - before
+        return new
+
+    store_footage(log, FootageSpec(start_us=start_us - 60_000_000, seconds=20))
+    _send(importer, b"".join(coverage_records(archive, [GATE], start_us, start_us + 1_000_000)))
+    send("south/picture", 0, 1)
+    surplus = [send(f"north/{n}", 20, 30) for n in range(3)]
+    send("north/older", 0, 10)  # it was asked for last
+    room = sum(file.stat().st_size for file in log_files([log]) if file not in surplus)
+    options = LogOptions(reserve=0, **({"max_size": room} if limit == "max_size" else {}))
+    disk = SmallDisk(room) if limit == "disk" else Disk()
+    retention = Retention([log], options, disk, SystemClock())
+    try:
+        assert retention.run_once() == surplus
+    finally:
+        retention.release()
+
+
+def test_footage_of_sites_keeps_a_small_share_of_a_full_log(
+    site: tuple[Archive, int], tmp_path: Path
+) -> None:
+    archive, start_us = site
+    importer, log = _arrivals(tmp_path), tmp_path / "log"
+    store_footage(log, FootageSpec(start_us=start_us + 60_000_000, seconds=60))
+    own = log_files([log])
+    full = LogOptions(reserve=0, max_size=sum(file.stat().st_size for file in own))
+    _send(importer, b"".join(archive.records(GATE, start_us, start_us + 1)))
+    retention = Retention([log], full, Disk(), SystemClock())
+    try:
+        assert retention.run_once() == own[:1]
+    finally:
+        retention.release()

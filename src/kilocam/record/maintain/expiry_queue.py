@@ -9,6 +9,7 @@ from pathlib import Path
 
 from kilocam.record.directory_watch import DirectoryWatch
 from kilocam.record.file_names import FileName, parse_name, parse_new_names, read_directory
+from kilocam.record.maintain.imported_files import ImportedFiles
 from kilocam.record.maintain.retention_policy import FileContents, RetentionPolicy
 
 _LIST_EVERY_S = 3600.0
@@ -24,6 +25,7 @@ class ExpiryQueue:
 
     def __init__(self, path: Path) -> None:
         self.newest_us: int | None = None
+        self.imported = ImportedFiles()
         self._path = path
         self._watch = DirectoryWatch(path)
         self._listed_s = 0.0
@@ -87,7 +89,7 @@ class ExpiryQueue:
         return [*sealed, *self._open.values()]
 
     def oldest(self, accepts: Callable[[FileName], bool] = lambda _: True) -> FileName | None:
-        """The sealed file whose last record is the oldest, of those that are accepted."""
+        """The sealed file that was stored first, of those that are accepted."""
         heap, skipped = self._by_age, list[tuple[int, str]]()
         try:
             while heap and len(skipped) < _MAX_SKIPPED:
@@ -174,6 +176,8 @@ class ExpiryQueue:
             return
         self._sealed += size - self._sizes.get(file_name, 0)
         self._sizes[file_name] = size
+        if name.is_imported:
+            self.imported.put(name, size)
         if file_name not in self._names:
             self._add(file_name, name)
 
@@ -183,14 +187,14 @@ class ExpiryQueue:
         self._recent.add(file_name)
         self.newest_us = max(self.newest_us or name.last_us, name.last_us)
         self._longest_keep_s = max(self._longest_keep_s, name.keep_s)
-        heapq.heappush(self._by_age, (name.last_us, file_name))
+        heapq.heappush(self._by_age, (name.stored_us, file_name))
         self.plan(name, self._policy.earliest_due(name))
         if len(self._by_age) + len(self._by_due) > 4 * len(self._names) + 1000:
             self._drop_stale_entries()
 
     def _drop_stale_entries(self) -> None:
         """Entries of deleted files stay in the heaps until they reach the top, or until this."""
-        self._by_age = sorted((name.last_us, each) for each, name in self._names.items())
+        self._by_age = sorted((name.stored_us, each) for each, name in self._names.items())
         self._by_due = sorted((due_us, each) for each, due_us in self._due.items())
 
     def _forget(self, file_name: str) -> None:
@@ -200,6 +204,8 @@ class ExpiryQueue:
         self._contents.pop(file_name, None)
         self._recent.discard(file_name)
         if (name := self._names.pop(file_name, None)) is not None:
+            if name.is_imported:
+                self.imported.remove(name)
             self._identities[name.identity] -= 1
             if not self._identities[name.identity]:
                 del self._identities[name.identity]

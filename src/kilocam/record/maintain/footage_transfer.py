@@ -14,11 +14,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from kilocam.core import CameraKey, Gap, GapCause, now_us
-from kilocam.core.units import DAY_S, HOUR_US
+from kilocam.core.units import DAY_S, DAY_US
 from kilocam.record.disk import Disk
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.errors import FormatError
-from kilocam.record.file_names import VERSION_FILE, FileName
+from kilocam.record.file_names import IMPORTER, VERSION_FILE, FileName, importer_of
 from kilocam.record.format import (
     CUT_OFF,
     HEADER_MAX,
@@ -40,15 +40,20 @@ from kilocam.record.read.archive import Archive
 from kilocam.record.scratch_key import ScratchKey
 from kilocam.record.write.recovery import RecoveryResult, recover_file
 
-_RECORDER = "parcel"
-"""The recorder in the names of imported files."""
 _PARTIAL_TIMEOUT_S = 7 * 86_400
 _MAX_PARTIAL = 8
 """Incomplete uploads of one sender; beyond that the least recently used one is deleted."""
 _REMEMBERED = 1000
-MAX_CLOCK_AHEAD_US = HOUR_US
-"""Tolerated difference between the clocks of two machines."""
+MAX_CLOCK_AHEAD_US = 31 * DAY_US
 CameraMapping = Callable[[CameraKey], CameraKey]
+
+
+def tolerated_ahead_us(keep_us: int) -> int:
+    """How far the clock of a site may be ahead; what it sends then stays longer by that time.
+
+    A day covers a clock that is set to the wrong time zone.
+    """
+    return min(max(keep_us, DAY_US), MAX_CLOCK_AHEAD_US)
 
 
 def coverage_records(
@@ -146,6 +151,7 @@ class FootageImporter:
                 now_us(),
                 cipher=self._cipher,
                 key=key,
+                sender=upload.parent.name,
             )
         except FormatError:
             upload.unlink()
@@ -202,6 +208,7 @@ def import_footage(
     *,
     cipher: RecordCipher = NO_KEYS,
     key: ScratchKey | None = None,
+    sender: str = "",
 ) -> Path | None:
     """Make a sealed file of a complete upload; None if it has no records.
 
@@ -213,18 +220,21 @@ def import_footage(
         moment_us: wall time.
         cipher: encrypts the imported records.
         key: decrypts the received file.
+        sender: the site, so that retention can share the space between sites.
 
     Raises:
         FormatError: a record was changed or is from the future; nothing is imported.
     """
-    age_s = (moment_us - _last_us(upload, key)) // 1_000_000
-    if age_s * 1_000_000 < -MAX_CLOCK_AHEAD_US:
+    last_us, has_footage = _survey(upload, key)
+    age_s = (moment_us - last_us) // 1_000_000
+    if age_s * 1_000_000 < -tolerated_ahead_us(keep_s * 1_000_000):
         raise FormatError(
             "its footage is from the future: set the clock of the machine that recorded it"
         )
     # Retention counts from the time of recording. Whole days limit the number of retentions in use.
     keep_s += -(-max(0, age_s) // DAY_S) * DAY_S
-    name = FileName(created_us=moment_us, recorder=_RECORDER, keep_s=keep_s)
+    recorder = importer_of(sender) if has_footage else IMPORTER
+    name = FileName(created_us=moment_us, recorder=recorder, keep_s=keep_s)
     disk = Disk()
     # Not a log file until it is complete. After a crash the next import overwrites it.
     temporary = path / ".arriving"
@@ -242,9 +252,13 @@ def import_footage(
     return recover_file(path, name, disk, moment_us, RecoveryResult())
 
 
-def _last_us(upload: Path, key: ScratchKey | None) -> int:
-    headers = (header for _, header, _ in _received_records(upload, key))
-    return max((header.wall_us + header.duration_us for header in headers), default=0)
+def _survey(upload: Path, key: ScratchKey | None) -> tuple[int, bool]:
+    """The last moment of an upload, and whether it has more than gaps."""
+    last_us, has_footage = 0, False
+    for _, header, _ in _received_records(upload, key):
+        last_us = max(last_us, header.wall_us + header.duration_us)
+        has_footage |= header.kind != RecordKind.GAP
+    return last_us, has_footage
 
 
 def _received_records(

@@ -22,6 +22,7 @@ from kilocam.record.copy_marks import is_copied
 from kilocam.record.disk import Disk
 from kilocam.record.errors import FormatError
 from kilocam.record.file_names import FileName
+from kilocam.record.maintain.imported_files import find_surplus
 from kilocam.record.maintain.path_retention import (
     LOCK_FILE,
     PathRetention,
@@ -274,10 +275,16 @@ class Retention:
         deleted: list[Path] = []
         while True:
             working = [storage for storage in storages if not storage.error]
-            if sum(storage.files.total for storage in working) <= self.max_size:
+            used_bytes = sum(storage.files.total for storage in working)
+            if used_bytes <= self.max_size:
                 return deleted
+            imported = [storage.files.imported for storage in working]
+            if not self._options.has_store and (surplus := find_surplus(imported, used_bytes)):
+                name, number = surplus
+                self._give_up(working[number], name, deleted, has_copy=False)
+                continue
             oldest_files = [
-                (oldest.last_us, number, oldest)
+                (oldest.stored_us, number, oldest)
                 for number, storage in enumerate(working)
                 if (oldest := self._oldest_copied(storage))
                 or (not self._options.has_store and (oldest := storage.files.oldest()))
@@ -297,6 +304,8 @@ class Retention:
             free, total = space
             if free >= max(storage.requested_bytes, self._reserve(total)):
                 break
+            if surplus := find_surplus([storage.files.imported], storage.files.total):
+                name, _ = surplus
             copied = self._oldest_copied(storage)
             if not self._give_up(storage, copied or name, deleted, has_copy=copied is not None):
                 return deleted
