@@ -83,15 +83,11 @@ class SiteCameras:
     ) -> Mapping[str, str]:
         """Add and remove cameras to match those of a site; return their ids here by those there.
 
-        An empty list changes nothing: the site does not know its cameras yet.
-
         Raises:
             FleetConflict: another camera has the id that one of them gets here.
             InvalidFleetRequest: an id is not valid.
             FleetUnavailable: the database does not answer.
         """
-        if not cameras:
-            return {}
         known = await self._cameras_with_prefix(tenant, site)
         ids = {camera: _local_id(site, camera, known) for camera in cameras}
         for camera, id_ in sorted(ids.items()):
@@ -179,7 +175,7 @@ class SiteCameras:
         known = await self._cameras_with_prefix(tenant, site)
         hidden = await self._fleet.rules.mask_rules_by_camera(tenant)
         for camera, rules in changed.items():
-            id_ = _local_id(site, camera, known)
+            id_ = _local_id(site, camera, known) if rules else f"{site}-{camera}"
             if any(rule not in hidden.get(id_, ()) for rule in rules):
                 if id_ not in known:
                     added = CameraInput(id=id_, url=_site_url(site, camera))
@@ -278,6 +274,12 @@ async def load_switches(database: TenantDatabase, tenant: str, prefix: str = "")
     async with tenant_transaction(database, tenant) as transaction:
         rows = await transaction.fetch(_SQL["cameras_named"], tenant, prefix)
     return {row["id"]: row["enabled"] for row in rows}
+
+
+async def find_last_added_camera(database: TenantDatabase, tenant: str) -> str:
+    """Its id, also if it was removed; empty if the tenant has never had a camera."""
+    async with tenant_transaction(database, tenant) as transaction:
+        return await transaction.fetchval(_SQL["last_added_camera"], tenant) or ""
 
 
 def _site_url(site: str, camera: str) -> str:

@@ -41,3 +41,8 @@ select split_part(url, '/', 3) as site, array_agg(id) as cameras from (
 ) removed
 where starts_with(url, $2) and id = split_part(url, '/', 3) || '-' || split_part(url, '/', 4)
 group by 1;
+
+-- name: last_added_camera
+-- The id of the camera that was added last, whether it still exists or not.
+select split_part(aggregate, '/', 2) from fleet_event
+where tenant = $1 and kind = 'camera_added' order by id desc limit 1;

@@ -8,7 +8,7 @@ import asyncio
 import json
 import random
 from collections import deque
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -32,7 +32,7 @@ from kilocam.events.plates.disclosure import LoadPlates
 from kilocam.events.public_event import site_event_body
 from kilocam.fleet import CameraRuleStore, DocumentStore
 from kilocam.fleet.plates.lists import PlateDirectory
-from kilocam.fleet.site_cameras import load_switches
+from kilocam.fleet.site_cameras import find_last_added_camera, load_switches
 from kilocam.installation.archives import open_archive, watch_machines
 from kilocam.installation.camera_status_reader import CameraStatusReader
 from kilocam.installation.installation import Installation
@@ -54,6 +54,7 @@ _NEWEST_US = 5_000_000
 _LATE_US = 120_000_000
 """Gaps are stored once a minute while they last, so the last two minutes are sent again."""
 _HOURS_AT_ONCE = 2000
+_Masks = Mapping[str, Sequence[Mapping[str, object]]]
 
 
 class SiteEventSource:
@@ -136,11 +137,17 @@ class LocalSiteStatus:
         """The state of each camera, and the masks of all cameras, including removed ones."""
         figures = await self._cameras.figures()
         found = {key.camera: each for key, each in figures.items() if key.tenant == self._tenant}
-        masks: Mapping[str, Sequence[Mapping[str, object]]] | None = None
+        masks: _Masks | None = None
         with suppress(KilocamError):  # without the database the central server keeps the old masks
             masks = await self._rules.mask_rules_by_camera(self._tenant)
+            switches = await load_switches(self._database, self._tenant)
+            if not any(is_on or self._has_tunnel for is_on in switches.values()):
+                self._switches = {}
+                # An empty list would mean "not known yet". Servers of all releases accept this one.
+                last = await find_last_added_camera(self._database, self._tenant)
+                return _removed_cameras({last, *masks} - {""}, masks)
             if self._has_tunnel:
-                self._switches = await load_switches(self._database, self._tenant)
+                self._switches = switches
                 found = {id_: each for id_, each in found.items() if self._switches.get(id_)}
         present: list[Mapping[str, object]] = [
             {
@@ -161,10 +168,8 @@ class LocalSiteStatus:
         ]
         if not present:  # a recorder that has just started reports no cameras yet
             return []
-        removed = sorted((masks or {}).keys() - found.keys() - self._switches.keys())
-        return present + [
-            {"id": camera, "state": "removed", "hides": (masks or {})[camera]} for camera in removed
-        ]
+        removed = (masks or {}).keys() - found.keys() - self._switches.keys()
+        return present + _removed_cameras(removed, masks or {})
 
     async def account(self, central: CentralClient, file: Path) -> None:
         """Send what was recorded and analysed since the last call."""
@@ -205,6 +210,10 @@ class LocalSiteStatus:
             return int(json.loads(self._progress_file.read_text()))
         except (OSError, ValueError, TypeError):
             return now_us() - self._keep_us()
+
+
+def _removed_cameras(ids: Iterable[str], masks: _Masks) -> list[Mapping[str, object]]:
+    return [{"id": id_, "state": "removed", "hides": masks.get(id_, [])} for id_ in sorted(ids)]
 
 
 async def main(child: RoleProcess) -> None:

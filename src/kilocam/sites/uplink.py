@@ -169,6 +169,10 @@ class CentralFootageOutput(_CentralOutput):
             except OSError:
                 self._under_way = None  # the file was deleted: write it again
                 raise
+            except OutputRefused:
+                if item.best_us <= now_us():
+                    raise
+                # From a clock that was ahead. How much the server tolerates is not known here.
             self._under_way = None
             self._shown.put(item.id, self._span(item))
             if item.label in self._whole:
@@ -183,7 +187,7 @@ class CentralFootageOutput(_CentralOutput):
         if item.withdrawn or not (self._pictures or item.label in self._whole):
             return None
         if item.best_us > now_us() + MAX_CLOCK_AHEAD_US:
-            return None  # from a wrong clock: the server refuses future footage
+            return None  # from a wrong clock: no server takes this footage
         start_us, end_us = self._span(item)
         for sent in (self._shown.get(item.id), self._sent.get(item.camera)):
             sent_us, until_us = sent or (0, 0)

@@ -277,3 +277,10 @@ async def test_skipped_windows_are_ordered_for_own_cameras_only(gateway) -> None
         ordered = await transaction.fetchval("select input from operation")
     assert ordered["cameras"] == ["front-door"]
     assert ordered["to_us"] <= now_us()
+
+
+async def test_events_of_a_clock_in_the_wrong_time_zone_are_stored(gateway) -> None:
+    ahead = _event("gate", now_us() + 14 * 3600 * S)
+    async with await gateway.client("north") as north:
+        assert (await north.post("/v1/site/events", json={"events": [ahead]})).is_success
+    assert [each.id for each in await gateway.events()] == [ahead["id"]]

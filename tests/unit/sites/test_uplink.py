@@ -9,7 +9,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from kilocam.core import SystemClock
+from kilocam.core import SystemClock, now_us
 from kilocam.core.settings import EdgeSettings
 from kilocam.outputs.errors import OutputRefused
 from kilocam.outputs.interfaces import OutgoingEvent
@@ -173,3 +173,20 @@ async def test_region_refuses_orders_for_footage(tmp_path: Path) -> None:
     await sync._report()
     await sync._fetch_requested_footage()
     assert "stay" in centre.problems[0]
+
+
+@pytest.mark.asyncio
+async def test_refused_footage_of_the_future_holds_up_nothing(tmp_path: Path) -> None:
+    """How far ahead footage may be depends on the central server's release and retention."""
+    central, free = AsyncMock(part=4096), asyncio.Event()
+    central.upload_part.side_effect = OutputRefused("its footage is from the future")
+    free.set()
+    footage = CentralFootageOutput(
+        central, lambda *_: iter([b"record"]), tmp_path / "event",
+        whole=frozenset(), pictures=True, free=free,
+    )  # fmt: skip
+    ahead_s = now_us() // S + 7200
+    await footage.deliver([_event("car", ahead_s, ahead_s + 1)], "")
+    assert central.upload_part.await_count == 1
+    with pytest.raises(OutputRefused):
+        await footage.deliver([_event("car", 10, 11)], "")

@@ -37,7 +37,7 @@ from kilocam.events.public_event import SiteEventIn
 from kilocam.fleet import Role, SiteCameras
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.site_cameras import SiteCameraNames
-from kilocam.record import MAX_CLOCK_AHEAD_US, FormatError
+from kilocam.record import FormatError, tolerated_ahead_us
 
 SITE_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {FormatError: (422, "invalid")}
 """HTTP status and problem type for errors of these operations."""
@@ -194,7 +194,9 @@ class SiteOperations:
         await self._sites.sync_masks_of_removed(tenant, site, removed, actor=caller.actor)
         present = [camera for camera in given.cameras if camera.id not in removed]
         ids = [camera.id for camera in present]
-        local_ids = await self._sites.sync_cameras(tenant, site, ids, actor=caller.actor)
+        local_ids: Mapping[str, str] = {}
+        if given.cameras:  # otherwise the site does not know its cameras yet
+            local_ids = await self._sites.sync_cameras(tenant, site, ids, actor=caller.actor)
         for camera in present:
             if camera.hides is not None:
                 await self._sites.sync_masks(
@@ -237,7 +239,7 @@ class SiteOperations:
         ]
         if len(storable) < len(given.events):
             _log.info(
-                "site %s: ignored %d events that are older than the retention or in the future",
+                "site %s: ignored %d events that are older than the retention or far ahead",
                 _site(caller), len(given.events) - len(storable),
             )  # fmt: skip
         await self._events.save(caller.tenant, storable)
@@ -259,12 +261,12 @@ class SiteOperations:
         return Nothing()
 
     async def _storable_times(self) -> Callable[[int], bool]:
-        """Tells whether a time is within the retention and not in the future.
+        """Tells whether a time is within the retention and not too far in the future.
 
         Other entries are ignored. If they were refused, the site could not send any later ones.
         """
         keep_us = await self._keep_us() if callable(self._keep_us) else self._keep_us
-        return lambda at_us: -keep_us <= at_us - now_us() <= MAX_CLOCK_AHEAD_US
+        return lambda at_us: -keep_us <= at_us - now_us() <= tolerated_ahead_us(keep_us)
 
     async def bring(self, caller: Caller, given: PartIn) -> PartOut:
         """Store a part of a file; the answer says where to continue."""
