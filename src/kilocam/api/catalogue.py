@@ -105,6 +105,8 @@ class Caller:
     asked_regions: set[str] = field(default_factory=set, compare=False)
     silent_regions: set[str] = field(default_factory=set, compare=False)
     """Those of the asked regions that have not answered; the request does not ask them again."""
+    regions_without_plates: set[str] = field(default_factory=set, compare=False)
+    """Those that were asked for plates and have switched them off. They answer all else."""
 
     @property
     def actor(self) -> str:

@@ -145,6 +145,33 @@ async def test_digest_equals_that_of_one_installation(twins):
     assert (await twins.linked.centre.admin().get("/v1/digest?day=2020-01-01")).status_code == 404
 
 
+async def test_region_without_plates_is_not_silent(twins):
+    admin, north = twins.linked.centre.admin(), twins.linked.sites["north"].api.admin()
+    [sign] = await twins.see("north-yard", "text", text="ROOM B 4711")
+
+    async def post(path, **body):
+        answer = ok(await admin.post(path, json=body))
+        assert not answer.get("silent_regions")
+        return answer
+
+    ok(await north.put("/v1/privacy", json={"plates": False}))
+    try:
+        text = await post("/v1/search", query="B 4711")
+        plate = await post("/v1/search", query="K XY 999")
+        unseen = await post("/v1/ask", question="was M ZZ 7777 here today?")
+        count = await post("/v1/ask", question="how many unknown plates today?")
+        elsewhere = await post("/v1/ask", question="how many unknown plates at Harbour today?")
+    finally:
+        ok(await north.put("/v1/privacy", json={"plates": True}))
+    assert sign in str(text["items"])
+    assert [each["camera"] for each in plate["items"]] == ["south-gate"]
+    for said in (plate["note"], unseen["answer"], count["answer"]):
+        assert "Region north has switched number plates off" in said
+    assert unseen["answer"].startswith("I can't tell.")
+    assert count["answer"].startswith("At least")
+    assert "north" not in elsewhere["answer"]
+
+
 async def test_silent_region_is_named_and_only_the_region_keeps_the_words(twins, caplog):
     caplog.set_level(logging.INFO)
     async with without_north(twins) as admin:

@@ -255,7 +255,8 @@ class AskOperations:
                 PermittedData, sources=self._sources, caller=inquiry.caller, limit=self._limit,
                 translator=self._translator, reads=reads if inquiry.regions else None,
             )  # fmt: skip
-            reply = await self._asking.ask(question, open_data, report_step)
+            without_plates = inquiry.caller.regions_without_plates
+            reply = await self._asking.ask(question, open_data, report_step, without_plates)
             return replace(reply, silent_regions=inquiry.settle(reads.cameras))
 
         try:

@@ -111,8 +111,8 @@ class PermittedData:
         self._reads.cameras = cameras
 
     def silent_regions(self) -> Sequence[str]:
-        """The regions of these cameras that have not answered."""
-        return self._reads.inquiry.silent_regions(self._reads.cameras)
+        """The regions of these cameras that have not answered, or not about plates."""
+        return self._reads.inquiry.missing_regions(self._reads.cameras)
 
     async def cameras(self) -> Sequence[CameraState]:
         """All cameras that the caller may see."""

@@ -13,7 +13,7 @@ from kilocam.api.problems import Problem
 from kilocam.api.regions.camera_split import CameraSplit, split_cameras
 from kilocam.api.regions.event_lookup import RegionEvent
 from kilocam.api.regions.pages import PageOrder, SortKey, merge_pages, page_start
-from kilocam.api.sites.regions import CENTRAL, Regions
+from kilocam.api.sites.regions import CENTRAL, PLATES_OFF, Regions
 from kilocam.core.types.plates import KnownPlates
 from kilocam.events import ChangeCursor, Event, EventFilter, EventQueries
 from kilocam.events.plates.search import PlateSearch
@@ -69,6 +69,8 @@ class RegionalEventList:
         for region, page in (await self._call.gather(caller, request_for, wanted.cameras)).items():
             shown = await self._cameras.redact_events(caller, split.join({region: page.events}))
             pages[region] = ResultPage(items=shown, next_cursor=page.next_cursor)
+        # A list has no other way to say that it is not complete.
+        caller.silent_regions.update(caller.regions_without_plates)
         order = PageOrder(_positions, _sort_key)
         return merge_pages(pages, split.sites.keys() - pages, order, cursor, limit)
 
@@ -95,7 +97,7 @@ class RegionalEventList:
 async def refuse_unread_plates(cameras: CameraLookup, caller: Caller, wanted: EventFilter) -> None:
     """A region that reads no plates cannot tell that a vehicle was not there."""
     if caller.is_forwarded and wanted.plates and await cameras.plates.load(caller.tenant) is None:
-        raise Problem(403, "forbidden", "number plates are switched off")
+        raise Problem(403, "forbidden", PLATES_OFF)
 
 
 def without_names(wanted: EventFilter) -> EventFilter:

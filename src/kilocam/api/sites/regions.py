@@ -26,6 +26,8 @@ CENTRAL = "_central"
 CALL_PATH = "/v1/site/calls/"
 SILENT_S = 2.5
 """A region that works on an answer sends heartbeats. After so long without one, it is silent."""
+PLATES_OFF = "number plates are switched off"
+"""The refusal of a region that is asked for plates; it belongs to the protocol between releases."""
 _MAX_ANSWER_BYTES = 32 << 20
 _FIRST_US, _LAST_US = -2_208_988_800_000_000, 253_402_214_400_000_000
 """The years 1900 to 9999, as for input."""
@@ -118,7 +120,7 @@ class RegionCall(Generic[In, Out]):
     async def gather(
         self, caller: Caller, value: In | Callable[[str], In], cameras: Collection[str] = ()
     ) -> dict[str, Out]:
-        """The answers by region, `CENTRAL` first; the others are in `caller.silent_regions`."""
+        """The answers by region, `CENTRAL` first; `caller` notes which are missing, and why."""
 
         def value_for(region: str) -> In:
             return value(region) if callable(value) else value
@@ -132,8 +134,11 @@ class RegionCall(Generic[In, Out]):
             for region, task in tasks.items():
                 try:
                     answers[region] = await task
-                except KilocamError:
-                    caller.silent_regions.add(region)
+                except KilocamError as error:
+                    if str(error).endswith(PLATES_OFF):
+                        caller.regions_without_plates.add(region)
+                    else:
+                        caller.silent_regions.add(region)
             return answers
         finally:
             await cancel_tasks(tasks.values())

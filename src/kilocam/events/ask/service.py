@@ -1,6 +1,7 @@
 """Answers a question: reads its plan, runs it, and returns both."""
 
 import asyncio
+from collections.abc import Collection
 from dataclasses import replace
 from datetime import UTC, tzinfo
 from itertools import chain
@@ -56,8 +57,13 @@ class AskService:
         self._language = language
         self._limit_s, self._model_s, self._audio_retry_s = limit_s, model_s, hearing_s
 
-    async def ask(self, question: Question, open_data: OpenData, report_step: ReportStep) -> Reply:
+    async def ask(
+        self, question: Question, open_data: OpenData, report_step: ReportStep,
+        without_plates: Collection[str] = (),
+    ) -> Reply:  # fmt: skip
         """Return the answer, or the reason why there is none; `report_step` gets each step.
+
+        The reads fill `without_plates` with the regions that have switched plates off.
 
         Raises:
             ToolRefused: data could not be read, or the caller may not see it.
@@ -93,7 +99,7 @@ class AskService:
                     )
                 )
         with use_language(language):
-            return add_silent_regions(reply, data.silent_regions())
+            return add_silent_regions(reply, data.silent_regions(), without_plates)
 
     async def _answer(self, reader: QuestionReader, finder: EventFinder) -> Reply:
         try:

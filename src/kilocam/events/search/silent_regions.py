@@ -1,17 +1,26 @@
-"""The sentence with which searches, answers and digests name the regions that did not answer."""
+"""The sentences with which searches, answers and digests name the regions that are missing."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from kilocam.core.languages import join_all, translate_count
 
 
-def describe_silent_regions(regions: Sequence[str]) -> str:
-    """A sentence that names them; empty if there is none."""
-    if not regions:
-        return ""
-    return translate_count(
-        len(regions),
-        "Region {names} did not answer, so what happened there is unknown.",
-        "Regions {names} did not answer, so what happened there is unknown.",
-        names=join_all(regions),
-    )
+def describe_silent_regions(regions: Sequence[str], without_plates: Collection[str] = ()) -> str:
+    """Name them; empty if there is none. Those `without_plates` have answered all else."""
+    silent = [each for each in regions if each not in without_plates]
+    others = [each for each in regions if each in without_plates]
+    sentences = (
+        silent and translate_count(
+            len(silent),
+            "Region {names} did not answer, so what happened there is unknown.",
+            "Regions {names} did not answer, so what happened there is unknown.",
+            names=join_all(silent),
+        ),
+        others and translate_count(
+            len(others),
+            "Region {names} has switched number plates off.",
+            "Regions {names} have switched number plates off.",
+            names=join_all(others),
+        ),
+    )  # fmt: skip
+    return " ".join(each for each in sentences if isinstance(each, str))

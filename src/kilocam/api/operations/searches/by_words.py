@@ -164,7 +164,7 @@ class _SearchRun:
             )
         good = {each.event.id for each in answer.pictures.good} if answer.pictures else set()
         with use_language(language):
-            note = _note(answer, self._inquiry.settle(effective.cameras))
+            note = _note(answer, _describe_missing(self._inquiry, effective.cameras))
         return ResultList(
             pictures=_pictures(answer, names),
             items=[_result(e.event, e.score, names, by_picture=e.event.id in good) for e in found],
@@ -224,14 +224,19 @@ class _SearchRun:
         )  # fmt: skip
 
 
-def _note(answer: SearchResult, silent: Sequence[str]) -> str:
-    if not silent:
+def _describe_missing(inquiry: Inquiry, cameras: Sequence[str]) -> str:
+    without_plates = inquiry.caller.regions_without_plates.difference(inquiry.settle(cameras))
+    return describe_silent_regions(inquiry.missing_regions(cameras), without_plates)
+
+
+def _note(answer: SearchResult, missing: str) -> str:
+    if not missing:
         return describe_picture_matches(answer) or describe_search_limits(answer)
     # A word that is in no result may be in an event there.
     rest = describe_picture_matches(answer, is_partial=True)
     if not rest and answer.found and answer.unmatched_words:
         rest = translate("I left out {words}.", words=quote_all(answer.unmatched_words))
-    return join_parts(describe_silent_regions(silent), rest)
+    return join_parts(missing, rest)
 
 
 def _sorts_by_time(answer: SearchResult) -> bool:
@@ -293,12 +298,11 @@ def _plate_results(
     if given.cursor or given.order == "time" or (not given.order and answer.names_time):
         page = answer.page_in_time_order(given.cursor, given.limit)
         found, more = page.items, page.next_cursor
-    silent = inquiry.settle(answer.wanted.cameras)
     return ResultList(
         items=[_result(each.event, each.score, names) for each in found],
         more=more,
         unmatched=list(answer.unmatched_words),
-        note=join_parts(describe_silent_regions(silent), answer.note),
+        note=join_parts(_describe_missing(inquiry, answer.wanted.cameras), answer.note),
         start=_time(answer.wanted.from_us),
         end=_time(answer.wanted.to_us),
         incidents=[_incident(each, names) for each in group_incidents(found)],

@@ -60,11 +60,18 @@ class Inquiry:
 
     def silent_regions(self, cameras: Collection[str] = ()) -> list[str]:
         """The regions with one of these cameras (empty: with any) that have not answered."""
-        concerned = {e.name for e in self.regions if not cameras or e.cameras.intersection(cameras)}
-        return sorted(concerned & self.caller.silent_regions)
+        return sorted(self._concerned(cameras) & self.caller.silent_regions)
+
+    def missing_regions(self, cameras: Collection[str] = ()) -> list[str]:
+        """The same, and those that were asked for plates and have switched them off."""
+        missing = self.caller.silent_regions | self.caller.regions_without_plates
+        return sorted(self._concerned(cameras) & missing)
+
+    def _concerned(self, cameras: Collection[str]) -> set[str]:
+        return {e.name for e in self.regions if not cameras or e.cameras.intersection(cameras)}
 
     def settle(self, cameras: Collection[str]) -> list[str]:
-        """The same when the answer is finished; it then names no other silent region."""
+        """The silent regions when the answer is finished; it then names no other one."""
         silent = self.silent_regions(cameras)
         self.caller.silent_regions.intersection_update(silent)
         return silent

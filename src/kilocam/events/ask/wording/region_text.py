@@ -1,6 +1,6 @@
 """Says which regions did not answer, so that missing events are not read as "nothing happened"."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from kilocam.core.languages import translate
@@ -12,14 +12,17 @@ from kilocam.events.search.silent_regions import describe_silent_regions
 _WITHOUT_EVENTS = frozenset({Intent.ALERT, Intent.CAMERAS, Intent.COVERAGE})
 
 
-def add_silent_regions(reply: Reply, regions: Sequence[str]) -> Reply:
+def add_silent_regions(
+    reply: Reply, regions: Sequence[str], without_plates: Collection[str] = ()
+) -> Reply:
     """Name the regions in a reply. One that has found nothing becomes "I can't tell"."""
-    if not (note := describe_silent_regions(regions)):
+    if not (note := describe_silent_regions(regions, without_plates)):
         return reply
     reply = replace(reply, coverage=join_parts(note, reply.coverage), missing_model="")
     needs_events = reply.plan is not None and reply.plan.intent not in _WITHOUT_EVENTS
     if needs_events and not (reply.citations or reply.pictures):
-        advice = translate("Ask again later, or name other cameras.")
+        may_answer = any(each not in without_plates for each in regions)
+        advice = translate("Ask again later, or name other cameras.") if may_answer else ""
         text = join_parts(translate("I can't tell."), note, advice)
         return replace(reply, answer=text, refused=True, sections=())
     if not reply.sections:
