@@ -16,6 +16,7 @@ from pydantic import BaseModel, TypeAdapter
 
 from kilocam.accounts.user import User
 from kilocam.core.errors import skip_partial_outage
+from kilocam.core.failures import task_failure
 from kilocam.core.files import write_atomic
 from kilocam.core.retry import RetryDelay
 from kilocam.fleet import (
@@ -192,10 +193,13 @@ class UserDirectory:
                 await asyncio.to_thread(self._save, _FILE.dump_json(self._tenants))
 
     def _save(self, content: bytes) -> None:
+        failure = task_failure("storing the copy of users", "disks")
         try:
             write_atomic(self._file, content)
             self._is_saved = True
+            failure.clear()
         except OSError as error:
+            failure.report(f"{self._file}: {error.strerror}; free disk space there")
             if self._is_saved:
                 _log.error("%s: %s; free disk space there", self._file, error.strerror)
             self._is_saved = False

@@ -104,7 +104,8 @@ class Retry:
         except TEMPORARY_ERRORS as error:
             await self.wait_after_failure(operation, error)
             return FAILED
-        self._delays.pop(operation, None)
+        if delay := self._delays.pop(operation, None):
+            delay.succeeded()
         return result
 
     async def attempt_repeatedly(

@@ -6,11 +6,14 @@ from abc import ABC, abstractmethod
 from typing import ClassVar, Generic, TypeVar
 
 from kilocam.core import Clock, KilocamError
+from kilocam.core.failures import LastingFailure, task_failure
 
 _log = logging.getLogger(__name__)
 RequestT = TypeVar("RequestT")
 RETRY_S = 15.0
 """Pause while no request can be processed, for example because the model is missing."""
+_FAILURE_VALID_S = 3600.0
+"""Only the next request shows whether a problem is over, and requests may be rare."""
 
 
 class ThrottledService(ABC, Generic[RequestT]):
@@ -34,6 +37,8 @@ class ThrottledService(ABC, Generic[RequestT]):
                 continue
             begun_us = self.clock.monotonic_us()
             spent_us = await self._process(request)
+            if not self.problem:
+                self._lasting_failure.clear()
             if spent_us is None:  # the CPU time of a failure is unknown: use elapsed time
                 spent_us = self.clock.monotonic_us() - begun_us
             await throttle(spent_us, self._core_share)
@@ -42,6 +47,10 @@ class ThrottledService(ABC, Generic[RequestT]):
     def problem_report(self) -> str:
         """The problem with the name of the service; empty without one."""
         return f"{self.name} stopped: {self.problem}" if self.problem else ""
+
+    @property
+    def _lasting_failure(self) -> LastingFailure:
+        return task_failure(self.name, "models")
 
     @property
     @abstractmethod
@@ -65,6 +74,7 @@ class ThrottledService(ABC, Generic[RequestT]):
         if str(error) != self.problem:
             _log.warning("%s stopped, trying again every %g s: %s", self.name, delay_s, error)
         self.problem = str(error)
+        self._lasting_failure.report(self.problem, valid_s=_FAILURE_VALID_S)
         await asyncio.sleep(delay_s)
 
 

@@ -13,6 +13,7 @@ from pathlib import Path
 from kilocam.api.catalogue import Caller, role_allows
 from kilocam.api.problems import Problem
 from kilocam.core import CameraKey, KilocamError, redact_url_paths
+from kilocam.core.failures import task_failure
 from kilocam.core.files import write_atomic
 from kilocam.core.types.camera_rules import REDACT_ALL, Redactions
 from kilocam.core.types.sub_streams import camera_of
@@ -218,10 +219,13 @@ class MaskAccess:
         """A damaged file stays until all masks are known, or the next start would lack some."""
         if self._file is not None and not self._default:
             async with self._write_lock:
+                failure = task_failure("storing the copy of masks", "disks")
                 try:
                     await asyncio.to_thread(write_atomic, self._file, json.dumps(self._stored))
                     self._is_stored = True
+                    failure.clear()
                 except OSError as error:
+                    failure.report(f"{self._file}: {error.strerror}; free disk space there")
                     if self._is_stored:
                         text = "masks cannot be stored for a start without the database: %s"
                         _log.error(text, error)

@@ -39,6 +39,7 @@ from kilocam.bus.peers import PeerGroup
 from kilocam.bus.publisher import EXPECTED_ID_HEADER, ID_HEADER, Publisher
 from kilocam.bus.task_restarter import TaskRestarter
 from kilocam.core import Clock, StreamPosition, SystemClock
+from kilocam.core.failures import task_failure
 from kilocam.core.ids import PARTITIONS
 from kilocam.core.metrics import Metrics
 
@@ -128,6 +129,9 @@ class Bus:
                         "with JetStream and enough space in its cluster", server, refusal,
                     )  # fmt: skip
                 reported = refusal
+                task_failure("replicating the queue").update(
+                    refusal and f"{refusal}: run three servers with JetStream and enough space"
+                )
             await asyncio.sleep(6 * self._check_every_s)
 
     async def _prepare(self, session: BusSession) -> None:

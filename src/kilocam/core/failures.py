@@ -18,7 +18,12 @@ MAX_FAILURES = 20
 _MAX_SUBJECT_BYTES = 150
 _MAX_DETAIL_BYTES = 500
 
-HealthArea = Literal["analysis", "database", "disks", "outputs", "machines", "models", "sites"]
+TASK_FAILING = "task_failing"
+"""The kind for work that has none of its own."""
+
+HealthArea = Literal[
+    "cameras", "analysis", "database", "disks", "outputs", "machines", "models", "sites"
+]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -29,8 +34,14 @@ class FailureReport:
     area: str
     subject: str = ""
     tenant: str = ""
+    camera: str = ""
     detail: str = ""
     since_us: int = 0
+
+    @property
+    def key(self) -> tuple[str, ...]:
+        """Stays the same while the failure lasts."""
+        return self.kind, self.subject, self.tenant, self.camera
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,20 +59,21 @@ class _Episode:
         return self.clock.monotonic_us() >= self.end_us
 
 
-_episodes: dict[tuple[str, str, str], _Episode] = {}
+_episodes: dict[tuple[str, ...], _Episode] = {}
 _lock = threading.Lock()
 
 
 class LastingFailure:
     """Something that can fail. Any thread may call it, and no method waits for anything.
 
-    Objects with the same kind, subject and tenant are the same failure.
+    Objects with the same kind, subject, tenant and camera are the same failure.
 
     Args:
         kind: its name in `GET /v1/health`, by which the web UI chooses a title.
         area: the part of Health that shows it.
         subject: what fails, such as the name of a model.
         tenant: needed if it concerns one tenant, or if its texts name something of one.
+        camera: the id of a camera of that tenant; then its users see the failure.
         after_s: it shows once it is reported again this long after the first time; 0 for at once.
         clock: for these times.
     """
@@ -73,10 +85,11 @@ class LastingFailure:
         subject: str = "",
         *,
         tenant: str = "",
+        camera: str = "",
         after_s: float = 60.0,
         clock: Clock | None = None,
     ) -> None:
-        self._key = kind, subject, tenant
+        self._key = kind, subject, tenant, camera
         self._area = area
         self._after_us = after_s * SECOND_US
         self._clock = clock or SystemClock()
@@ -89,14 +102,15 @@ class LastingFailure:
             valid_s: it ends after this time without a further report, for work that may not be
                 tried again.
         """
-        (kind, subject, tenant), now_us = self._key, self._clock.monotonic_us()
+        (kind, subject, tenant, camera), now_us = self._key, self._clock.monotonic_us()
         with _lock:
             first_us, since_us = now_us, self._clock.wall_us()
             if (earlier := _episodes.get(self._key)) and not earlier.is_over:
                 first_us, since_us = earlier.first_us, earlier.report.since_us
             report = FailureReport(
                 kind=kind, area=self._area, subject=_shorten(subject, _MAX_SUBJECT_BYTES),
-                tenant=tenant, detail=_shorten(detail, _MAX_DETAIL_BYTES), since_us=since_us,
+                tenant=tenant, camera=camera, detail=_shorten(detail, _MAX_DETAIL_BYTES),
+                since_us=since_us,
             )  # fmt: skip
             end_us, is_lasting = now_us + valid_s * SECOND_US, now_us - first_us >= self._after_us
             _episodes[self._key] = _Episode(report, self._clock, first_us, end_us, is_lasting)
@@ -105,6 +119,18 @@ class LastingFailure:
         """Note that it has worked, or is no longer wanted."""
         with _lock:
             _episodes.pop(self._key, None)
+
+    def update(self, problem: str) -> None:
+        """Report a problem that is checked regularly; an empty one clears it."""
+        if problem:
+            self.report(problem)
+        else:
+            self.clear()
+
+
+def task_failure(task: str, area: HealthArea = "machines", *, tenant: str = "") -> LastingFailure:
+    """The failure of background work, which has a name such as "storing the audit log"."""
+    return LastingFailure(TASK_FAILING, area, task, tenant=tenant)
 
 
 def current_failures() -> list[FailureReport]:

@@ -6,6 +6,10 @@ import random
 from collections.abc import Awaitable, Callable
 
 from kilocam.core.errors import KilocamError
+from kilocam.core.failures import task_failure
+
+_ATTEMPT_S = 75.0
+"""An attempt that has not failed by then counts as a success: some run for ever."""
 
 
 def backoff(failures: int, first: float, longest: float, rng: random.Random | None = None) -> float:
@@ -21,6 +25,8 @@ def backoff(failures: int, first: float, longest: float, rng: random.Random | No
 class RetryDelay:
     """The waits of one operation that is repeated until it succeeds.
 
+    Health shows the operation when it has failed for a minute.
+
     Args:
         logger: gets the first failure in a row, the tenth, the hundredth and so on, and each new
             reason. Unexpected errors have a traceback.
@@ -28,6 +34,8 @@ class RetryDelay:
         first_s: the wait after the first failure; it doubles with each further one.
         longest_s: the longest wait.
         rng: the source of jitter.
+        tenant: the tenant that the operation is for, if any.
+        is_reported: false if Health learns of its failures in another way.
 
     Attributes:
         failures: failures in a row.
@@ -42,22 +50,34 @@ class RetryDelay:
         first_s: float,
         longest_s: float,
         rng: random.Random | None = None,
+        tenant: str = "",
+        is_reported: bool = True,
     ) -> None:
         self._log = logger
         self._operation = operation
         self._first_s = first_s
         self._longest_s = longest_s
         self._rng = rng
+        self._lasting = task_failure(operation, tenant=tenant) if is_reported else None
         self.failures = 0
         self.problem = ""
 
     def succeeded(self) -> None:
         """Start again with the shortest wait."""
+        self._withdraw_report()
         self.failures, self.problem = 0, ""
+
+    def _withdraw_report(self) -> None:
+        if self.problem and self._lasting:  # others with the same name may still fail
+            self._lasting.clear()
 
     async def wait(self, error: BaseException) -> None:
         """Count and log a failure, then wait."""
-        await asyncio.sleep(self.failed(error))
+        try:
+            await asyncio.sleep(self.failed(error))
+        except asyncio.CancelledError:
+            self._withdraw_report()
+            raise
 
     async def repeat(self, step: Callable[[], Awaitable[object]], *, every_s: float) -> None:
         """Run `step` again and again until cancelled; the pause is longer after failures."""
@@ -74,8 +94,11 @@ class RetryDelay:
         """Count and log a failure; return the time to wait in seconds."""
         reason = str(error) or type(error).__name__
         wait_s = self.next_s()
+        expected = isinstance(error, KilocamError | OSError)
+        if self._lasting:
+            detail = reason if expected else f"{type(error).__name__}; the log has the traceback"
+            self._lasting.report(detail, valid_s=wait_s + _ATTEMPT_S)
         if reason != self.problem or str(self.failures).rstrip("0") == "1":
-            expected = isinstance(error, KilocamError | OSError)
             self._log.warning(
                 "%s failed, trying again: %s",
                 self._operation,

@@ -7,6 +7,7 @@ another application on the same server can delay them.
 import logging
 
 from kilocam.core import Clock, SystemClock
+from kilocam.core.failures import task_failure
 from kilocam.database.control_database import ControlDatabase
 from kilocam.database.named_queries import load_queries
 
@@ -38,7 +39,7 @@ class LongTransactionCheck:
         now_us = self._clock.monotonic_us()
         if now_us - self._looked_us < _EVERY_US:
             return
-        self._looked_us = now_us
+        self._looked_us, had_problem = now_us, bool(self.problem)
         async with self._control.all_tenants() as transaction:
             row = await transaction.fetchrow(_SQL["open_transactions"])
         if row is None or row["oldest"] != self._oldest or row["oldest"] == row["next"]:
@@ -52,3 +53,5 @@ class LongTransactionCheck:
             )
             if not known:
                 _log.warning("%s", self.problem)
+        if self.problem or had_problem:  # each shard has its own watcher
+            task_failure("passing on live events", "database").update(self.problem)

@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from functools import wraps
 from typing import Any, ParamSpec, TypeVar
 
+from kilocam.core.failures import task_failure
 from kilocam.database.errors import DatabaseError, ReplicaFailed
 from kilocam.database.named_queries import load_queries
 from kilocam.database.pool import Pool
@@ -39,6 +40,8 @@ class ReadReplica:
         if not self.is_resting:
             _log.warning("shard %r reads from its primary, not read_url: %s", self._shard, error)
         self._rests_until_s = time.monotonic() + _REST_S
+        failure = task_failure(f"reading the replica of shard {self._shard}", "database")
+        failure.report(f"{error}; the primary answers instead: check read_url", valid_s=2 * _REST_S)
 
     async def has_replayed(self, transaction: Transaction, position: int) -> bool:
         """Whether it reaches a position in the primary's log within a moment."""

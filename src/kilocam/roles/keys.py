@@ -7,6 +7,7 @@ import asyncio
 import logging
 import time
 
+from kilocam.core.failures import task_failure
 from kilocam.database import ControlDatabase, DatabaseError
 from kilocam.fleet import KeyFolder
 from kilocam.fleet.keys.key_exchange import KeyExchange
@@ -31,6 +32,7 @@ async def main(child: RoleProcess) -> None:
 async def _exchange(child: RoleProcess, exchange: KeyExchange) -> None:
     """The process is ready in any case, because recording needs no database."""
     worked_s, has_warned = time.monotonic(), False
+    failure = task_failure("exchanging the keys of footage")
     child.report("starting", ready=True)
     while True:
         try:
@@ -41,11 +43,13 @@ async def _exchange(child: RoleProcess, exchange: KeyExchange) -> None:
                 "only, and erasures wait: check the database and the data directory"
             )
             child.report(problem, ready=True)
+            failure.report(problem)
             if not has_warned and time.monotonic() - worked_s > _WARN_AFTER_S:
                 _log.warning("%s", problem)
                 has_warned = True
         else:
             child.report(f"{count} keys of footage", ready=True)
+            failure.clear()
             if has_warned:
                 _log.warning("keys of footage are exchanged again")
             worked_s, has_warned = time.monotonic(), False

@@ -17,6 +17,7 @@ from contextlib import AsyncExitStack, closing
 from functools import partial
 
 from kilocam.core import KilocamError, RetryDelay, now_us
+from kilocam.core.failures import current_failures
 from kilocam.core.files import write_atomic
 from kilocam.database import SYSTEM, ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.fleet import DocumentStore
@@ -38,6 +39,7 @@ from kilocam.supervisor.logging_setup import set_up_logging
 _NICE = 10
 _THIN_EVERY_S = 5.0
 _FETCH_EVERY_S = 2.0
+_FAILURES_EVERY_S = 5.0
 _REPORT_EVERY_S = 5.0
 _MEASURED_BYTES = 1 << 30
 """A measured share counts about as much as this many bytes of the footage thinned after it."""
@@ -117,6 +119,12 @@ async def report_storage(installation: Installation, documents: DocumentStore) -
         await documents.put(SYSTEM, age)
 
 
+async def pass_on_failures() -> None:
+    """This process has no heartbeat, so the recorder takes its failures to Health."""
+    line = json.dumps({each.subject: each.detail for each in current_failures()})
+    await asyncio.to_thread(print, line, flush=True)
+
+
 async def run(installation: Installation) -> None:
     """Work until cancelled."""
     shards, secrets = installation.shards, installation.database_secrets
@@ -132,7 +140,8 @@ async def run(installation: Installation) -> None:
                 pass
 
         steps: list[tuple[str, Callable[[], Awaitable[None]], float]] = [
-            ("thinning footage", thin, _THIN_EVERY_S)
+            ("thinning footage", thin, _THIN_EVERY_S),
+            ("passing on failures", pass_on_failures, _FAILURES_EVERY_S),
         ]
         if installation.is_shared:
             database = TenantDatabase(shards, secrets, limits=_LIMITS)

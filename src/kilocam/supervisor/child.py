@@ -8,12 +8,14 @@ import random
 import signal
 import sys
 import time
+from collections import deque
 from collections.abc import Awaitable
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypeVar
 
 from kilocam.core import KilocamError, now_us
+from kilocam.core.failures import FailureReport
 from kilocam.supervisor import exec_wrapper
 from kilocam.supervisor.child_spec import (
     FAILURES_AFTER_SERVING,
@@ -29,11 +31,13 @@ from kilocam.supervisor.heartbeat import HeartbeatReader, Liveness, probe_foreve
 from kilocam.supervisor.logging_setup import FORMAT_VARIABLE, child_output
 from kilocam.supervisor.process_group import ProcessGroup, explain_status
 from kilocam.supervisor.standby import StandbyProcess
+from kilocam.supervisor.status import without_secrets
 
 _TICK_S = 0.5
 _KILL_S = 5.0
 _OUTPUT_LIMIT = 4 << 20
 _PASSED_ON = ("PATH", "LANG", "LC_ALL", "TZ")
+_CRASH_COUNT, _CRASH_SPAN_S = 5, 900.0
 
 _log = logging.getLogger(__name__)
 _T = TypeVar("_T")
@@ -56,6 +60,8 @@ class SupervisedChild:
         self._pid: int | None = None
         self._restarts = 0
         self._failures = 0
+        self._ends = deque[tuple[float, int]](maxlen=_CRASH_COUNT)
+        """The last unwanted ends, by the monotonic clock and as times."""
         self._reason = ""
         self._froze = False
         self._standby: StandbyProcess | None = None
@@ -86,8 +92,18 @@ class SupervisedChild:
             says=self._liveness.state,
             figures=dict(self._liveness.figures),
             load=self._liveness.load,
-            failures=self._liveness.failures if self._pid else (),
+            failures=(*(self._liveness.failures if self._pid else ()), *self._crashes()),
         )
+
+    def _crashes(self) -> tuple[FailureReport, ...]:
+        """A process that is ready between its crashes would look well."""
+        if len(self._ends) < _CRASH_COUNT or time.monotonic() - self._ends[0][0] > _CRASH_SPAN_S:
+            return ()
+        detail = f"it ended {_CRASH_COUNT} times within {_CRASH_SPAN_S / 60:g} minutes; last: "
+        return (FailureReport(
+            kind="process_restarting", area="machines", subject=self.spec.name,
+            detail=detail + without_secrets(self._reason)[:300], since_us=self._ends[0][1],
+        ),)  # fmt: skip
 
     def begin(self, tasks: asyncio.TaskGroup) -> None:
         """Start the child, and restart it whenever it ends, until `stop`; it may begin again."""
@@ -122,6 +138,7 @@ class SupervisedChild:
         self._failures = 1 if good else min(self._failures + 1, most)
         delay = self._backoff.delay(self._failures, random.random())  # noqa: S311 - jitter
         self._reason = reason
+        self._ends.append((time.monotonic(), now_us()))
         self._enter(ChildState.BACKOFF)
         _log.warning("%s %s; starting it again in %.1f s", self.spec.name, reason, delay)
         with suppress(TimeoutError):

@@ -91,18 +91,19 @@ def read_failures(run_dir: Path) -> list[FailureReport]:
     except (OSError, ValueError, KeyError, TypeError):
         return []
     found.sort(key=lambda each: each.since_us, reverse=True)  # of equal ones, the oldest stays
-    return [*{(each.kind, each.subject, each.tenant): each for each in found}.values()][::-1]
+    return [*{each.key: each for each in found}.values()][::-1]
 
 
 def own_failures() -> list[FailureReport]:
     """The lasting failures of this process, without secrets."""
     return [
-        replace(each, subject=_without_secrets(each.subject), detail=_without_secrets(each.detail))
+        replace(each, subject=without_secrets(each.subject), detail=without_secrets(each.detail))
         for each in current_failures()
     ]
 
 
-def _without_secrets(text: str) -> str:
+def without_secrets(text: str) -> str:
+    """The text as Health may show it."""
     return redact_url_paths(redact(text))
 
 

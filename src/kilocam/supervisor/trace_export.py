@@ -26,6 +26,7 @@ from typing_extensions import override
 from kilocam import __version__
 from kilocam.core import now_us
 from kilocam.core.cache import Cache
+from kilocam.core.failures import task_failure
 from kilocam.core.tracing import Attributes, WindowName
 
 _PATH = "/v1/traces"
@@ -75,7 +76,12 @@ class _ReportingExporter(SpanExporter):
             )  # fmt: skip
         elif self._has_failed and not has_failed:
             _log.info("collector %s takes traces again", self._url)
-        self._has_failed = has_failed
+        self._has_failed, failure = has_failed, task_failure("sending traces")
+        if has_failed:
+            remedy = "check tracing.endpoint and tracing.headers"
+            failure.report(f"collector {self._url} takes no traces: {remedy}", valid_s=600)
+        else:
+            failure.clear()
         return result
 
     @override

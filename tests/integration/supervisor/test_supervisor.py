@@ -157,6 +157,8 @@ async def test_child_that_was_ready_restarts_quickly_after_each_kill(
             assert await supervisor.wait_ready()
             pid = child(supervisor, "a").pid
             assert pid is not None
+            crashes = [each.kind for each in child(supervisor, "a").failures]
+            assert crashes == ["process_restarting"] * (kills >= 5)
             os.kill(pid, signal.SIGKILL)
 
 

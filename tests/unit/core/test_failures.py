@@ -1,12 +1,14 @@
 """When a failure counts as lasting, and when it ends."""
 
+import asyncio
 import json
+import logging
 from dataclasses import asdict
 
 import pytest
 from bench.harness.clock import FakeClock
 
-from kilocam.core import failures
+from kilocam.core import KilocamError, RetryDelay, failures
 from kilocam.core.failures import MAX_FAILURES, LastingFailure, current_failures
 
 S = 1_000_000
@@ -47,3 +49,29 @@ def test_many_long_failures_fit_into_a_heartbeat_and_hide_no_other_kind():
     assert len(found) == MAX_FAILURES
     assert len(json.dumps([asdict(each) for each in found])) < 50_000
     assert found[1].detail.endswith("x ...")
+
+
+def test_retried_work_shows_from_a_minute_of_failures_until_it_ends(monkeypatch):
+    monkeypatch.setattr(failures, "SystemClock", lambda: clock)
+    clock, log = FakeClock(T0), logging.getLogger("test")
+    retry = RetryDelay(log, "reading", first_s=9, longest_s=9, tenant="shop")
+    silent = RetryDelay(log, "sending", first_s=9, longest_s=9, is_reported=False)
+
+    def fail(seconds, error=KilocamError("no room")):  # noqa: B008
+        for _ in range(seconds // 10):
+            clock.advance(10 * S)
+            retry.failed(error), silent.failed(error)
+        return [(each.subject, each.tenant, each.detail) for each in current_failures()]
+
+    assert fail(50) == []
+    retry.succeeded()
+    assert fail(50) == []
+    assert fail(20) == [("reading", "shop", "no room")]
+    RetryDelay(log, "reading", first_s=1, longest_s=1, tenant="shop").succeeded()
+    assert len(current_failures()) == 1
+    clock.advance(100 * S)  # an attempt that runs for ever
+    assert current_failures() == []
+    assert "private" not in str(fail(70, KeyError("private"))[0])
+    with pytest.raises(TimeoutError):
+        asyncio.run(asyncio.wait_for(retry.wait(OSError()), 0.01))
+    assert current_failures() == []

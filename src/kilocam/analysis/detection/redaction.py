@@ -20,6 +20,7 @@ from kilocam.analysis.detection.detector import (
 )
 from kilocam.analysis.errors import format_error
 from kilocam.analysis.models.manifest import DETECTOR_MODEL, load_model
+from kilocam.core.failures import task_failure
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import BLURRED_KINDS, KIND_OF
 
@@ -59,6 +60,7 @@ class RedactionDetector:
         """
         if time.monotonic() < self._again_s:
             return None
+        failure = task_failure("finding what masks hide", "models")
         try:
             try:
                 detector = self._free.pop()
@@ -68,7 +70,9 @@ class RedactionDetector:
         except Exception as error:  # noqa: BLE001 - after any error the picture must be hidden
             self._again_s = time.monotonic() + _RETRY_S
             _log.error("redaction failed, whole pictures are blurred: %s", format_error(error))
+            failure.report(f"whole pictures are blurred: {format_error(error)}", valid_s=3600)
             return None
+        failure.clear()
         self._free.append(detector)
         return found
 

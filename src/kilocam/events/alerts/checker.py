@@ -69,7 +69,8 @@ class AlertChecker:
                 started.pop(tenant).cancel()
                 self._served.pop(tenant, None)
             for tenant in tenants - started.keys():
-                work = _repeat(f"tenant {tenant}: checking alerts", partial(self._watch, tenant))
+                name = f"tenant {tenant}: checking alerts"
+                work = _repeat(name, partial(self._watch, tenant), tenant)
                 started[tenant] = tasks.create_task(work)
 
         async with asyncio.TaskGroup() as tasks:
@@ -114,5 +115,6 @@ class AlertChecker:
             return None
 
 
-async def _repeat(name: str, step: Callable[[], Awaitable[None]]) -> None:
-    await RetryDelay(_log, name, first_s=1, longest_s=10).repeat(step, every_s=_IDLE_POLL_S)
+async def _repeat(name: str, step: Callable[[], Awaitable[None]], tenant: str = "") -> None:
+    retry = RetryDelay(_log, name, first_s=1, longest_s=10, tenant=tenant)
+    await retry.repeat(step, every_s=_IDLE_POLL_S)

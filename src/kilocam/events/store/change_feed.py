@@ -135,7 +135,7 @@ class ChangeFeed:
         """Read changes while the tenant has listeners, and `IDLE_READER_S` longer."""
         notified = asyncio.Event()
         notifications = asyncio.create_task(self._wait_for_notifications(tenant, notified))
-        delay = _retry_delay(f"tenant {tenant}: reading event changes")
+        delay = _retry_delay(tenant, "reading event changes")
         channel.idle_since = asyncio.get_running_loop().time()
         try:
             while self._wanted(channel):
@@ -178,7 +178,7 @@ class ChangeFeed:
     async def _wait_for_notifications(self, tenant: str, notified: asyncio.Event) -> None:
         if self._notifications is None:
             return
-        delay = _retry_delay(f"tenant {tenant}: receiving change notifications")
+        delay = _retry_delay(tenant, "receiving change notifications")
         while True:
             try:
                 async with aclosing(self._notifications(tenant)) as items:
@@ -190,5 +190,6 @@ class ChangeFeed:
                 await delay.wait(error)
 
 
-def _retry_delay(operation: str) -> RetryDelay:
-    return RetryDelay(_log, operation, first_s=_FIRST_RETRY_S, longest_s=_LONGEST_RETRY_S)
+def _retry_delay(tenant: str, operation: str) -> RetryDelay:
+    name = f"tenant {tenant}: {operation}"
+    return RetryDelay(_log, name, first_s=_FIRST_RETRY_S, longest_s=_LONGEST_RETRY_S, tenant=tenant)

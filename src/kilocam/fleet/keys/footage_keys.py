@@ -20,6 +20,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from kilocam.core import KilocamError
+from kilocam.core.failures import task_failure
 from kilocam.core.files import sync_directory, write_atomic
 from kilocam.core.ids import check_id
 from kilocam.fleet.errors import DecryptionFailed
@@ -216,11 +217,17 @@ class FootageKeys:
         self._folder.write(tenant, key_id, wrapped)
 
     def _save_later(self, tenant: str, key_id: int) -> None:
+        failure = task_failure("storing a new key for footage", "disks", tenant=tenant)
         while (tenant, key_id) in self._unsaved:
+            failure.report(
+                f"{self._folder.path} cannot be written, so new footage is lost if Kilocam stops: "
+                "free space there or make it writable"
+            )
             time.sleep(_RETRY_S)
             with suppress(OSError, KilocamError):
                 self._save(tenant, key_id, self._unsaved[tenant, key_id])
                 del self._unsaved[tenant, key_id]
+        failure.clear()
         _log.warning("tenant %s: its new key is stored now", tenant)
 
 

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from kilocam.core import CameraKey, Clock
+from kilocam.core.failures import task_failure
 from kilocam.core.types.retention_rule import FootageParts, RetentionRule
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.record.copy_marks import is_copied
@@ -108,6 +109,7 @@ class Retention:
         self._space_requested.set()
 
     def _loop(self) -> None:
+        failure = task_failure("deleting old footage", "disks")
         while not self._stopping.is_set():
             self._space_requested.clear()
             try:
@@ -116,6 +118,9 @@ class Retention:
                     self.measure_usage()
             except Exception:  # noqa: BLE001 - the thread must continue, or disks fill up
                 _log.exception("retention failed; the next pass tries again")
+                failure.report("an internal error; the log has the traceback")
+            else:
+                failure.update("; ".join(f"{e.path}: {e.error}" for e in self._paths if e.error))
             self._passes += 1
             self._space_requested.wait(_PASS_S)
         self.release()

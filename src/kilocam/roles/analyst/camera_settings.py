@@ -10,6 +10,7 @@ from collections.abc import Mapping
 
 from kilocam.analysis import AnalysisSummary
 from kilocam.core import CameraKey
+from kilocam.core.failures import task_failure
 from kilocam.database import DatabaseError, TenantDatabase
 from kilocam.events import OBJECT_LABELS, labels_of_class
 from kilocam.fleet import load_camera_classes, load_camera_weights
@@ -72,6 +73,7 @@ class CameraAnalysisSettings:
     async def refresh(self) -> None:
         """Load the settings for all known tenants."""
         for tenant in sorted(self._tenants):
+            failure = task_failure("loading the settings of cameras", "analysis", tenant=tenant)
             try:
                 async with self._database.for_tenant(tenant) as transaction:
                     found = await load_camera_weights(transaction)
@@ -83,7 +85,9 @@ class CameraAnalysisSettings:
                         tenant, error,
                     )  # fmt: skip
                 self._problem = str(error)
+                failure.report(self._problem, valid_s=_REFRESH_S + 60)
                 continue
+            failure.clear()
             others = {k: v for k, v in self._camera_weights.items() if k.tenant != tenant}
             new = {CameraKey(tenant, camera): weight for camera, weight in found.items()}
             self._camera_weights = others | new

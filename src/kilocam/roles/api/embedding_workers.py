@@ -32,6 +32,7 @@ from kilocam.analysis.models.manifest import is_installed
 from kilocam.analysis.retry import read_footage
 from kilocam.core import CameraKey, Clock
 from kilocam.core.cache import Cache
+from kilocam.core.failures import task_failure
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.events import Event, EventsUnavailable, InvalidEventRequest
@@ -101,13 +102,16 @@ class EmbeddingWorkers:
             return vector
         problem, retry_us = self._text_failure
         if self._clock.monotonic_us() >= retry_us:
+            failure = task_failure("search by description", "models")
             try:
                 outcome = await self._do(_TEXT, model, TextEmbeddingTask(text=text))
+                failure.clear()
                 return self._texts.put((model, text), outcome.vector)
             except (ModelError, WorkerError) as error:
                 problem = _describe_failure(model, error)
                 self._text_failure = problem, self._clock.monotonic_us() + RETRY_US
                 _log.warning("searches match only words: %s", problem)
+                failure.report(problem, valid_s=3600)
         raise EventsUnavailable(problem)
 
     async def encode_picture(self, data: bytes, box: Box) -> EmbeddingOutcome:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 from kilocam.bus import Bus
 from kilocam.core import CameraKey, KilocamError, RetryDelay
 from kilocam.core.errors import skip_partial_outage
+from kilocam.core.failures import task_failure
 from kilocam.database import (
     ControlDatabase,
     DatabaseConflict,
@@ -213,6 +214,8 @@ class _ControlLoop:
             for problem in lasting.difference(self._placement_problems):
                 _log.error("%s", problem)
             self._placement_problems = sorted(lasting)
+            failure = task_failure("finding the shards of tenants", "database")
+            failure.update("; ".join(self._placement_problems))
             if self._is_acting:
                 await deliver_parked_windows(database, writer.skip)
 

@@ -9,6 +9,7 @@ from itertools import takewhile
 
 from kilocam.bus import Bus
 from kilocam.core import RetryDelay, now_us
+from kilocam.core.failures import task_failure
 from kilocam.core.units import DAY_US
 from kilocam.database import (
     HOME,
@@ -155,6 +156,7 @@ class ShardWork:
     async def _maintain_partitions_regularly(self) -> None:
         """Build the indexes of past days, and fold their windows."""
         maintenance = PartitionMaintenance(self._control)
+        failure = task_failure(f"indexing past days in shard {self._shard.name}", "database")
         while True:
             await asyncio.sleep(_MAINTAIN_EVERY_S)
             if not self._is_acting():
@@ -164,7 +166,9 @@ class ShardWork:
                 count = await maintenance.run(now_us(), oldest_us)
             except DatabaseError as error:
                 _log.warning("past days were not indexed or folded, retry in 10 min: %s", error)
+                failure.report(str(error), valid_s=3 * _MAINTAIN_EVERY_S)
             else:
+                failure.clear()
                 if count:
                     _log.info("%d embedding indexes of past days were built", count)
 

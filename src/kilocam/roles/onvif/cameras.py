@@ -10,6 +10,7 @@ from typing import Any, TypeAlias
 
 from kilocam.bus import Bus
 from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay
+from kilocam.core.failures import LastingFailure
 from kilocam.core.types.card_fills import CardReport
 from kilocam.core.types.device_reports import DeviceReport
 from kilocam.ingest import CertificatePins
@@ -64,7 +65,12 @@ class OnvifCamera:
         self._was_refused = False
         self._joiner = DetectionJoiner(assigned.key)
         self._backoff = SubscriptionBackoff()
-        self._retry = RetryDelay(_log, f"camera {assigned.key}: ONVIF", first_s=0.5, longest_s=10)
+        self._retry = RetryDelay(
+            _log, f"camera {assigned.key}: ONVIF", first_s=0.5, longest_s=10, is_reported=False
+        )
+        self._failure = LastingFailure(
+            "onvif_failing", "cameras", tenant=assigned.tenant, camera=assigned.camera
+        )
         self._report = DeviceReport(
             tenant=assigned.tenant,
             camera=assigned.camera,
@@ -98,7 +104,7 @@ class OnvifCamera:
                 if self.assigned.options.camera_events != "off":
                     tasks.create_task(self._follow_detections(device))
                 else:
-                    self._retry.succeeded()
+                    self._note_success()
         except Exception as caught:  # noqa: BLE001 - the edge of a task; `failed` logs it
             error = caught.exceptions[0] if isinstance(caught, ExceptionGroup) else caught
             self._interrupt(str(error) if isinstance(error, KilocamError) else repr(error))
@@ -154,11 +160,13 @@ class OnvifCamera:
             try:
                 await self._subscribe(device, other_sources)
             except OnvifUnsupportedError:
+                self._failure.clear()  # many devices have no detections
                 advice = 'set camera_events = "off", or switch its events on'
                 self._update(problem=f"{device} does not offer its detections; {advice}")
                 await asyncio.sleep(LOGIN_RETRY_S)
             except (OnvifFaultError, OnvifAnswerError) as error:
                 self._update(problem=str(error))
+                self._failure.report(str(error))
                 await self._retry.wait(error)
 
     async def _subscribe(self, device: OnvifDevice, other_sources: frozenset[str]) -> None:
@@ -184,7 +192,11 @@ class OnvifCamera:
             answer_count += 1
             if answer_count > 1:  # a camera that fails after its initial states is not well
                 self._backoff.succeeded()
-                self._retry.succeeded()
+                self._note_success()
+
+    def _note_success(self) -> None:
+        self._retry.succeeded()
+        self._failure.clear()
 
     def _lose_subscription(self) -> None:
         self._joiner.interrupt()
@@ -192,6 +204,7 @@ class OnvifCamera:
 
     def _interrupt(self, problem: str) -> None:
         self._connected.clear()
+        self._failure.update(problem)
         self._update(is_connected=False, problem=problem)
 
     def _publish_detections(self, **changes: Any) -> None:
@@ -265,7 +278,7 @@ def _settings(camera: AssignedCamera) -> AssignedCamera:
 
 async def _run_until_done(task: CameraTask, camera: OnvifCamera) -> None:
     name = f"camera {camera.assigned.key}: {getattr(task, '__name__', 'ONVIF work')}"
-    retry = RetryDelay(_log, name, first_s=1, longest_s=60)
+    retry = RetryDelay(_log, name, first_s=1, longest_s=60, tenant=camera.assigned.tenant)
     while True:
         try:
             return await task(camera)

@@ -14,6 +14,7 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from kilocam.core import GapCause, GStreamerPipeline, KilocamError, RetryDelay, SystemClock
+from kilocam.core.failures import LastingFailure, task_failure
 from kilocam.core.machine.heap import keep_freed_memory
 from kilocam.fleet import AddressCipher, Keyring
 from kilocam.footage_server import FootageServer
@@ -185,6 +186,7 @@ async def _report(child: RoleProcess, cameras: RecordedCameras, writer: LogWrite
         if not cameras.cameras:  # as after a drain; only sealed files are copied whole
             writer.seal_soon()
         recording = cameras.recording
+        LastingFailure("disk_failing", "disks").update(writer.trouble())
         state = [f"recording {recording} of {cameras.cameras} cameras", writer.trouble()]
         child.report(
             "; ".join(filter(None, state)),
@@ -209,3 +211,4 @@ async def _show_cameras(file: Path, cameras: RecordedCameras, writer: LogWriter)
         except OSError as error:
             if problem != (problem := str(error)):
                 _log.warning("camera states cannot be written: %s", error)
+        task_failure("writing the states of cameras", "disks").update(problem)

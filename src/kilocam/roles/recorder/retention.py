@@ -14,7 +14,9 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
 from kilocam.core import CameraKey, KilocamError, RetryDelay, now_us
+from kilocam.core.background import in_background
 from kilocam.core.child_process import start_process
+from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.metrics import ReadLabelled
 from kilocam.core.status_file import StatusFile
 from kilocam.core.types.sub_streams import camera_of, is_sub_stream
@@ -28,6 +30,8 @@ from kilocam.retention.storage_reports import StorageReport
 from kilocam.supervisor.role_process import RoleProcess
 
 _FOLLOW_EVERY_S = 1.0
+_FAILURE_VALID_S = 15.0
+"""The process `retention` repeats its failures more often."""
 _REPORT_EVERY_S = 5.0
 _WARN_EVERY_S = 6 * 3600.0
 _log = logging.getLogger(__name__)
@@ -195,12 +199,22 @@ class RecorderRetention:
         try:
             start = {"parent": os.getpid(), "config": self._installation.to_json()}
             process.stdin.write(json.dumps(start).encode() + b"\n")
-            while self._needs_process:
-                if process.returncode is not None:
-                    raise KilocamError(f"its process ended with status {process.returncode}")
-                await asyncio.sleep(_FOLLOW_EVERY_S)
+            async with in_background(_report_failures(process.stdout)):
+                while self._needs_process:
+                    if process.returncode is not None:
+                        raise KilocamError(f"its process ended with status {process.returncode}")
+                    await asyncio.sleep(_FOLLOW_EVERY_S)
         finally:
             process.kill()
             with suppress(TimeoutError):  # a disk that hangs must not hold up the recorder
                 async with asyncio.timeout(_FOLLOW_EVERY_S):
                     await process.wait()
+
+
+async def _report_failures(lines: asyncio.StreamReader) -> None:
+    """Report the lasting failures that the process `retention` prints."""
+    async for line in lines:
+        with suppress(ValueError):  # half a line, if it was killed
+            for task, detail in json.loads(line).items():
+                failure = LastingFailure(TASK_FAILING, "disks", task, after_s=0)
+                failure.report(detail, valid_s=_FAILURE_VALID_S)

@@ -19,6 +19,7 @@ from typing import Protocol
 
 from kilocam.bus import Bus, BusError, BusUnavailable
 from kilocam.core import GopRef, GopRefs, now_us
+from kilocam.core.failures import task_failure
 from kilocam.core.ids import PARTITIONS
 from kilocam.core.status_file import StatusFile
 from kilocam.core.units import HOUR_US
@@ -274,6 +275,7 @@ class WindowPublisher:
         if not self._problem:
             self._problem_since = now
         self._problem = problem
+        task_failure("handing footage to the analysis", "analysis").update(problem)
         if not problem:
             self._logged = ""
         elif now - self._problem_since >= _WARN_AFTER_S and problem != self._logged:
@@ -297,6 +299,7 @@ class WindowPublisher:
                 if self._save_error != (text := error.strerror or str(error)):
                     _log.warning("%s: windows may be analysed twice: %s", self._file, text)
                 self._save_error = text
+            task_failure(f"writing {self._file.name}", "disks").update(self._save_error)
 
     def _write(self, mark: LogPosition) -> None:
         StatusFile(self._file).write(json.dumps({"sequence": mark.sequence}))

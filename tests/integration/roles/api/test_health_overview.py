@@ -195,3 +195,21 @@ async def test_reported_failure_reaches_only_its_audience(api):
     assert await seen(api.admin()) == [common]
     assert await seen(api.admin("other")) == [("outputs", "theirs", "", "")]
     assert await seen(await api.user("Vi", grants=FRONT)) == []
+
+
+async def test_one_cause_is_one_problem(api):
+    report(api, {YARD: DEAD}, warning="disk is full")
+    file = api.installation.data.run / "status.json"
+    status, task = json.loads(file.read_text()), {"kind": "task_failing", "area": "machines"}
+    onvif = {"kind": "onvif_failing", "area": "cameras", "detail": "refused"}
+    status["children"][0]["failures"] = [
+        *({**task, "subject": name, "detail": "no queue", "since_us": ord(name)} for name in "abc"),
+        {**task, "subject": "writing", "detail": "disk is full"},
+        *({**onvif, "tenant": key.tenant, "camera": key.camera} for key in (GATE, YARD, VAULT)),
+    ]
+    file.write_text(json.dumps(status))
+    found = ok(await api.owner().get("/v1/health"))["problems"]
+    assert {(each["kind"], each["camera"] or each["subject"]) for each in found} == {
+        ("offline", "yard"), ("onvif_failing", "gate"), ("short_of_space", "north"),
+        ("task_failing", "a (+2)"),
+    }  # fmt: skip

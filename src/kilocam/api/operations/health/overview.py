@@ -14,7 +14,7 @@ from pydantic import Field
 from kilocam import __version__
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.mask_access import redact_urls_for
-from kilocam.api.operations.health.failure_checks import FailureChecks
+from kilocam.api.operations.health.failure_checks import FailureChecks, without_consequences
 from kilocam.api.operations.health.findings import (
     OFF,
     UNCHECKED,
@@ -137,8 +137,9 @@ class HealthOperations:
             for check, its in zip(checks, results, strict=True)
             if check.is_shown_if_off or _state(its) != "off"
         }
+        known = [each for its in found.values() for each in its]
         for area, its in (await self._failures.find(caller.tenant)).items():
-            if shown := _visible(caller, its):
+            if shown := without_consequences(_visible(caller, its), known):
                 found[area] = [*found.get(area, ()), *shown]
         areas = [HealthAreaOut(name=area, state=_state(its)) for area, its in found.items()]
         problems = [(area, each) for area, its in found.items() for each in its if each.is_problem]

@@ -32,6 +32,8 @@ const KINDS: Record<string, Words> = {
   machine_clock: [t("The server's clock is wrong"), t("Set a time server on this machine.")],
   short_of_memory: [t("Too little memory"), t("Add memory, or switch off what the details name.")],
   process_down: [t("A process is not ready"), READ_LOG, MACHINES],
+  process_restarting: [t("A process keeps crashing"), READ_LOG, MACHINES],
+  disk_failing: [t("A disk does not work"), t("Check the disk: it is full, slow or broken."), STORAGE],
   frozen: [t("Frozen picture"), t("Restart the camera.")],
   covered: [t("Covered"), t("Check what is in front of its lens.")],
   black: [t("Black picture"), t("Check its lens and its night light, or restart it.")],
@@ -55,6 +57,7 @@ const KINDS: Record<string, Words> = {
   wrong_clock: [t("Wrong clock"), t("Set a time server in the camera.")],
   low_frame_rate: [t("Low frame rate"), CHECK_CAMERA],
   low_bit_rate: [t("Low bit rate"), CHECK_CAMERA],
+  onvif_failing: [t("ONVIF does not work"), CHECK_CAMERA],
   no_sub_stream: [t("The sub stream fails"), CHECK_CAMERA],
 };
 const ORDER = Object.keys(KINDS);
