@@ -4,6 +4,7 @@ The page is built with the Node that comes inside a wheel; nobody installs Node.
 older than its sources is left alone. Each `_name.c` becomes an optional module (see
 `kilocam.core.compiled`); that needs a C compiler and Python's headers. `python hatch_build.py`
 builds only these modules, in place. With `KILOCAM_COMPILED=off`, a wheel gets none of them.
+With `KILOCAM_PAGE=off`, an editable install builds no page, and so needs no packages from npm.
 """
 
 import os
@@ -33,7 +34,8 @@ class BuildHook(BuildHookInterface):  # type: ignore[type-arg]
         page, index = web / "page", web / "static" / "index.html"
         sources = [f for f in page.rglob("*") if f.is_file() and "node_modules" not in f.parts]
         newest = max(file.stat().st_mtime for file in sources)
-        if not index.is_file() or index.stat().st_mtime < newest:
+        is_wanted = version != "editable" or os.environ.get("KILOCAM_PAGE") != "off"
+        if is_wanted and (not index.is_file() or index.stat().st_mtime < newest):
             # Not `npm ci`: it refuses a lock that lacks optional packages of other platforms, and
             # some registries do not carry them all. Versions and hashes are the lock's either way.
             _npm(page, "install", "--no-save", "--ignore-scripts", "--no-fund", "--no-audit")

@@ -30,6 +30,8 @@ install_kilocam() {
       -name node_modules -prune -o -name __pycache__ -prune -o -type f -print |
       sort | xargs cat) | sha256sum)
   [ "$(cat "$stamp" 2>/dev/null || true)" = "$want" ] && return 0
+  [ "${KILOCAM_PAGE:-}" != off ] || stamp="$stamp-without-page"
+  [ "$(cat "$stamp" 2>/dev/null || true)" = "$want" ] && return 0
   echo "setting up .venv (first time: a few minutes)" >&2
   step "installing packages" .venv/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r "$lock" >&2
   step "building Kilocam" .venv/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation -e . >&2

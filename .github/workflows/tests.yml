@@ -1,0 +1,46 @@
+# Runs the tests of each pull request on the oldest and the newest Python that Kilocam supports.
+name: tests
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+
+permissions:
+  contents: read
+
+concurrency:
+  group: tests-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.11", "3.14"]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    env:
+      KILOCAM_PYTHON: python${{ matrix.python }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          fetch-depth: 0 # some tests run the code of earlier releases
+      - uses: actions/setup-python@v6
+        with:
+          python-version: ${{ matrix.python }}
+      - name: Lint and small tests
+        run: ./test --quick
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/kilocam-tests
+          key: models-${{ hashFiles('src/kilocam/analysis/model_catalogue/entries.py', 'src/kilocam/analysis/models/setup/*.py') }}
+      - name: Install programs
+        # The runner has Chrome, and conda in a folder of its own.
+        run: |
+          sudo .venv/bin/python -B -m tools.test_requirements programs
+          echo "$CONDA/condabin" >> "$GITHUB_PATH"
+      - name: All tests
+        run: ./test

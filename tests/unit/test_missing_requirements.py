@@ -1,0 +1,67 @@
+"""Tests that lack a program are skipped and named, except in the mode of `.ci/run`."""
+
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from bench.harness.requirements import cache_of_tests
+from tools.test_requirements import describe_missing
+
+from kilocam.analysis import cache_directory
+
+ROOT = Path(__file__).parents[2]
+TESTS = """
+import subprocess
+import pytest
+from bench.harness.requirements import require
+
+@pytest.fixture
+def model():
+    require("siglip2-base")
+
+@pytest.mark.needs("jq")
+def test_marked(): pass
+def test_fixture(model): pass
+def test_started(): subprocess.run(["jq"])
+def test_other_program(): subprocess.run(["no-such-program"])
+def test_plain(): pass
+"""
+
+
+def run_without_programs(folder: Path, *options: str) -> str:
+    (folder / "test_sample.py").write_text(TESTS)
+    env = os.environ | {
+        "PATH": str(folder), "KILOCAM_TEST_CACHE": str(folder), "PYTHONPATH": str(ROOT),
+        "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+    }  # fmt: skip
+    argv = [sys.executable, "-m", "pytest", "-q", "-p", "tests.missing_requirements", *options]
+    return subprocess.run(
+        argv, cwd=folder, env=env, capture_output=True, text=True, check=False
+    ).stdout
+
+
+def test_only_missing_requirements_skip_and_are_listed(tmp_path):
+    shown = run_without_programs(tmp_path, "--missing-file=missing")
+    assert "1 failed, 1 passed, 3 skipped" in shown
+    report = describe_missing(2 * (tmp_path / "missing").read_text())
+    assert re.search(r"jq +4 skipped +sudo apt-get install jq", report)
+    assert re.search(r"siglip2-base +2 skipped", report)
+
+
+def test_strict_mode_skips_nothing(tmp_path):
+    assert "2 failed, 1 passed, 2 errors" in run_without_programs(tmp_path, "--no-missing")
+    assert "./test --no-missing" in (ROOT / ".ci/run").read_text()
+
+
+def test_tests_use_their_own_cache():
+    assert cache_directory() == cache_of_tests()
+
+
+@pytest.mark.parametrize("bound", [r">=3\.(\d+)", r"<3\.(\d+)"])
+def test_workflow_has_the_oldest_and_the_newest_python(bound):
+    allowed = re.search(r'requires-python = "(.*)"', (ROOT / "pyproject.toml").read_text())[1]
+    minor = int(re.search(bound, allowed)[1]) - bound.startswith("<")
+    assert f'"3.{minor}"' in (ROOT / ".github/workflows/tests.yml").read_text()
