@@ -1,14 +1,16 @@
 """Incidents, their pages and counts, and the marks that a team shares."""
 
 import random
+from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
 from bench.harness.many_events import EventSeed, seed_events
-from bench.harness.sample_windows import NOW_US
+from bench.harness.sample_windows import NOW_US, VERSION, make_contribution, make_result
 from tests.fakes.whole_api import GATE, SPAN, VAULT, YARD, ok, refused_field
 
 from kilocam.core.units import DAY_US
+from kilocam.events import WindowWriter
 
 pytestmark = pytest.mark.asyncio
 
@@ -173,3 +175,19 @@ async def test_cached_crop_obeys_a_new_mask(api):
     masked = await viewer.get(url.replace("crop", "snapshot"))
     assert (await viewer.get(url)).content == masked.content != before.content
     assert refused_field(await viewer.get(f"{url}x")) == "part"
+
+
+@pytest.mark.parametrize(
+    ("label", "last_window", "shown"),
+    [("person", 4, 0.92), ("person", 1800, 0.92), ("car", 4, 0.53)],
+)
+async def test_cover_is_the_surest_person_or_the_thing_that_moved(api, label, last_window, shown):
+    writer = WindowWriter(api.stores.database, VERSION)
+    for window in (0, last_window):
+        resting = replace(make_contribution(0, window, label=label, score=0.92), still=True)
+        await writer.write(make_result(window, resting))
+    await writer.write(make_result(2, make_contribution(2, 2, label=label, score=0.53)))
+    await api.see(YARD)  # waits until lists show all of them
+    [card] = (await get(api.admin(), camera="gate"))["items"]
+    assert card["classes"][0]["events"] == 2
+    assert card["pictures"][0]["score"] == pytest.approx(shown)

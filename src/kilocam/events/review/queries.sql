@@ -21,12 +21,14 @@ group by camera, is_seen, date_bin('1 minute', start, 'epoch') order by camera, 
 -- name: tallies
 -- For each range and class of the seen or unseen ($13) events: their number, the most at one time,
 -- and the best. A camera's own detections (see `core.ids`) may show the same objects again.
+-- What passes is better than what is parked, but of people the surest is the best, also at rest.
 with found as materialized (
-  select number, id, class, start, ends, zones, seen_by, substr(id::text, 15, 9) as source,
+  select number, id, class, start, ends, zones, seen_by, substr(id::text, 15, 9) as source, clarity,
     case when (box->>2)::float8 >= 1 and (box->>3)::float8 >= 1 then 0
       else 4 * (over = ends)::int + 2 * (class = 'person')::int + (not still)::int
-        + score * score * sqrt(abs((box->>3)::float8)) end as rank
-  from {{in_ranges}} where (seen_by is not null) = ($13::bool[])[number]
+        + clarity end as rank
+  from {{in_ranges}}, lateral (select power(score, 4) * sqrt(abs((box->>3)::float8)) as clarity) c
+  where (seen_by is not null) = ($13::bool[])[number]
 ), peaks as (
   select number, class, max(present) as at_once from (
     select number, class,
@@ -36,9 +38,10 @@ with found as materialized (
 ), zoned as (
   select number, array_agg(distinct zone) as zones from found, unnest(zones) zone group by number
 ), best as (
-  select distinct on (number, class) number, class, id, start, rank, seen_by,
-    count(*) over (partition by number, class) as events
-  from found order by number, class, rank desc, id
+  select distinct on (number, class) number, class, id, start, seen_by,
+    max(rank) over of_class as rank, count(*) over of_class as events
+  from found window of_class as (partition by number, class)
+  order by number, class, case when class = 'person' and found.rank > 0 then clarity else found.rank end desc, id
 )
 select number, rank, seen_by, events, at_once, coalesce(zoned.zones, '{}') as all_zones, shown.*
 from best join peaks using (number, class) left join zoned using (number)
