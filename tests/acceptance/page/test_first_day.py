@@ -263,6 +263,7 @@ def change_and_undo(owner):
     owner.page.get_by_role("searchbox", name="Search or ask").fill("person")
     owner.click("Mark as seen")
     expect(owner.page.locator(".event-card.seen")).to_have_count(1)
+    expect(owner.page.locator(".event-card.seen .picture")).to_have_css("opacity", "1")
     owner.click("Alert me")
     owner.sees("You get a message for each new match")
     owner.check("search")

@@ -142,3 +142,25 @@ def test_late_list_does_not_replace_that_of_a_newer_filter(
         held[0].continue_()
     settle(page)
     expect(page.get_by_text("No incidents were found")).to_be_visible()
+
+
+def test_player_leads_to_the_next_incident_and_back_to_the_list(
+    page: Page, system: RunningSystem
+) -> None:
+    for minute in (41, 47):
+        see(system, "zebra", system.hour.truth.spec.start_us + minute * 60_000_000)
+    listed = f"{system.url}/#/review?class=zebra"
+    page.goto(listed)
+    cards = page.get_by_test_id("incident")
+    expect(cards).to_have_count(2)
+    cards.first.get_by_role("link").first.click()
+    page.get_by_role("button", name="Next incident").click()
+    expect(page.get_by_role("button", name="Next incident")).to_have_count(0)
+    page.get_by_role("link", name="Back", exact=True).click()
+    expect(page).to_have_url(listed)
+    expect(cards.get_by_role("button", name="Mark as seen", pressed=True)).to_have_count(2)
+    cards.last.get_by_role("link").first.click()
+    page.reload()
+    expect(page.get_by_role("link", name="Back", exact=True)).to_have_attribute(
+        "href", "#/review?class=zebra"
+    )

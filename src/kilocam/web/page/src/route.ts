@@ -21,7 +21,7 @@ export function setQuery(values: Record<string, string>): void {
     .map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
   const hash = (location.hash.split("?")[0] || "#/") + (query.length ? `?${query.join("&")}` : "");
   try {
-    history.replaceState(null, "", hash);
+    history.replaceState(history.state, "", hash);
   } catch {
     // Safari allows 100 changes in 10 s; the next one corrects the address.
   }
@@ -33,13 +33,29 @@ const keyOf = (hash: string): string => hash.replace(/^#\/?/, "");
 /** Scroll to where this view was left, once its content is there. */
 export const restoreScroll = (): void => scrollTo(0, scrolled.get(keyOf(location.hash)) ?? 0);
 
+const isPlayer = (hash: string): boolean => hash.startsWith("#/camera/");
+let origin = "";
+
+/** The view from which the player was opened, with its filters; empty for the live view. */
+export const playerOrigin = (): string => history.state?.origin ?? "";
+
+/** The step in the history keeps the origin, so that it outlasts a reload and the browser's "back". */
+function noteOrigin(left: string): void {
+  if (!isPlayer(location.hash)) return;
+  origin = history.state?.origin ?? (isPlayer(left) ? origin : keyOf(left) && left);
+  history.replaceState({ origin }, "");
+}
+
 export function useRoute(): Route {
   const [route, setRoute] = useState(() => readRoute(0));
   useLayoutEffect(() => {
     const moved = ({ oldURL }: HashChangeEvent) => {
-      scrolled.set(keyOf(new URL(oldURL).hash), scrollY);
+      const left = new URL(oldURL).hash;
+      scrolled.set(keyOf(left), scrollY);
+      noteOrigin(left);
       setRoute(({ visit }) => readRoute(visit + 1));
     };
+    origin = playerOrigin();
     addEventListener("hashchange", moved);
     return () => removeEventListener("hashchange", moved);
   }, []);

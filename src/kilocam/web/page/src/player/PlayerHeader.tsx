@@ -5,6 +5,8 @@ import { exportFile } from "../evidence/ExportFile";
 import { formatBitrate } from "../format";
 import { t } from "../i18n";
 import { CameraStateLabel, isRecording } from "../live/LiveView";
+import { NextIncident } from "../review/NextIncident";
+import { playerOrigin } from "../route";
 import { isOperator, useCameraName, useShared } from "../session";
 import { DataSaverButton } from "../ui/DataSaver";
 import { openDialog } from "../ui/Dialog";
@@ -20,14 +22,17 @@ type ExportName = "get_clip" | "get_timelapse";
 export function PlayerHeader({ player, silentSince }: { player: Player; silentSince: number | null }) {
   const { ids, camera, several, clip, video } = player;
   const showLabel = !useMedia(PHONE);
+  const origin = playerOrigin();
+  const toList = /^#\/\w/.test(origin);
   const hasTrouble =
     camera && (!isRecording(camera) || camera.status.reason || camera.status.sub_stream_problem);
   return (
     <div class="player-header">
-      <IconButton icon={icons.ChevronLeft} label={t("All cameras")} href="#/" />
+      <IconButton icon={icons.ChevronLeft} label={toList ? t("Back") : t("All cameras")} href={origin || "#/"} />
       <h1>{ids.map(useCameraName()).join(", ")}</h1>
       {(hasTrouble || silentSince !== null) && <CameraStateLabel {...{ camera, silentSince }} />}
       <span class="spread" />
+      {origin.startsWith("#/review") && <NextIncident showLabel={showLabel} />}
       {!several && (
         <IconButton
           icon={icons.ScanSearch}

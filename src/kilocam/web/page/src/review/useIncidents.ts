@@ -23,6 +23,8 @@ addEventListener("hashchange", () => {
   if (!/^#\/(camera|follow|review|events)/.test(location.hash)) left = undefined;
 });
 
+export const leftListing = (): Listing | undefined => left;
+
 function takeLeft(filters: Filters): Listing | undefined {
   const found = JSON.stringify(left?.filters) === JSON.stringify(filters) ? left : undefined;
   left = undefined;

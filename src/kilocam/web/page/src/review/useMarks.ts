@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { announce } from "../ui/Dialog";
 import { api } from "../api";
-import { IncidentCardOut, IncidentCount } from "../operations";
+import { IncidentCardOut, IncidentCount, SessionOut } from "../operations";
 import { Listing, cardsOf } from "./useIncidents";
 import { loadSeen } from "../events/useReviewed";
 import { FULL_COUNT_MS, recountUnseen } from "./UnseenBadge";
@@ -18,6 +18,20 @@ const changed = new WeakMap<IncidentCardOut, Mark>();
 export const markOf = (card: IncidentCardOut): Mark => changed.get(card) ?? card;
 const sampleOf = (card: IncidentCardOut): string => card.pictures[0]!.id;
 
+let sending = Promise.resolve(); // one after the other: the last mark of a card counts
+
+/** The card shows the mark at once, and loses it if the server refuses it. */
+export function sendMark(card: IncidentCardOut, scope: Scope, seen: boolean, session: SessionOut): Promise<void> {
+  const before = markOf(card);
+  changed.set(card, { seen, seen_by: seen && session.user ? session.name : "" });
+  return (sending = sending
+    .then(() => api("mark_seen", { ...scope, incidents: [card.id], seen }))
+    .then(recountUnseen, (error: Error) => {
+      changed.set(card, before);
+      announce(error.message);
+    }));
+}
+
 type Counts = { scope: Scope; seenCards: number; at: number; unseen: IncidentCount; fresh: IncidentCount };
 
 /** A full count of `last` stays until a card is marked. */
@@ -32,16 +46,15 @@ async function loadCounts({ scope, filters }: Listing, seenCards: number, last?:
 export function useMarks(listing: Listing | undefined) {
   const { session } = useShared();
   const [, redraw] = useState({});
-  const sending = useRef(Promise.resolve()); // one after the other: the last mark of a card counts
   const lastCounts = useRef<Counts>();
   const follow = async () => {
-    const sent = sending.current;
+    const sent = sending;
     if (!listing) return;
     await sent;
     const cards = cardsOf(listing);
     const names = await loadSeen(cards.map(sampleOf));
     const counts = (lastCounts.current = await loadCounts(listing, names.size, lastCounts.current));
-    for (const card of sent === sending.current ? cards : [])
+    for (const card of sent === sending ? cards : [])
       changed.set(card, { seen: names.has(sampleOf(card)), seen_by: names.get(sampleOf(card)) ?? "" });
     return counts;
   };
@@ -49,16 +62,8 @@ export function useMarks(listing: Listing | undefined) {
   const { data, trouble, reload } = useLoad(follow, shown, EVERY_MS);
   useEffect(() => data && recountUnseen(), [data?.unseen.count, data?.unseen.more || data?.fresh.count]);
   const mark = (card: IncidentCardOut, seen: boolean) => {
-    const before = markOf(card);
-    changed.set(card, { seen, seen_by: seen && session.user ? session.name : "" });
+    void sendMark(card, listing!.scope, seen, session).then(reload);
     redraw({});
-    sending.current = sending.current
-      .then(() => api("mark_seen", { ...listing!.scope, incidents: [card.id], seen }))
-      .then(recountUnseen, (error: Error) => {
-        changed.set(card, before);
-        announce(error.message);
-      })
-      .then(reload);
   };
   return { counts: data?.scope === listing?.scope ? data : undefined, trouble, mark };
 }
