@@ -53,7 +53,8 @@ def pytest_runtest_makereport(
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     """`./test` runs several stages, and sums these lines up at its end."""
-    if file := terminalreporter.config.getoption("missing_file"):
+    file = terminalreporter.config.getoption("missing_file")
+    if file and not hasattr(terminalreporter.config, "workerinput"):  # or each would count twice
         reasons = (each.longrepr[2] for each in terminalreporter.stats.get("skipped", ()))
         names = Counter(each.removeprefix(_PREFIX) for each in reasons if each.startswith(_PREFIX))
         with file.open("a") as lines:
