@@ -53,6 +53,8 @@ from kilocam.rtsp.mikey import SrtpKey, SrtpSuite, build_mikey, parse_key_header
 from kilocam.rtsp.packet_filter import RTCP, TrackPacketFilter
 from kilocam.rtsp.packetize import packetize_aac, packetize_h264, packetize_h265
 from kilocam.rtsp.quirks import Quirk
+from kilocam.rtsp.relay.frames import ChannelMap, map_channels, split_frames
+from kilocam.rtsp.relay.media import RelayedMedia
 from kilocam.rtsp.reorder import ReorderBuffer
 from kilocam.rtsp.rtcp import (
     RECEIVER_SSRC,
@@ -73,7 +75,6 @@ from kilocam.rtsp.rtp import (
 from kilocam.rtsp.sdp import Sdp, SdpMedia, build_sdp, parse_sdp
 from kilocam.rtsp.server import RtspServer
 from kilocam.rtsp.server_quirks import ServerQuirk
-from kilocam.rtsp.server_relay import ChannelMap, RelayedMedia, map_channels
 from kilocam.rtsp.server_types import (
     AccessRequested,
     Description,
@@ -176,5 +177,6 @@ __all__ = [
     "resync",
     "signed_step",
     "split_aggregate",
+    "split_frames",
     "sprop_parameter_sets",
 ]

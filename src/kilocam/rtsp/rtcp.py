@@ -1,4 +1,4 @@
-"""Reads RTCP sender reports and BYE packets, and builds receiver reports (RFC 3550 section 6).
+"""Reads RTCP sender reports and BYE packets, and builds reports (RFC 3550 section 6).
 
 Cameras send malformed packets (quirk 18), so parsing never fails: it stops at the first invalid
 data.
@@ -55,8 +55,20 @@ def receiver_report(reception: ReceptionReport | None = None) -> bytes:
         loss = min(255, int(reception.lost_share * 256)) << 24 | min(reception.lost, 0x7FFFFF)
         block = struct.pack(">III12x", reception.ssrc, loss, reception.highest_seq)
     head = struct.pack(">BBHI", 0x80 | bool(block), _RECEIVER, 1 + len(block) // 4, RECEIVER_SSRC)
-    name = struct.pack(">BBHIBB7s3x", 0x81, _DESCRIPTION, 4, RECEIVER_SSRC, 1, 7, b"Kilocam")
-    return head + block + name
+    return head + block + _source_description(RECEIVER_SSRC)
+
+
+def sender_report(ssrc: int, ntp: int, rtp_timestamp: int) -> bytes:
+    """A sender report with the required source description.
+
+    Its counts are 0, because each client of a relay has got another number of packets.
+    """
+    report = struct.pack(">BBHIQI8x", 0x80, _SENDER, 6, ssrc, ntp % _ERA**2, rtp_timestamp)
+    return report + _source_description(ssrc)
+
+
+def _source_description(ssrc: int) -> bytes:
+    return struct.pack(">BBHIBB7s3x", 0x81, _DESCRIPTION, 4, ssrc, 1, 7, b"Kilocam")
 
 
 def parse_sender_reports(data: bytes) -> list[SenderReport]:

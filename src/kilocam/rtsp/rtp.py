@@ -6,11 +6,11 @@ from typing import NamedTuple
 _HEADER = struct.Struct(">BBHII")
 _MASK = 0xFFFFFFFF
 _HALF = 0x80000000
-_MAX_LOST = 3000
+MAX_LOST = 3000
 """A larger step forward is a restart, not packet loss (MAX_DROPOUT, RFC 3550 appendix A.1)."""
-_MAX_LATE = 100
+MAX_LATE = 100
 """A larger step back is a restart, too (MAX_MISORDER)."""
-_SEEN = (1 << _MAX_LATE) - 1
+_SEEN = (1 << MAX_LATE) - 1
 
 
 class RtpPacket(NamedTuple):
@@ -108,12 +108,12 @@ class SequenceTracker:
         if self._next < 0:
             self._next, self._seen, self.received = sequence + 1, 1, self.received + 1
             return 0
-        if step <= _MAX_LOST:
+        if step <= MAX_LOST:
             self.lost += step
             self._advance(step)
             return step
         behind = 0x10000 - step
-        if behind <= _MAX_LATE:
+        if behind <= MAX_LATE:
             return self._push_late(behind)
         self.restarts += 1
         self._next = (self._next & ~0xFFFF) + (0x10000 if sequence < self._next & 0xFFFF else 0)

@@ -50,6 +50,7 @@ _KNOWN = frozenset(_PUBLIC.split(", "))
 _KEEP_ALIVES = frozenset({"OPTIONS", "GET_PARAMETER", "SET_PARAMETER"})
 _NAMES_STREAM = ("DESCRIBE", "SETUP")
 _LAST_CHANNEL = 254
+_FIRST_USER_PORT = 1024
 _MAX_REASON = 250
 """ffmpeg and MediaMTX read 255 bytes of a reason phrase."""
 
@@ -336,7 +337,7 @@ class RtspServer:
             if _is_interleaved(offer):
                 if self._transports.interleaved:
                     return offer
-            elif self._transports.udp_ports and parse_ports(offer, "client_port"):
+            elif self._transports.udp_ports and _is_unicast_udp(offer):
                 return offer
         return None
 
@@ -438,6 +439,12 @@ class RtspServer:
 
 def _is_interleaved(offer: str) -> bool:
     return "tcp" in offer.lower() or "interleaved" in offer
+
+
+def _is_unicast_udp(offer: str) -> bool:
+    """The system's ports belong to services, which a client must not have flooded."""
+    ports = parse_ports(offer, "client_port")
+    return ports is not None and min(ports) >= _FIRST_USER_PORT and "multicast" not in offer.lower()
 
 
 def _path(url: str, *, control: bool = False) -> str:

@@ -3,16 +3,24 @@
 import random
 from contextlib import suppress
 
+from tests.fakes.pieces import track
+
 from kilocam.api import Problem
 from kilocam.roles.restream.addresses import parse_stream_address
 from kilocam.rtsp import (
     NEED_DATA,
     AccessRequested,
     Description,
+    RelayedMedia,
     RemoteProtocolError,
+    RtpPacket,
     RtspServer,
+    build_rtp,
+    frame,
     map_channels,
+    split_frames,
 )
+from kilocam.rtsp.rtcp import sender_report
 
 STREAMS = {"/gate/sub": Description(sdp=b"v=0\r\n", controls=("track0",))}
 DIALOGUE = (
@@ -54,3 +62,12 @@ def test_damaged_payloads_give_whole_frames():
             assert rest[:2] == b"$\4"
             assert size <= len(rest)
             rest = rest[size:]
+
+
+def test_damaged_packets_are_relayed_as_whole_frames():
+    packets = (build_rtp(RtpPacket(96, True, n, n * 90_000, 7, b"\x65")) for n in range(4))
+    payload = b"".join(frame(0, each) for each in packets) + frame(1, sender_report(7, 1 << 63, 5))
+    media = RelayedMedia("gate", [track()], 0)
+    for seed in range(1500):
+        relayed = media.shorten(media.relay(damage(payload, seed), seed), 1)
+        assert b"".join(frame(*each) for each in split_frames(relayed)) == relayed

@@ -1,6 +1,7 @@
 """The restream with real sockets, tokens and masks; the tests play the recorder."""
 
 import asyncio
+import re
 import socket
 import ssl
 from collections import defaultdict
@@ -16,14 +17,19 @@ from tests.fakes.shard_outage import refusing_connections
 
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.mask_access import MaskAccess
-from kilocam.core import CameraKey
+from kilocam.core import CameraKey, now_us
+from kilocam.core.failures import current_failures
 from kilocam.core.settings.http import HttpSettings
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.fleet import SYSTEM, AuditLog, CameraInput, Fleet, Keyring, Role, SiteCameras
+from kilocam.footage_server import FootageServerError
+from kilocam.record import Archive, LogOptions, LogWriter
 from kilocam.roles.restream import connection, service, streams
 from kilocam.roles.restream.access import MAX_GUESSES, RestreamAccess
-from kilocam.roles.restream.ports import RestreamPort
+from kilocam.roles.restream.ports import RestreamPort, RestreamUdpPorts
+from kilocam.roles.restream.udp import udp_ports
+from kilocam.rtsp import RtpPacket, build_rtp, parse_rtp
 
 pytestmark = pytest.mark.asyncio
 SOUND = replace(track("pcma", "audio"), index=1, payload_type=8, rtp_channel=2, rtcp_channel=3)
@@ -40,6 +46,26 @@ def frame(channel: int, packet: bytes) -> bytes:
 
 async def expect(client: PlainClient, *frames: bytes) -> None:
     assert await client.reader.readexactly(sum(map(len, frames))) == b"".join(frames)
+
+
+def rtp(sequence: int, body: bytes, ssrc: int = 7) -> bytes:
+    return frame(0, build_rtp(RtpPacket(96, True, sequence, sequence * 9000, ssrc, body)))
+
+
+async def read_rtp(client: PlainClient) -> RtpPacket:
+    size = int.from_bytes((await client.reader.readexactly(4))[2:])
+    return parse_rtp(await client.reader.readexactly(size))
+
+
+def udp_socket(port: int = 0) -> socket.socket:
+    made = socket.socket(type=socket.SOCK_DGRAM)
+    made.setblocking(False)
+    made.bind(("127.0.0.1", port))
+    return made
+
+
+def failing_ports() -> list[str]:
+    return [each.subject for each in current_failures() if each.kind == "restream_failing"]
 
 
 class Restream:
@@ -62,7 +88,10 @@ class Restream:
         if self.statuses.get(key, RECORDING).state == "recording":
             yield SESSION, piece(payload=frame(0, b"before any key frame"))
         while True:
-            yield await self.queues[key].get()
+            if isinstance(item := await self.queues[key].get(), Exception):
+                self.queues[key].task_done()
+                raise item
+            yield item
             self.queues[key].task_done()
 
     async def listen(self, number=0, https=None):
@@ -86,6 +115,21 @@ class Restream:
         client = await self.connect(token, path, tls)
         await client.play(channels)
         return client
+
+    async def offer_udp(self):
+        ports = RestreamUdpPorts(f"127.0.0.1:{free_port(socket.SOCK_DGRAM)}", self.service)
+        self.stack.push_async_callback(ports.close)
+        while not ports.is_open:
+            await ports.refresh()
+
+    async def play_udp(self, token, more=""):
+        """The client, and its socket for both RTP and RTCP."""
+        client, own = await self.connect(token), self.stack.enter_context(udp_socket())
+        offer = "Transport: RTP/AVP;unicast;client_port={0}-{0}".format(own.getsockname()[1])
+        answer = await client.ask("SETUP", "/track0", offer + more)
+        assert "server_port={}-{}".format(*self.service.udp_ports) in answer
+        assert (await client.ask("PLAY")).startswith("200")
+        return client, own
 
     async def refuses(self, token, path, status, word):
         line = (await (await self.connect(token, path)).ask("DESCRIBE")).splitlines()[0]
@@ -126,7 +170,7 @@ async def test_clients_share_one_read_and_start_at_a_key_frame(it):
     assert (entry.action, entry.camera, entry.address) == ("read_restream", "gate", "127.0.0.1")
 
 
-async def test_new_session_or_silence_ends_the_clients(it, monkeypatch):
+async def test_new_codec_or_silence_ends_the_clients(it, monkeypatch):
     token = await it.token()
     before = await it.play(token)
     changed = replace(session(number=2), tracks=(track("h265"),))
@@ -248,6 +292,7 @@ async def test_tls_port_waits_for_its_address_and_follows_the_certificate(it, tm
     with socket.create_server(("127.0.0.1", 0)) as other:
         await it.listen(other.getsockname()[1], https)
         assert "rtsp.tls_listen" in it.port.problem
+        assert failing_ports() == ["rtsp.tls_listen"]
     file, clients = tmp_path / "https" / "certificate.pem", []
     for _ in range(2):
         file.unlink()
@@ -256,3 +301,111 @@ async def test_tls_port_waits_for_its_address_and_follows_the_certificate(it, tm
     await it.send(frame(0, b"key"), key_offset=0)
     for client in clients:
         await expect(client, frame(0, b"key"))
+    assert failing_ports() == []
+
+
+async def test_client_plays_on_after_a_reconnect_and_a_restarted_recorder(it):
+    client = await it.play(await it.token())
+    await it.send(rtp(500, b"first"), key_offset=0)
+    again = replace(SESSION, session=2)
+    await it.send(rtp(9, b"without its key frame", 8), of=again)
+    await it.send(rtp(10, b"second", 8), key_offset=0, of=again)
+    it.queues[GATE].put_nowait(FootageServerError("the recorder has ended"))
+    await it.send(rtp(60_000, b"third", 9), key_offset=0, of=replace(SESSION, session=3))
+    got = [await read_rtp(client) for _ in range(3)]
+    assert [each.payload for each in got] == [b"first", b"second", b"third"]
+    assert [(e.sequence - got[0].sequence, e.ssrc) for e in got] == [
+        (number, got[0].ssrc) for number in range(3)
+    ]
+    assert got[0].timestamp < got[1].timestamp < got[2].timestamp
+
+
+@pytest.mark.parametrize("is_too_large", [False, True])
+async def test_first_client_starts_at_the_recorded_key_frame(
+    it, tmp_path, monkeypatch, is_too_large
+):
+    monkeypatch.setattr("kilocam.roles.restream.recorded_gop._WITHIN_S", 60)
+    monkeypatch.setattr(streams, "MAX_GOP_BYTES", 100 if is_too_large else 100_000)
+    writer, start_us = LogWriter([tmp_path / "footage"], "r0", LogOptions(reserve=0)), now_us()
+    writer.start()
+    writer.open_session(recorded := replace(SESSION, epoch=writer.epoch))
+    pieces = [
+        piece(wall_us=start_us + (n - 250) * 500_000, keyed=n in (0, 5), payload=rtp(n, b"%c" % n))
+        for n in range(250)
+    ]
+    for each in pieces:
+        writer.append(each)
+    writer.close()
+
+    async def follow(_key):
+        yield recorded, pieces[-2]
+        while True:
+            yield await it.queues[GATE].get()
+            it.queues[GATE].task_done()
+
+    it.service.streams = streams.SharedStreams(follow, Archive([tmp_path / "footage"]))
+    client = await it.connect(await it.token())
+    await client.ask("SETUP", "/track0", "Transport: RTP/AVP/TCP;interleaved=0-1")
+    begins = re.search(r"/gate/track0;seq=(\d+);rtptime=(\d+)", await client.ask("PLAY"))
+    await it.send(pieces[-1].payload, of=recorded)
+    await it.send(rtp(250, b"\xfa"), key_offset=0, of=recorded)
+    wanted = [*range(5, 10), 250] if is_too_large else [*range(5, 251)]
+    got = [await read_rtp(client) for _ in wanted]
+    assert [each.payload[0] for each in got] == wanted
+    assert (got[0].sequence, got[0].timestamp) == (int(begins[1]), int(begins[2]))
+
+
+async def test_udp_goes_to_the_address_of_the_connection_until_teardown(it):
+    await it.offer_udp()
+    client, own = await it.play_udp(await it.token(), ";destination=127.0.0.2")
+    await it.send(*(rtp(n, b"%d" % n) for n in range(20)), key_offset=0)
+    for number in range(20):
+        packet, source = await asyncio.get_running_loop().sock_recvfrom(own, 2000)
+        assert (packet[12:], source[1]) == (b"%d" % number, it.service.udp_ports[0])
+    await client.ask("TEARDOWN")
+    await it.send(rtp(20, b"late"), key_offset=0)
+    with pytest.raises(BlockingIOError):
+        own.recv(2000)
+
+
+@pytest.mark.parametrize("cause", ["silence", "revocation"])
+async def test_udp_ends(it, monkeypatch, cause):
+    await it.offer_udp()
+    client, own = await it.play_udp(token := await it.token())
+    if cause == "silence":
+        monkeypatch.setattr(connection, "UDP_TIMEOUT_S", 0)
+        own.sendto(b"report", ("127.0.0.1", it.service.udp_ports[1]))
+        await it.service.check_clients()
+        assert (await client.ask("OPTIONS")).startswith("200")
+    else:
+        await it.fleet.tokens.revoke("default", token.split(".")[2], actor="test")
+    await it.service.check_clients()
+    await client.read_to_end()
+    await it.send(rtp(1, b"late"), key_offset=0)
+    with pytest.raises(BlockingIOError):
+        own.recv(2000)
+
+
+async def test_udp_is_refused_where_it_is_unsafe(it, tmp_path):
+    async def set_up(offer, tls=None):
+        client = await it.connect(token, tls=tls)
+        return (await client.ask("SETUP", "/track0", f"Transport: RTP/AVP;{offer}"))[:3]
+
+    token = await it.token()
+    await it.offer_udp()
+    assert await set_up("unicast;client_port=53-54") == "461"
+    assert await set_up("multicast;client_port=5000-5001") == "461"
+    await it.listen(https=HttpsListener(HttpSettings(), tmp_path / "https"))
+    tls = ssl.create_default_context(cafile=tmp_path / "https" / "certificate.pem")
+    assert await set_up("unicast;client_port=5000-5001", tls) == "461"
+
+
+async def test_busy_udp_port_shows_in_health_until_it_is_free(it):
+    with udp_socket() as other:
+        listen = f"127.0.0.1:{other.getsockname()[1]}"
+        ports = RestreamUdpPorts(listen, it.service)
+        it.stack.push_async_callback(ports.close)
+        await ports.refresh()
+        assert (failing_ports(), it.service.udp_ports) == (["rtsp.udp"], None)
+    await ports.refresh()
+    assert (failing_ports(), it.service.udp_ports) == ([], udp_ports(listen))

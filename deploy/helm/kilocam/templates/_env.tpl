@@ -46,6 +46,8 @@
 {{- end }}
 {{- if and (eq .role "api") $values.api.restream }}
 - {name: KILOCAM_RTSP__LISTEN, value: "0.0.0.0:8554"}
+{{- /* Behind a service, the address of a connection is often that of a node. */}}
+- {name: KILOCAM_RTSP__UDP, value: "false"}
 {{- end }}
 {{- if eq .role "recorder" }}
 - {name: KILOCAM_MACHINE__RECORDERS, value: {{ quote $values.recorder.processes }}}

@@ -24,11 +24,14 @@ class RtspSettings(Section):
     listen: Annotated[str, AfterValidator(_address)] = ""
     """Address and port for `rtsp://any:TOKEN@HOST:PORT/CAMERA`, such as `0.0.0.0:8554`; empty:
     none."""
+    udp: bool = True
+    """Whether clients of `listen` may get their packets by UDP, from its port and the next one.
+    Switch it off if a proxy or a firewall passes only TCP."""
     tls_listen: Annotated[str, AfterValidator(_address)] = ""
     """Address and port for `rtsps://`, such as `0.0.0.0:8322`; empty: none. It shows the
     certificate of HTTPS."""
     max_clients: Annotated[int, Field(ge=1, le=10_000)] = 200
-    """The most clients at once on this machine. A stalled one holds up to 4 MB of memory."""
+    """The most clients at once on this machine. A stalled one holds up to 12 MB of memory."""
 
     @property
     def is_on(self) -> bool:

@@ -8,17 +8,18 @@ from kilocam.api.https.listener import HttpsListener
 from kilocam.core.metrics import counts_by_label
 from kilocam.database import PoolLimits, TenantDatabase
 from kilocam.fleet import AuditLog, Fleet
-from kilocam.installation.archives import open_live_footage, watch_machines
+from kilocam.installation.archives import open_archive, open_live_footage, watch_machines
 from kilocam.installation.camera_status_reader import CameraStatusReader
 from kilocam.installation.installation import Installation
 from kilocam.roles.restream.access import RestreamAccess
-from kilocam.roles.restream.ports import RestreamPort
+from kilocam.roles.restream.ports import RestreamPort, RestreamUdpPorts
 from kilocam.roles.restream.service import RestreamService
 from kilocam.roles.restream.streams import SharedStreams
 from kilocam.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
 _REFRESH_EVERY_S = 5.0
 _LIMITS = PoolLimits(connections=3)
+_Port = RestreamPort | RestreamUdpPorts
 
 
 async def main(child: RoleProcess) -> None:
@@ -33,12 +34,15 @@ async def main(child: RoleProcess) -> None:
         statuses = CameraStatusReader(data.run, watch_machines(installation))
         service = RestreamService(
             RestreamAccess(fleet, audit_log, statuses.figures, data.masks),
-            SharedStreams(open_live_footage(installation).follow),
+            SharedStreams(open_live_footage(installation).follow, open_archive(installation)),
             settings.rtsp.max_clients,
         )
         https = HttpsListener(settings.http, data.https)
         chosen = (settings.rtsp.listen, None), (settings.rtsp.tls_listen, https)
-        ports = [RestreamPort(listen, service.serve, tls) for listen, tls in chosen if listen]
+        ports: list[_Port] = [RestreamPort(at, service.serve, tls) for at, tls in chosen if at]
+        if settings.rtsp.listen and settings.rtsp.udp:
+            # First, so that the first client is offered UDP.
+            ports.insert(0, RestreamUdpPorts(settings.rtsp.listen, service))
         for close in (audit_log.close, service.close, *(port.close for port in ports)):
             stack.push_async_callback(close)
         _show_metrics(child, service, ports)
@@ -46,7 +50,7 @@ async def main(child: RoleProcess) -> None:
         await child.until_stopped(_keep_open(child, ports), service.run(), audit_log.run())
 
 
-async def _keep_open(child: RoleProcess, ports: Sequence[RestreamPort]) -> None:
+async def _keep_open(child: RoleProcess, ports: Sequence[_Port]) -> None:
     """A closed port leaves the process ready, or it would hold back the start and `/readyz`."""
     while True:
         for port in ports:
@@ -56,9 +60,7 @@ async def _keep_open(child: RoleProcess, ports: Sequence[RestreamPort]) -> None:
         await asyncio.sleep(_REFRESH_EVERY_S)
 
 
-def _show_metrics(
-    child: RoleProcess, service: RestreamService, ports: Sequence[RestreamPort]
-) -> None:
+def _show_metrics(child: RoleProcess, service: RestreamService, ports: Sequence[_Port]) -> None:
     metrics, counts = child.metrics("restream"), service.streams.counts
     metrics.watch_gauge("clients", "Admitted RTSP clients.", lambda: service.client_count)
     metrics.watch_gauge("streams", "Streams read for RTSP clients.", lambda: len(service.streams))

@@ -22,11 +22,16 @@ _log = logging.getLogger(__name__)
 
 
 class RestreamService:
-    """Serves the connections of all ports."""
+    """Serves the connections of all ports.
+
+    Attributes:
+        udp_ports: for RTP and RTCP; None while new clients cannot have UDP.
+    """
 
     def __init__(self, access: RestreamAccess, streams: SharedStreams, max_clients: int) -> None:
         self.access = access
         self.streams = streams
+        self.udp_ports: tuple[int, int] | None = None
         self._max_clients = max_clients
         self._connections: dict[RestreamConnection, asyncio.WriteTransport] = {}
         self._translator = ProblemTranslator(PROBLEMS)
@@ -63,6 +68,8 @@ class RestreamService:
 
     async def check_clients(self) -> None:
         """Disconnect the clients that have lost their permission or missed a deadline."""
+        for connection in self._connections:
+            connection.check_timeout()
         grants = {each.grant for each in self._connections if each.grant is not None}
         await asyncio.gather(self.streams.check_deadlines(), *map(self._check, grants))
 

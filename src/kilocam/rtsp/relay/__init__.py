@@ -1,0 +1,1 @@
+"""Passes the packets of a camera on to the clients of `RtspServer`."""
