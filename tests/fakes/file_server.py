@@ -26,6 +26,11 @@ class FileServer:
         self.content = content
         self.requests: list[FileRequest] = []
         self.status = 200
+        self.faults: list[int] = []
+        """For each of the next answers: its status; 0 drops the connection."""
+        self.retry_after = ""
+        self.moved_to = ""
+        """The server to which redirects lead; empty: this one."""
         self.has_ranges = True
         self.cut_after: list[int] = []
         """For each of the next answers: the bytes after which the connection ends."""
@@ -66,9 +71,15 @@ class FileServer:
         self.may_answer.wait()
         if self._closed.is_set():
             return
+        if self.faults:
+            if status := self.faults.pop(0):
+                handler.send_response(status)
+                handler.send_header("Retry-After", self.retry_after)
+                handler.end_headers()
+            return
         if handler.path.startswith("/moved"):
             handler.send_response(302)
-            handler.send_header("Location", handler.path.removeprefix("/moved"))
+            handler.send_header("Location", self.moved_to + handler.path.removeprefix("/moved"))
             handler.end_headers()
             return
         wanted = handler.headers.get("Range", "") if self.has_ranges else ""

@@ -2,8 +2,10 @@
 
 import importlib
 import logging
+import os
 import sys
 from itertools import pairwise
+from pathlib import Path
 
 import click
 from typing_extensions import override
@@ -26,6 +28,7 @@ COMMANDS = {
     "machine": "kilocam.cli.commands.machine",
     "models": "kilocam.cli.commands.models",
     "move-database": "kilocam.cli.commands.move_database",
+    "ping": "kilocam.cli.commands.ping",
     "plan": "kilocam.cli.commands.plan",
     "probe": "kilocam.cli.commands.probe",
     "reader": "kilocam.cli.commands.footage",
@@ -95,6 +98,10 @@ def main() -> None:
     try:
         if module := COMMANDS.get(next(iter(sys.argv[1:]), "")):
             import_program(module)
+        if built_in := os.environ.get("KILOCAM_BUILT_IN_CACHE"):
+            from kilocam.analysis.models.built_in import use_built_in_cache
+
+            use_built_in_cache(Path(built_in))
         cli(prog_name="kilocam")
     except KilocamError as error:
         if "--debug" in sys.argv:

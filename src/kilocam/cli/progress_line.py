@@ -66,6 +66,7 @@ class ProgressLine:
 
     def _describe(self, progress: SetupProgress) -> str:
         start = f"{progress.subject}: {progress.step}"
+        start += f" ({progress.cause})" if progress.cause else ""
         total = progress.total_bytes
         share = progress.done_bytes / total if total else self._share
         if share is None:

@@ -18,12 +18,19 @@ from kilocam.analysis.models.setup.model_download import RECIPES, SSDLITE, SSDLI
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.doctor import examine_speech
 
+_WITHOUT_WAITS = """
+from kilocam.analysis.models.setup import download_retries
+from kilocam.cli.main import main
+download_retries.backoff = lambda *_: 0
+main()
+"""
+
 
 def _run(cache: Path, **variables: str) -> subprocess.CompletedProcess[str]:
     """Without programs in PATH, and without the internet."""
     closed = {"PATH": "/nowhere", "https_proxy": CLOSED_PORT, "npm_config_userconfig": os.devnull}
     return subprocess.run(
-        [sys.executable, "-m", "kilocam", "setup", "--cache", str(cache)],
+        [sys.executable, "-c", _WITHOUT_WAITS, "setup", "--cache", str(cache)],
         capture_output=True, text=True, check=False, env=os.environ | closed | variables,
         timeout=300,
     )  # fmt: skip

@@ -21,8 +21,10 @@ from kilocam.analysis.errors import ModelError, SetupError
 from kilocam.analysis.model_catalogue import preparation
 from kilocam.analysis.model_catalogue.entries import CatalogueEntry
 from kilocam.analysis.model_catalogue.sources import check_space, download_sources, find_sources
+from kilocam.analysis.models.built_in import note_removal, undo_removal
 from kilocam.analysis.models.install_state import InstallFiles
 from kilocam.analysis.models.manifest import ModelManifest, is_installed, load_manifest, load_model
+from kilocam.analysis.models.setup.download_retries import DownloadRetries
 from kilocam.analysis.models.setup.http_download import PATIENCE_S
 from kilocam.analysis.models.setup.progress import SetupProgress, ShowProgress
 from kilocam.core.files import sync_directory, write_atomic
@@ -32,6 +34,8 @@ MAX_PREPARATION_S = 3600.0
 """For a conversion or a trial. They take seconds, but get only the CPU time that others leave."""
 MAX_CANCEL_WAIT_S = 45.0
 """Longer than a download waits for its server."""
+_OPTIONAL_PATIENCE_S = 4.0
+"""A firewall that drops packets delays the first start by no more than this."""
 _POLL_S = 0.2
 
 
@@ -67,25 +71,26 @@ class ModelInstaller:
         except ModelError:
             return None
 
-    def add(self, source: Path | None = None, *, patience_s: float = PATIENCE_S) -> bool:
+    def add(self, source: Path | None = None, *, is_optional: bool = False) -> bool:
         """Install the model; returns False if the catalogue's version is installed and intact.
 
         An installed model stays until the new one has passed its trial.
 
         Args:
             source: a file or folder in place of the download; it is always installed.
-            patience_s: longest wait for the server.
+            is_optional: give up within seconds unless the download has begun.
 
         Raises:
             SetupError: one line with the cause and the remedy.
         """
         try:
+            is_back = source is None and undo_removal(self._name, self._directory)
             if source is None and self._is_current():  # also works in a read-only folder
-                return False
+                return is_back
             with self._lock() as lock:
                 if source is None and self._is_current():  # another process has added it
                     return False
-                self._install_and_record(source, patience_s, lock)
+                self._install_and_record(source, lock, is_optional=is_optional)
         except OSError as error:
             raise self._failure(_describe(error)) from None
         return True
@@ -99,6 +104,7 @@ class ModelInstaller:
         try:
             with self._lock(cancel=True):
                 was_there = is_installed(self._name, self._directory) or self._files.work.exists()
+                note_removal(self._name, self._directory)
                 self._delete_model()
                 self._delete_work()
         except OSError as error:
@@ -127,12 +133,12 @@ class ModelInstaller:
                 self._files.file(kind).unlink(missing_ok=True)
             yield file.fileno()
 
-    def _install_and_record(self, source: Path | None, patience_s: float, lock: int) -> None:
+    def _install_and_record(self, source: Path | None, lock: int, *, is_optional: bool) -> None:
         # Written first, because a process that is killed writes nothing.
         resume = f"{INTERRUPTED}; run kilocam models add {self._name} to continue"
         self._write("problem", str(self._failure(resume)))
         try:
-            self._install(source, patience_s, lock)
+            self._install(source, lock, is_optional=is_optional)
         except InstallCancelled:
             raise
         except (SetupError, OSError) as error:
@@ -144,17 +150,11 @@ class ModelInstaller:
             shutil.rmtree(self._staging, ignore_errors=True)
         self._delete_work()
 
-    def _install(self, source: Path | None, patience_s: float, lock: int) -> None:
+    def _install(self, source: Path | None, lock: int, *, is_optional: bool) -> None:
         shutil.rmtree(self._staging, ignore_errors=True)
         self._staging.mkdir(parents=True)
         if source is None:
-            total = self._entry.download_bytes
-            sources = download_sources(
-                self._entry,
-                self._files.work / "downloads",
-                lambda done: self._report("downloading", done, total),
-                patience_s,
-            )
+            sources = self._download(is_optional=is_optional)
         else:
             self._report("checking")
             sources = find_sources(self._entry, source)
@@ -166,6 +166,22 @@ class ModelInstaller:
             origin = f"another export, from the file {sources[0].name!a}"
             manifest = replace(manifest, version=f"export-{manifest.sha256[:8]}", source=origin)
         self._move_into_place(manifest)
+
+    def _download(self, *, is_optional: bool) -> list[Path]:
+        done, total = 0, self._entry.download_bytes
+
+        def show_bytes(length: int) -> None:
+            nonlocal done
+            done = length
+            self._report("downloading", done, total)
+
+        retries = DownloadRetries(
+            is_optional=is_optional,
+            on_wait=lambda cause: self._report("reconnecting", done, total, cause),
+        )
+        patience_s = _OPTIONAL_PATIENCE_S if is_optional else PATIENCE_S
+        folder = self._files.work / "downloads"
+        return download_sources(self._entry, folder, show_bytes, patience_s, retries)
 
     def _prepare(self, step: str, arguments: Sequence[str | Path], lock: int) -> None:
         """Run `preparation`. It shares the lock, in case it outlives this process."""
@@ -210,9 +226,11 @@ class ModelInstaller:
         for kind in ("problem", "progress"):
             self._files.file(kind).unlink(missing_ok=True)
 
-    def _report(self, step: str, done_bytes: int = 0, total_bytes: int = 0) -> None:
+    def _report(
+        self, step: str, done_bytes: int = 0, total_bytes: int = 0, cause: str = ""
+    ) -> None:
         """Show the progress here and to other processes, and stop if one of them asks for it."""
-        progress = SetupProgress(self._name, step, done_bytes, total_bytes)
+        progress = SetupProgress(self._name, step, done_bytes, total_bytes, cause)
         self._show(progress)
         last_step, last_s = self._published
         if step == last_step and time.monotonic() < last_s + _POLL_S:

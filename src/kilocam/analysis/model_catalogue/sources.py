@@ -7,6 +7,7 @@ from pathlib import Path
 from kilocam.analysis.errors import DownloadError, SetupError
 from kilocam.analysis.model_catalogue.entries import CatalogueEntry
 from kilocam.analysis.models.manifest import file_digest
+from kilocam.analysis.models.setup.download_retries import DownloadRetries
 from kilocam.analysis.models.setup.http_download import DownloadOptions, RemoteFile, download_file
 from kilocam.core.units import format_size
 
@@ -16,7 +17,11 @@ MAX_EXPORT_BYTES = 100_000_000
 
 
 def download_sources(
-    entry: CatalogueEntry, folder: Path, on_bytes: Callable[[int], None], patience_s: float
+    entry: CatalogueEntry,
+    folder: Path,
+    on_bytes: Callable[[int], None],
+    patience_s: float,
+    retries: DownloadRetries | None = None,
 ) -> list[Path]:
     """Complete the files in `folder`; `on_bytes` gets the length of them all as it grows.
 
@@ -26,6 +31,7 @@ def download_sources(
     folder.mkdir(parents=True, exist_ok=True)
     present = sum(file.stat().st_size for file in folder.iterdir())
     check_space(folder, entry.download_bytes - present + entry.installed_bytes)
+    options, retries = DownloadOptions(patience_s=patience_s), retries or DownloadRetries()
     before = 0
     for remote in entry.remote_files():
 
@@ -33,9 +39,7 @@ def download_sources(
             on_bytes(before + length)
 
         try:
-            download_file(
-                remote, folder / remote.name, report, DownloadOptions(patience_s=patience_s)
-            )
+            download_file(remote, folder / remote.name, report, options, retries)
         except DownloadError as error:
             raise SetupError(
                 f"{error}; check the network and run kilocam models add {entry.name}, "

@@ -4,6 +4,7 @@
     .install/NAME.progress  how far it has come
     .install/NAME.problem   why the last attempt failed
     .install/NAME.cancel    asks that process to stop
+    .install/NAME.removed   the folder of a built-in model that is not wanted
     .install/NAME/          downloads, and the model until it has passed its trial
 
 The system releases the lock when its process dies, so no state needs repair after a crash.

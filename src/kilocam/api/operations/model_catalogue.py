@@ -67,7 +67,10 @@ class MachineModelOut(ApiModel):
     version: str
     source: str
     step: Annotated[
-        str, Field(description="While installing: checking, downloading, converting or trying.")
+        str,
+        Field(
+            description="While installing: checking, downloading, reconnecting, converting, trying."
+        ),
     ]
     done_bytes: Annotated[int, Field(description="While downloading: bytes that have arrived.")]
     problem: str

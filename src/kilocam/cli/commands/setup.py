@@ -12,9 +12,6 @@ from kilocam.analysis.models.setup.progress import SetupProgress, ShowProgress
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.progress_line import ProgressLine
 
-_PATIENCE_S = 4.0
-"""A firewall that drops packets delays the first start by no more than this."""
-
 
 @click.command(epilog="\b\nExample:\n  kilocam setup --sounds")
 @click.option(
@@ -52,7 +49,7 @@ def _add_if_possible(entry: CatalogueEntry, directory: Path, show: ShowProgress)
     installer = ModelInstaller(entry, directory, show)
     try:
         # An export that the user has added stays, too.
-        is_new = not installer.intact_manifest() and installer.add(patience_s=_PATIENCE_S)
+        is_new = not installer.intact_manifest() and installer.add(is_optional=True)
     except SetupError as error:
         loss = ", but analyses no sound" if entry.name in SPEECH_MODELS else ""
         return f"{error}. Kilocam works without it{loss}."

@@ -3,6 +3,7 @@
 import hashlib
 import json
 import math
+import os
 import shutil
 import subprocess
 import sys
@@ -23,8 +24,10 @@ from kilocam.analysis.errors import SetupError
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.model_catalogue.installer import InstallCancelled, ModelInstaller
 from kilocam.analysis.model_catalogue.status import entry_status
+from kilocam.analysis.models.built_in import link_models
 from kilocam.analysis.models.install_state import install_problem
 from kilocam.analysis.models.manifest import STRONG_MODEL, YOLOX_MODEL, is_installed, load_model
+from kilocam.analysis.models.setup import download_retries
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 
 
@@ -94,7 +97,9 @@ def test_second_installation_waits_for_the_first(entry, makers, tmp_path):
     assert len(makers.requests) == 1
 
 
-def test_interrupted_installation_is_reported_and_resumed(entry, makers, tmp_path):
+def test_interrupted_installation_is_reported_and_resumed(entry, makers, tmp_path, monkeypatch):
+    monkeypatch.setattr(download_retries, "backoff", lambda *_: 0)
+
     def interrupt(progress):
         if progress.done_bytes:
             raise KeyboardInterrupt
@@ -109,6 +114,46 @@ def test_interrupted_installation_is_reported_and_resumed(entry, makers, tmp_pat
         ModelInstaller(entry, tmp_path).add()
     assert makers.requests[-1].headers["Range"].startswith("bytes=")
     assert "503" in entry_status(entry, tmp_path).problem
+
+
+def test_removal_stops_the_wait_for_a_busy_server(entry, makers, tmp_path):
+    makers.faults, makers.retry_after = [503], "500"
+    waiting = threading.Event()
+    with ThreadPoolExecutor() as pool:
+        installer = ModelInstaller(entry, tmp_path, lambda now: now.cause and waiting.set())
+        adding = pool.submit(installer.add)
+        assert waiting.wait(60)
+        ModelInstaller(entry, tmp_path).remove()
+    assert isinstance(adding.exception(), InstallCancelled)
+
+
+def test_built_in_model_is_linked_and_stays_removed_until_it_is_added(entry, makers, tmp_path):
+    image, volume = tmp_path / "image", tmp_path / "volume"
+    ModelInstaller(entry, image).add()
+    installer = ModelInstaller(entry, volume)
+    link_models(image, volume)
+    assert installer.intact_manifest()
+    assert installer.remove()
+    link_models(image, volume)
+    assert entry_status(entry, volume).state == "available"
+    assert installer.add()
+    assert (entry_status(entry, volume).state, len(makers.requests)) == ("installed", 1)
+
+    ModelInstaller(entry, image).remove()  # as a new image without it
+    link_models(image, volume)
+    assert not any(each.is_symlink() for each in volume.iterdir())
+    assert installer.add()
+    ModelInstaller(entry, image).add()
+    link_models(image, volume)
+    assert not any(each.is_symlink() for each in volume.iterdir())
+
+
+@pytest.mark.parametrize("volume", ["volume", "/dev/null/read-only"])
+def test_commands_see_the_built_in_models(entry, tmp_path, volume):
+    ModelInstaller(entry, tmp_path / "image/models").add()
+    caches = {"KILOCAM_BUILT_IN_CACHE": tmp_path / "image", "KILOCAM_CACHE": tmp_path / volume}
+    command = [sys.executable, "-m", "kilocam", "models", "list"]
+    assert "installed" in subprocess.check_output(command, env=os.environ | caches, text=True)
 
 
 def test_removal_stops_a_download(entry, makers, tmp_path):

@@ -7,33 +7,43 @@ right, so a mirror or a proxy cannot change it.
 import base64
 import http.client
 import os
+import re
 import ssl
 import threading
-import time
 import urllib.error
 import urllib.request
 from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import cache, partial
 from http import HTTPStatus
 from pathlib import Path
+from typing import IO
 from urllib.parse import unquote, urlsplit
 
 import certifi
+from typing_extensions import override
 
 from kilocam import __version__
 from kilocam.analysis.errors import DownloadError
 from kilocam.analysis.models.manifest import file_digest
-from kilocam.core.retry import backoff
+from kilocam.analysis.models.setup.download_retries import (
+    DownloadRetries,
+    FailureKind,
+    TransferError,
+)
+from kilocam.core import now_us, parse_retry_after
+from kilocam.core.units import SECOND_US
 
 PATIENCE_S = 30.0
 """Longest wait for an answer, and for further bytes of it."""
-MAX_FAILURES = 4
-"""Attempts in a row without a new byte, once a download has begun. The first has no second."""
 _CHUNK_BYTES = 1 << 20
 _CERTIFICATE_VARIABLES = ("REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "NODE_EXTRA_CA_CERTS")
 _NETWORK_ERRORS = (OSError, http.client.HTTPException, ValueError)
+_PASSING_STATUSES = frozenset({408, 425, 429, *range(500, 600)}) - {501, 505, 511}
+_PROXY_REFUSAL = re.compile(r"Tunnel connection failed: 4")
+"""`http.client` has no type for it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,7 +66,7 @@ class DownloadOptions:
 
     patience_s: float = PATIENCE_S
     authorization: str = ""
-    """Value of that header; redirects do not get it."""
+    """Value of that header; redirects to other servers do not get it."""
     proxy: str = ""
     """Empty: that of the environment."""
     certificates: str = ""
@@ -64,8 +74,33 @@ class DownloadOptions:
     verify: bool = True
 
 
-class _TransferError(Exception):
-    """The network or the server failed; another attempt may work."""
+class _LoginRedirects(urllib.request.HTTPRedirectHandler):
+    """Passes the login on to the same server, and to no other."""
+
+    @override
+    def redirect_request(
+        self,
+        req: urllib.request.Request,
+        fp: IO[bytes],
+        code: int,
+        msg: str,
+        headers: http.client.HTTPMessage,
+        newurl: str,
+    ) -> urllib.request.Request | None:
+        made = super().redirect_request(req, fp, code, msg, headers, newurl)
+        login = req.get_header("Authorization")
+        if made is not None and login and _is_same_server(req.full_url, made.full_url):
+            made.add_unredirected_header("Authorization", login)
+        return made
+
+
+def _is_same_server(url: str, next_url: str) -> bool:
+    """Scheme, host and port are equal, or the host changes from plain HTTP to HTTPS."""
+    old, new = (
+        (parts.hostname, parts.scheme, parts.port or {"http": 80}.get(parts.scheme, 443))
+        for parts in map(urlsplit, (url, next_url))
+    )
+    return old == new or (old[0], old[1:], new[1:]) == (new[0], ("http", 80), ("https", 443))
 
 
 def download_file(
@@ -73,6 +108,7 @@ def download_file(
     target: Path,
     on_bytes: Callable[[int], None],
     options: DownloadOptions | None = None,
+    retries: DownloadRetries | None = None,
 ) -> None:
     """Complete `target`, which may hold the beginning of the file, and check its hash.
 
@@ -81,50 +117,68 @@ def download_file(
         target: it stays after a failure, unless its content is wrong.
         on_bytes: gets the length of `target` as it grows.
         options: how to reach the server.
+        retries: how long to go on after failures.
 
     Raises:
         DownloadError: the download failed, or gave another file.
         OSError: `target` cannot be written.
     """
     was_begun = _length(target) > 0
-    _complete(remote, target, on_bytes, options or DownloadOptions())
+    _complete(remote, target, on_bytes, options or DownloadOptions(), retries or DownloadRetries())
     if file_digest(target) == remote.sha256:
         return
     target.unlink()
     if not was_begun:
-        raise _wrong_file(remote)
-    download_file(remote, target, on_bytes, options)  # a power cut may have damaged the old part
+        raise DownloadError(
+            f"{_host(remote)} sent another file than the expected {remote.name} (SHA-256 differs)"
+        )
+    # A power cut may have damaged the old part.
+    download_file(remote, target, on_bytes, options, retries)
 
 
 def _complete(
-    remote: RemoteFile, target: Path, on_bytes: Callable[[int], None], options: DownloadOptions
+    remote: RemoteFile,
+    target: Path,
+    on_bytes: Callable[[int], None],
+    options: DownloadOptions,
+    retries: DownloadRetries,
 ) -> None:
-    first = most = _length(target)
-    failures = 0
+    most = _length(target)
+    get_opener = cache(lambda: _opener(options))  # it reads all certificates
+
+    def note_length(length: int) -> None:
+        nonlocal most
+        if length > most:  # a server without ranges sends the same bytes again
+            most = length
+            retries.note_progress()
+        on_bytes(length)
+
     while _length(target) < remote.size_bytes:
         on_bytes(_length(target))
         try:
-            _transfer(remote, target, on_bytes, options)
-        except _TransferError as error:
-            failures = 1 if _length(target) > most else failures + 1
-            most = max(most, _length(target))
-            if most == first or failures > MAX_FAILURES:
+            _transfer(remote, target, note_length, partial(_open, remote, options, get_opener))
+        except TransferError as error:
+            if not retries.wait(error):
                 raise DownloadError(
                     f"{remote.name} cannot be downloaded from {_host(remote)} ({error})"
                 ) from None
-            time.sleep(backoff(failures, 0.5, 4))
 
 
 def _transfer(
-    remote: RemoteFile, target: Path, on_bytes: Callable[[int], None], options: DownloadOptions
+    remote: RemoteFile,
+    target: Path,
+    on_bytes: Callable[[int], None],
+    open_at: Callable[[int], http.client.HTTPResponse],
 ) -> None:
     """One request for the missing bytes (RFC 9110 section 14)."""
     length = _length(target)
-    with _open(remote, length, options) as response:
+    with open_at(length) as response:
         if response.status != HTTPStatus.PARTIAL_CONTENT:
             length = 0  # the server ignores ranges
         if response.length not in (None, remote.size_bytes - length):
-            raise _wrong_file(remote)
+            raise TransferError(
+                "it sent another file: size and SHA-256 differ", FailureKind.UNTRUSTED
+            )
         with target.open("ab" if length else "wb") as file:
             while length < remote.size_bytes:
                 length += file.write(_read(response, remote.size_bytes - length))
@@ -135,13 +189,18 @@ def _read(response: http.client.HTTPResponse, most: int) -> bytes:
     try:
         chunk = response.read1(min(most, _CHUNK_BYTES))
     except _NETWORK_ERRORS as error:
-        raise _TransferError(_reason(error)) from None
+        raise TransferError(_reason(error), FailureKind.PASSING) from None
     if not chunk:
-        raise _TransferError("the connection ended early")
+        raise TransferError("the connection ended early", FailureKind.PASSING)
     return chunk
 
 
-def _open(remote: RemoteFile, start: int, options: DownloadOptions) -> http.client.HTTPResponse:
+def _open(
+    remote: RemoteFile,
+    options: DownloadOptions,
+    get_opener: Callable[[], urllib.request.OpenerDirector],
+    start: int,
+) -> http.client.HTTPResponse:
     """Connects in a thread, because no timeout covers DNS, and each address would get its own."""
     answer: Future[http.client.HTTPResponse] = Future()
 
@@ -153,13 +212,13 @@ def _open(remote: RemoteFile, start: int, options: DownloadOptions) -> http.clie
             answer.set_exception(error)
 
     try:
-        opener = _opener(options)  # reading the certificates is no part of the server's time
+        opener = get_opener()  # reading the certificates is no part of the server's time
         threading.Thread(target=connect, args=[opener], name="download", daemon=True).start()
         return answer.result(options.patience_s)
     except _NETWORK_ERRORS as error:
         if isinstance(error, urllib.error.HTTPError):
             error.close()
-        raise _TransferError(_reason(error)) from None
+        raise _failure(error) from None
 
 
 def _request(url: str, start: int, authorization: str) -> urllib.request.Request:
@@ -180,6 +239,8 @@ def _request(url: str, start: int, authorization: str) -> urllib.request.Request
 
 def _opener(options: DownloadOptions) -> urllib.request.OpenerDirector:
     context = ssl.create_default_context()
+    # Python 3.13 refuses the authorities of Zscaler and easy-rsa; the hash protects these files.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     # Slim systems have no certificates of their own, and companies name theirs in variables.
     for file in (certifi.where(), *filter(None, map(os.environ.get, _CERTIFICATE_VARIABLES))):
         with suppress(OSError):
@@ -190,8 +251,30 @@ def _opener(options: DownloadOptions) -> urllib.request.OpenerDirector:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     proxies = {"http": options.proxy, "https": options.proxy} if options.proxy else None
     return urllib.request.build_opener(
-        urllib.request.ProxyHandler(proxies), urllib.request.HTTPSHandler(context=context)
+        urllib.request.ProxyHandler(proxies),
+        urllib.request.HTTPSHandler(context=context),
+        _LoginRedirects(),
     )
+
+
+def _failure(error: BaseException) -> TransferError:
+    """Of a request that has brought no file."""
+    reason = _reason(error)
+    if isinstance(error, urllib.error.HTTPError):
+        if error.code not in _PASSING_STATUSES:
+            return TransferError(reason, FailureKind.FINAL)
+        wait_s = parse_retry_after(error.headers.get("Retry-After", ""), now_us()) / SECOND_US
+        reason += f", asked to wait {wait_s:.0f} s" if wait_s else ""
+        return TransferError(reason, FailureKind.PASSING, wait_s)
+    if isinstance(error, urllib.error.URLError) and isinstance(error.reason, BaseException):
+        error = error.reason
+    if isinstance(error, ssl.SSLCertVerificationError) or _PROXY_REFUSAL.match(reason):
+        return TransferError(reason, FailureKind.UNTRUSTED)
+    if isinstance(error, ValueError | http.client.InvalidURL):
+        return TransferError(reason, FailureKind.FINAL)
+    # A firewall may reset the connection; only a server ends it in order.
+    is_dropped = isinstance(error, http.client.HTTPException)
+    return TransferError(reason, FailureKind.PASSING if is_dropped else FailureKind.UNREACHED)
 
 
 def _reason(error: BaseException) -> str:
@@ -204,12 +287,6 @@ def _reason(error: BaseException) -> str:
     if isinstance(error, http.client.InvalidURL):  # its text may quote a password
         return "the address of the server or the proxy is not valid"
     return " ".join(str(getattr(error, "strerror", None) or error).split())
-
-
-def _wrong_file(remote: RemoteFile) -> DownloadError:
-    return DownloadError(
-        f"{_host(remote)} sent another file than the expected {remote.name} (SHA-256 differs)"
-    )
 
 
 def _host(remote: RemoteFile) -> str:

@@ -2,6 +2,7 @@
 
 import hashlib
 import importlib.util
+import re
 import subprocess
 import sys
 import tempfile
@@ -9,10 +10,27 @@ import zipfile
 from pathlib import Path
 
 from kilocam.analysis.errors import DownloadError, SetupError
+from kilocam.analysis.models.setup.download_retries import (
+    DownloadRetries,
+    FailureKind,
+    TransferError,
+)
 from kilocam.analysis.models.setup.http_download import RemoteFile, download_file
 from kilocam.analysis.models.setup.npm_registry import npm_tarball
 
 FETCH_TIMEOUT_S = 300
+_PIP_FAILURES = {
+    FailureKind.UNTRUSTED: re.compile(r"CERTIFICATE_VERIFY_FAILED|Tunnel connection failed: 4"),
+    FailureKind.PASSING: re.compile(
+        r"too many (429|5\d\d) error|(408|429) Client Error|5\d\d Server Error|RemoteDisconnected"
+        r"|IncompleteRead|incomplete-download|Connection broken|Read timed out"
+    ),
+    FailureKind.UNREACHED: re.compile(r"connection error:|\bConnection(Reset)?Error|ProxyError"),
+}
+"""By pip's log, because its status and its message are the same for most failures."""
+_PIP_WRONG_HASH = "DO NOT MATCH THE HASHES"
+_MAX_WRONG_HASHES = 2
+"""Before version 25.1, pip reports a connection that ended early as a wrong hash."""
 
 
 def run(command: list[str], work: Path, what: str = "") -> bytes:
@@ -54,13 +72,26 @@ def download_wheel(requirement: str, sha256: str, work: Path) -> zipfile.ZipFile
     file = work / "wheel.txt"
     file.write_text(f"{requirement} --hash=sha256:{sha256}\n")
     into = Path(tempfile.mkdtemp(dir=work))
-    pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "download", "--quiet"]
-    run(
-        [*pip, "--no-deps", "--require-hashes", "--dest", str(into), "-r", file.name],
-        work,
-        f"pip download {requirement}",
-    )
-    return zipfile.ZipFile(next(into.glob("*.whl")))
+    log = work / "pip.log"
+    pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "--log", str(log)]
+    pip += ["download", "--quiet", "--no-deps", "--require-hashes", "--dest", str(into)]
+    retries, wrong_hashes = DownloadRetries(), 0
+    while True:
+        log.write_text("")
+        try:
+            run([*pip, "-r", file.name], work, f"pip download {requirement}")
+            return zipfile.ZipFile(next(into.glob("*.whl")))
+        except SetupError as error:
+            logged = log.read_text(errors="replace")
+            kinds = (kind for kind, signs in _PIP_FAILURES.items() if signs.search(logged))
+            kind = next(kinds, FailureKind.FINAL)
+            if _PIP_WRONG_HASH in logged:
+                wrong_hashes += 1
+                kind = (
+                    FailureKind.FINAL if wrong_hashes > _MAX_WRONG_HASHES else FailureKind.PASSING
+                )
+            if not retries.wait(TransferError(str(error), kind)):
+                raise
 
 
 def digest(content: bytes) -> str:

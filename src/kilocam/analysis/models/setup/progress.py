@@ -14,6 +14,8 @@ class SetupProgress:
     done_bytes: int = 0
     total_bytes: int = 0
     """0: the length of the step is not known."""
+    cause: str = ""
+    """Of a wait."""
 
 
 ShowProgress = Callable[[SetupProgress], None]

@@ -20,6 +20,7 @@ const STATES: Record<MachineModelOut["state"], string> = {
 };
 const STEPS: Record<string, string> = {
   downloading: t("Downloading"),
+  reconnecting: t("Reconnecting"),
   converting: t("Converting"),
   trying: t("Trying it on a known sample"),
 };
