@@ -2,10 +2,10 @@
 
     sudo python -m bench.image
 
-It needs root, `debootstrap` and the package registries, and no container engine. Kilocam runs as
-the image's user, with a read-only root folder and a key file as Kubernetes mounts it. It gets two
-simulated cameras, one through GStreamer. The exit status is 1 if it finds no people on either, or
-does not stop cleanly.
+It needs root, `debootstrap` and the package registries, and no container engine. Without GitHub,
+put the default detector into `deploy/models`. Kilocam runs as the image's user, with a read-only
+root folder and a key file as Kubernetes mounts it. It gets two simulated cameras, one through
+GStreamer. The exit status is 1 if it finds no people on either, or does not stop cleanly.
 """
 
 import json
@@ -29,6 +29,7 @@ from kilocam.simulate import CameraGroup
 ROOT = Path(__file__).resolve().parent.parent
 USER_ID = 10001
 EXTRAS = "import aiomqtt, confluent_kafka, pyarrow"
+MODELS = [["whisper-base", "yolox-nano"], ["yolox-nano"], ["whisper-base", "yolox-nano"]]
 
 
 def main() -> int:
@@ -71,6 +72,10 @@ def use(image: Image, work: Path) -> list[Check]:
         found = json.loads(execute("kilocam", "search", "person", "--camera", camera, "--json"))
         return len(found["items"] if isinstance(found, dict) else found)
 
+    def installed_models() -> list[str]:
+        found = json.loads(execute("kilocam", "models", "list", "--json"))["items"]
+        return sorted(each["name"] for each in found if each["state"] == "installed")
+
     execute("kilocam", "keys", "create", "/data/new-keys.json")
     keys = (data / "new-keys.json").rename(image.path("/etc/keys.json"))
     os.chown(keys, 0, USER_ID)
@@ -89,6 +94,11 @@ def use(image: Image, work: Path) -> list[Check]:
             execute("kilocam", "camera", "add", "gst", f"gst+{cameras.url(1)}")
             wait_until(lambda: people("street") > 0 and people("gst") > 0, 120, "events")
             execute("python", "-c", EXTRAS)
+            execute(*image.health_check)
+            models = [installed_models()]
+            for change in ("remove", "add"):
+                execute("kilocam", "models", change, "whisper-base")
+                models.append(installed_models())
             users = {each.uids().effective for each in running.children(recursive=True)}
             events, link = min(people("street"), people("gst")), execute("kilocam", "link")
             running.children()[0].terminate()
@@ -105,6 +115,7 @@ def use(image: Image, work: Path) -> list[Check]:
         Check("page is served", b"<script" in page, "True", b"<script" in page),
         Check("sign-in link", "link=" in link, "True", "link=" in link),
         at_least("events of people on each camera", events, 1),
+        Check("models, also after remove and add", models, str(MODELS), models == MODELS),
         Check("errors in the log", problems, "[]", not problems),
         Check("exit status after SIGTERM", status, "0", status == 0),
     ]

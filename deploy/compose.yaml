@@ -14,13 +14,20 @@ services:
     restart: unless-stopped
     # Kilocam stops its processes in order, the database last.
     stop_grace_period: 2m
+    # As in the image; Podman drops that check when it builds in the OCI format.
+    healthcheck:
+      test: [CMD, kilocam, ping]
+      interval: 30s
+      timeout: 20s
+      start_period: 5m
+      retries: 3
     ports:
       # HTTP, only for this machine.
       - "127.0.0.1:8000:8000"
       # HTTPS, once you turn it on in Settings → Phone.
       - "8443:8443"
     volumes:
-      # Footage, database and keys. A folder of the host must belong to user 10001.
+      # Footage, database, keys and added models. A folder of the host must belong to user 10001.
       - ${KILOCAM_VOLUME:-data}:/data
     read_only: true
     tmpfs: [/tmp]

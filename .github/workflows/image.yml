@@ -41,7 +41,7 @@ jobs:
       - name: Start Kilocam
         run: |
           trap 'docker compose logs; docker compose down --volumes' EXIT
-          docker compose up --detach --no-build
+          docker compose up --detach --no-build --wait
           curl --fail --silent --show-error --retry 60 --retry-delay 3 --retry-all-errors http://127.0.0.1:8000/readyz
       - name: Push
         if: github.event_name == 'push'

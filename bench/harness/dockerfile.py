@@ -47,6 +47,7 @@ class Image:
     user: str = "0:0"
     entrypoint: list[str] = field(default_factory=list)
     cmd: list[str] = field(default_factory=list)
+    health_check: list[str] = field(default_factory=list)
 
     def path(self, name: str) -> Path:
         """Where a path of the image is on this machine."""
@@ -104,6 +105,8 @@ def build(dockerfile: Path, context: Path, bases: Mapping[str, Path], work: Path
                 image.entrypoint = json.loads(text)
             case "CMD", _:
                 image.cmd = json.loads(text)
+            case "HEALTHCHECK", _:
+                image.health_check = json.loads(text.partition("CMD ")[2])
             case (("LABEL" | "EXPOSE" | "VOLUME"), _):
                 pass
             case _:

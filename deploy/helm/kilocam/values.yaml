@@ -36,6 +36,11 @@ extraEnv: []
 # A service account, for the credentials of a cloud's object store. Kilocam never calls Kubernetes.
 serviceAccountName: ""
 
+models:
+  # An existing PersistentVolumeClaim (ReadWriteMany) for models that you add in the web UI. Without
+  # it, each pod downloads its own, and loses them when it is replaced.
+  claim: ""
+
 # Each role also takes nodeSelector, tolerations, affinity, podAnnotations, priorityClassName,
 # extraVolumes and extraVolumeMounts. `kilocam plan` estimates processes, cores and disks.
 recorder:
@@ -76,7 +81,7 @@ api:
   # Networks of your ingress controller, whose X-Forwarded-For counts. Required with an ingress.
   trustedProxies: []
   service: {type: ClusterIP, port: 8000}
-  # Adds the port 8554 with the RTSP restream to the service.
+  # Adds the port 8554 with the RTSP restream to the service, by TCP only.
   restream: false
   resources:
     requests: {cpu: 500m, memory: 640Mi}

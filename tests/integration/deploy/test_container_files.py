@@ -5,9 +5,13 @@ import subprocess
 from pathlib import Path
 
 import pytest
+import yaml
 from bench.harness.dockerfile import instructions
 
 from kilocam.analysis import cache_directory
+from kilocam.analysis.model_catalogue.entries import CATALOGUE
+from kilocam.analysis.models.manifest import SPEECH_MODEL
+from kilocam.cli.main import COMMANDS
 from kilocam.media.gstreamer_process import INSTALL_COMMAND
 
 ROOT = Path(__file__).parents[3]
@@ -23,6 +27,19 @@ def programs() -> Path:
             "--channel", "conda-forge", "shellcheck", *names,
         ], check=True)  # fmt: skip
     return prefix / "bin"
+
+
+def test_image_insists_on_the_default_models():
+    [step] = [text for _, text in instructions(RECIPE) if "kilocam setup" in text]
+    required = step.partition("for model in")[2].partition(";")[0].split()
+    assert {*required} >= {SPEECH_MODEL, *(e.name for e in CATALOGUE.values() if e.is_default)}
+
+
+def test_image_and_compose_file_have_the_same_health_check():
+    command = json.loads(dict(instructions(RECIPE))["HEALTHCHECK"].partition("CMD ")[2])
+    service = yaml.safe_load((RECIPE.parent / "compose.yaml").read_text())["services"]["kilocam"]
+    assert service["healthcheck"]["test"] == ["CMD", *command]
+    assert command[1] in COMMANDS
 
 
 def test_image_has_the_gstreamer_packages_that_kilocam_asks_for():

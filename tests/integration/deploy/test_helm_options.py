@@ -18,6 +18,18 @@ def test_extra_variable_replaces_that_of_the_chart():
         assert [each for each in container["env"] if each["name"] == own["name"]] == [own]
 
 
+def test_claim_for_models_is_the_cache_of_the_pods_that_use_models():
+    mounted = []
+    for workload in workloads(render({"models": {"claim": "shared"}})).values():
+        validate(workload, "1.33", strict=True)
+        pod = workload["spec"]["template"]["spec"]
+        if {"name": "models", "persistentVolumeClaim": {"claimName": "shared"}} in pod["volumes"]:
+            [container] = pod["containers"]
+            assert {"name": "models", "mountPath": "/data/cache"} in container["volumeMounts"]
+            mounted.append(container["args"][1])
+    assert sorted(mounted) == ["--roles=analyst", "--roles=api"]
+
+
 def test_network_policy_closes_footage_and_metrics():
     prometheus = [{"namespaceSelector": {"matchLabels": {"name": "monitoring"}}}]
     found = render({"networkPolicy": {"enabled": True, "metricsFrom": prometheus}})

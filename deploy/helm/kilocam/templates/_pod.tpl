@@ -60,9 +60,16 @@ spec:
     {{- if not $own.volume }}
     - {name: data, emptyDir: {}}
     {{- end }}
+    {{- if include "kilocam.hasModelVolume" . }}
+    - {name: models, persistentVolumeClaim: {claimName: {{ quote $values.models.claim }}}}
+    {{- end }}
     {{- with $own.extraVolumes }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
+{{- end -}}
+
+{{- define "kilocam.hasModelVolume" -}}
+{{- if and (.root.Values.models).claim (has .role (list "api" "analyst")) }}true{{ end -}}
 {{- end -}}
 
 {{- define "kilocam.container" -}}
@@ -119,6 +126,9 @@ securityContext:
   capabilities: {drop: [ALL]}
 volumeMounts:
   - {name: data, mountPath: /data}
+  {{- if include "kilocam.hasModelVolume" . }}
+  - {name: models, mountPath: /data/cache}
+  {{- end }}
   - {name: tmp, mountPath: /tmp}
   - {name: keys, mountPath: /etc/kilocam/keys, readOnly: true}
   - {name: settings, mountPath: /etc/kilocam/settings, readOnly: true}
