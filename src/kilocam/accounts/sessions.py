@@ -24,6 +24,9 @@ SESSION_US = 12 * HOUR_US
 USER_SESSION_US = 30 * DAY_US
 """Sessions of users are renewed while they are used."""
 LINK_US = 600_000_000
+_SUBJECT_US = 2 * DAY_US
+"""The sessions of a revoked token last 12 hours, and the links of its playlists up to 42."""
+_SEAL_BYTES = 16
 _PREFIX = "kcs"
 _MAX_LENGTH = 1000
 Purpose = Literal["session", "link", "passkey", "oidc", "share"]
@@ -82,12 +85,16 @@ class SessionManager:
         until_us = self._clock.wall_us() + (USER_SESSION_US if principal.stamp else SESSION_US)
         return until_us if limit_us is None else min(until_us, limit_us)
 
-    def issue_link(self, principal: Principal, *, until_us: int | None = None) -> str:
+    def issue_link(
+        self, principal: Principal, *, until_us: int | None = None, parent: str = ""
+    ) -> str:
         """The secret part of a one-time sign-in link for `principal`.
 
-        Its session ends at `until_us` at the latest.
+        Its session ends at `until_us` at the latest. The link ends with the session `parent`.
         """
-        return self._make(principal, self._clock.wall_us() + LINK_US, "link", until_us)
+        return self._make(
+            principal, self._clock.wall_us() + LINK_US, "link", until_us, parent=parent
+        )
 
     def verify(self, text: str) -> LoginSession:
         """The session that a cookie holds.
@@ -96,13 +103,14 @@ class SessionManager:
             Unauthenticated: it is not valid, has expired, or was ended.
         """
         session = self._check(text, "session")
-        principal = session.principal
-        if (
-            session.id in self._spent
-            or _all_sessions_name(principal.tenant, principal.subject) in self._spent
-        ):
+        if self.has_ended(session.principal, session.id):
             raise Unauthenticated("this session was ended: sign in again")
         return session
+
+    def has_ended(self, principal: Principal, session: str = "") -> bool:
+        """Whether the session with this id was ended, or all sessions of the principal."""
+        everywhere = _all_sessions_name(principal.tenant, principal.subject)
+        return session in self._spent or everywhere in self._spent
 
     def redeem(self, link: str) -> str:
         """A new session for a one-time link. May block.
@@ -111,6 +119,10 @@ class SessionManager:
             Unauthenticated: the link is not valid, has expired, or was used.
         """
         session = self._check(link, "link")
+        if self.has_ended(session.principal, self.read("link", link).get("parent", "")):
+            raise Unauthenticated(
+                "the maker of this sign-in link has signed out: ask for a new one"
+            )
         if not self._spent.add(session.id, session.expires_us):
             raise Unauthenticated(
                 "the sign-in link was used already: `kilocam link` on the server prints a new one"
@@ -127,9 +139,10 @@ class SessionManager:
         """Whether a challenge or code is used for the first time in ten minutes. May block."""
         return self._spent.add(name, self._clock.wall_us() + LINK_US)
 
-    def end_all(self, tenant: str, subject: str) -> None:
+    def end_all(self, tenant: str, subject: str, until_us: int = 0) -> None:
         """End all sessions of a subject, whose token was revoked. May block."""
-        self._spent.add(_all_sessions_name(tenant, subject), self._clock.wall_us() + SESSION_US)
+        until_us = max(until_us, self._clock.wall_us() + _SUBJECT_US)
+        self._spent.add(_all_sessions_name(tenant, subject), until_us)
 
     def _make(
         self,
@@ -138,6 +151,8 @@ class SessionManager:
         purpose: Purpose,
         limit_us: int | None,
         session_id: str = "",
+        *,
+        parent: str = "",
     ) -> str:
         claims = {
             "id": session_id or secrets.token_hex(8),
@@ -146,6 +161,7 @@ class SessionManager:
             "subject": principal.subject,
             "stamp": principal.stamp,
             "session_until": limit_us,
+            **({"parent": parent} if parent else {}),
         }
         return self.sign(purpose, claims, until_us)
 
@@ -166,6 +182,17 @@ class SessionManager:
         claims = {**claims, "for": purpose, "until": until_us}
         body = f"{_PREFIX}.{key.id}.{_encode(json.dumps(claims, separators=(',', ':')).encode())}"
         return f"{body}.{_encode(_mac(key.secret, body))}"
+
+    def seal(self, text: str) -> str:
+        """A short proof that this installation wrote `text`, for the many links of a playlist."""
+        key = self._keyring.newest(KeyUse.SESSION)
+        return f"{key.id}.{_seal(key.secret, text)}"
+
+    def is_sealed(self, text: str, seal: str) -> bool:
+        """Whether `seal` belongs to `text`."""
+        key_id, _, mac = seal.partition(".")
+        key = self._keyring.find(KeyUse.SESSION, key_id) if (text + seal).isascii() else None
+        return key is not None and hmac.compare_digest(mac, _seal(key.secret, text))
 
     def read(self, purpose: Purpose, text: str) -> dict[str, Any]:
         """The claims of a signed text, which are JSON; raises `Unauthenticated`."""
@@ -189,6 +216,10 @@ def _all_sessions_name(tenant: str, subject: str) -> str:
 
 def _mac(secret: bytes, body: str) -> bytes:
     return hmac.digest(secret, body.encode(), "sha256")
+
+
+def _seal(secret: bytes, text: str) -> str:
+    return _encode(_mac(secret, f"seal {text}")[:_SEAL_BYTES])
 
 
 def _encode(raw: bytes) -> str:

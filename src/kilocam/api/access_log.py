@@ -12,8 +12,9 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from kilocam.core.metrics import Metrics
 
 MEDIA_PATH = "/v1/media/"
+MEDIA_CHECK_PATH = "/v1/media/check"
 _BUCKETS = (0.005, 0.02, 0.1, 0.5, 2.0, 10.0)
-_DEBUG_PATHS = frozenset({"/healthz", "/readyz", "/servingz", "/metrics"})
+_DEBUG_PATHS = frozenset({"/healthz", "/readyz", "/servingz", "/metrics", MEDIA_CHECK_PATH})
 _log = logging.getLogger(__name__)
 
 
@@ -86,7 +87,7 @@ class AccessLogMiddleware:
 
 def redact_path(path: str) -> str:
     """The path for the log, on one line and without tokens."""
-    if path.startswith(MEDIA_PATH):
+    if path.startswith(MEDIA_PATH) and path != MEDIA_CHECK_PATH:
         path = f"{MEDIA_PATH}***/{path.removeprefix(MEDIA_PATH).partition('/')[2]}"
     return path.encode("unicode_escape").decode()[:300]
 

@@ -6,7 +6,6 @@ import re
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, tzinfo
-from email.utils import formatdate
 from pathlib import Path
 from typing import Any
 
@@ -14,24 +13,26 @@ from fastapi import Depends, FastAPI
 from starlette.requests import Request
 from starlette.responses import FileResponse, JSONResponse, PlainTextResponse, Response
 from starlette.staticfiles import StaticFiles
-from starlette.types import Scope
+from starlette.types import ASGIApp, Scope
 from typing_extensions import override
 
 from kilocam import __version__
 from kilocam.accounts import ProviderFailed, UserDirectory
 from kilocam.accounts.sessions import SessionManager
-from kilocam.api.access_log import MEDIA_PATH, AccessLogMiddleware, RequestMetrics
-from kilocam.api.authentication import CallerAuthenticator, client_address
+from kilocam.api.access_log import AccessLogMiddleware, RequestMetrics
+from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Catalogue, NarrowToRegion
 from kilocam.api.draining import Drain, DrainMiddleware
 from kilocam.api.forwarding.site_calls import SiteCalls
 from kilocam.api.long_calls import OPERATION_PROBLEMS
 from kilocam.api.mcp_endpoint import McpEndpoint
+from kilocam.api.media_links import MediaLinks
 from kilocam.api.middleware import (
     BodyLimitMiddleware,
     GzipRequestMiddleware,
     HeadRequestMiddleware,
+    PrivateByDefaultMiddleware,
 )
 from kilocam.api.openapi import PROBLEM_RESPONSE, OpenApiDocument
 from kilocam.api.operations.camera_controls import CONTROL_PROBLEMS
@@ -47,7 +48,7 @@ from kilocam.api.routes.sign_in import mount_sign_in
 from kilocam.api.routes.whep import mount_whep
 from kilocam.api.sites.regions import CALL_PATH
 from kilocam.api.text_limits import RequestTextLimits
-from kilocam.core import CameraKey, KilocamError
+from kilocam.core import KilocamError
 from kilocam.core.metrics import Metrics, collect_metrics
 from kilocam.core.types.api_model import ApiModel
 from kilocam.evidence import ClipUnavailable
@@ -168,10 +169,24 @@ class ApiServices:
             self.tokens, self.sessions, self.limit, self.users, self.audit_log
         )
 
+    @property
+    def media_links(self) -> MediaLinks:
+        """Ties the links of playlists to their viewers."""
+        return MediaLinks(
+            sessions=self.sessions, identity=self.identity, cameras=self.cameras, limit=self.limit
+        )
+
+
+class _PrivateApp(FastAPI):
+    @override
+    def build_middleware_stack(self) -> ASGIApp:
+        """The framework sends status 500 from outside all middleware that `add_middleware` adds."""
+        return PrivateByDefaultMiddleware(super().build_middleware_stack())
+
 
 def make_app(services: ApiServices, sites: SiteCalls | None = None) -> FastAPI:
     """Build the web application; `sites` gives it the live video of sites."""
-    app = FastAPI(
+    app = _PrivateApp(
         title="Kilocam",
         version=__version__,
         openapi_url=None,  # served below, with authentication
@@ -198,9 +213,10 @@ def make_app(services: ApiServices, sites: SiteCalls | None = None) -> FastAPI:
     mount_sign_in(
         app, services.tokens, services.sessions, identity, services.limit, zone_of=services.zone_of
     )
+    services.media_links.name_viewers(services.catalogue)
     mount_operations(app, services.catalogue, identity, services.narrow)
     McpEndpoint(services.catalogue, identity, translator).mount(app)
-    _mount_hls_segments(app, services.playback, services.limit)
+    services.media_links.mount(app, services.playback)
     LiveWebSocket(services.playback, services.cameras, identity, translator, sites=sites).mount(app)
     mount_whep(app, services.playback, services.cameras, identity, services.peers, sites=sites)
     _mount_page(app, services.page)
@@ -309,40 +325,6 @@ def filter_metrics(tenant: str, text: str, outputs: Mapping[str, str]) -> str:
 
 
 _OUTPUT = re.compile(r'^[^#].*[{,]stream="([^"]*)"')
-
-
-def _mount_hls_segments(app: FastAPI, playback: Playback, limit: RateLimit) -> None:
-    """Serve segments of playlists, without authentication and without the database.
-
-    Their URLs contain the permission, and caches may store them until it ends.
-    """
-
-    @app.get(
-        MEDIA_PATH + "{token}/{tenant}/{camera}/{name}",
-        operation_id="get_media",
-        summary="Get a segment of a playlist; its URL holds the permission.",
-        response_class=Response,
-        responses={
-            200: {"content": {"video/mp4": {"schema": {"type": "string", "format": "binary"}}}}
-        },
-    )
-    async def get_media(
-        request: Request, token: str, tenant: str, camera: str, name: str
-    ) -> Response:
-        key, address = CameraKey(tenant, camera), client_address(request)
-        try:
-            end_us = playback.check_link(token, key, name)
-        except MediaUrlRefused:
-            limit.take(address)
-            raise
-        limit.take(f"{address} {key}")  # a cache has one address for all its viewers
-        data = await playback.media(token, key, name)
-        headers = {
-            "Cache-Control": f"public, max-age={playback.seconds_left(token)}, immutable",
-            # nginx still serves a copy during the second that this names.
-            "Expires": formatdate(end_us // 1_000_000 - 1, usegmt=True),
-        }
-        return Response(data, media_type="video/mp4", headers=headers)
 
 
 class _Assets(StaticFiles):

@@ -18,7 +18,15 @@ from kilocam.api.catalogue import Caller
 from kilocam.api.problems import Problem, unauthenticated_problem
 from kilocam.api.rate_limit import RateLimit
 from kilocam.core import check_id
-from kilocam.fleet import SYSTEM, AuditLog, FleetUnavailable, Principal, TokenStore, Unauthenticated
+from kilocam.fleet import (
+    SYSTEM,
+    AuditLog,
+    FleetUnavailable,
+    Principal,
+    Token,
+    TokenStore,
+    Unauthenticated,
+)
 
 SESSION_COOKIE = "kilocam_session"
 FORWARDED_PRINCIPAL = "kilocam.forwarded"
@@ -52,7 +60,7 @@ class CallerAuthenticator:
             FleetError: the token is not valid, or the tenant is not the caller's.
         """
         try:
-            principal, until_us = await self._principal(request)
+            principal, until_us, session = await self._principal(request)
         except (Problem, Unauthenticated):
             self._limit.take(client_address(request))
             raise
@@ -61,7 +69,8 @@ class CallerAuthenticator:
         wanted = request.query_params.get("tenant")
         if wanted is not None and wanted != SYSTEM:  # `tenant_for` checks the permission
             check_id("tenant", wanted)
-        return replace(self.caller_for(request, principal, wanted), until_us=until_us)
+        caller = self.caller_for(request, principal, wanted)
+        return replace(caller, until_us=until_us, session=session)
 
     async def admit_anonymous(self, request: HTTPConnection) -> None:
         """Count a request without authentication, and refuse pages of other sites."""
@@ -80,13 +89,13 @@ class CallerAuthenticator:
             is_forwarded=FORWARDED_PRINCIPAL in request.scope,
         )
 
-    async def _principal(self, request: HTTPConnection) -> tuple[Principal, int | None]:
-        """The principal, and when its token or session expires."""
+    async def _principal(self, request: HTTPConnection) -> tuple[Principal, int | None, str]:
+        """The principal, when its token or session expires, and the session's id."""
         if forwarded := request.scope.get(FORWARDED_PRINCIPAL):
-            return forwarded, None
+            return forwarded, None, ""
         if bearer := _bearer(request):
-            token = await self._tokens.find_token(bearer)
-            return token.principal, token.expires_us
+            token = await self._find_token(bearer)
+            return token.principal, token.expires_us, ""
         try:
             session = self.session(request)
         except Unauthenticated:
@@ -99,12 +108,33 @@ class CallerAuthenticator:
                 "sign in first: send 'Authorization: Bearer TOKEN', or open the sign-in link that "
                 "the server printed at its start (`kilocam link` prints a new one)"
             )
-        return session.principal, session.expires_us
+        return session.principal, session.expires_us, session.id
+
+    async def _find_token(self, bearer: str) -> Token:
+        """The database may have missed a revocation while it was away."""
+        token = await self._tokens.find_token(bearer)
+        if self._sessions.has_ended(token.principal):
+            raise Unauthenticated("the token was revoked: make a new one")
+        return token
+
+    async def present_principal(self, signed: Principal, session: str) -> Principal:
+        """The present permissions of the caller in a signed link; raises `Unauthenticated`."""
+        kind, _, id_ = signed.subject.partition("/")
+        if self._sessions.has_ended(signed, session) or (
+            kind == "token" and self._tokens.is_revoked(signed.tenant, id_)
+        ):
+            raise Unauthenticated("this session was ended: sign in again")
+        if signed.stamp and self._users is not None:
+            with suppress(Unauthenticated):
+                return self._admit(signed)
+            await self._users.recheck(signed.tenant)
+        return self._admit(signed)
 
     async def check_session(self, request: HTTPConnection) -> None:
         """Raise if the session or token has ended, or permissions changed, during a long answer.
 
-        The rate limit ignores this check. While the database does not answer, tokens stay valid.
+        The rate limit ignores this check. While the database does not answer, only a token
+        that is known to be revoked ends.
         """
         if not (bearer := _bearer(request)):
             session = self.session(request)
@@ -112,7 +142,7 @@ class CallerAuthenticator:
                 raise Problem(409, "changed", "your permissions have changed; ask again")
             return
         with suppress(FleetUnavailable):
-            await self._tokens.find_token(bearer)
+            await self._find_token(bearer)
 
     def session(self, request: HTTPConnection) -> LoginSession | None:
         """The session of the cookie; None without a cookie.
@@ -130,14 +160,14 @@ class CallerAuthenticator:
     def verify(self, cookie: str) -> LoginSession:
         """The session in a cookie; that of a user has the user's present permissions."""
         session = self._sessions.verify(cookie)
-        signed = session.principal
+        return replace(session, principal=self._admit(session.principal))
+
+    def _admit(self, signed: Principal) -> Principal:
         if not signed.stamp:
-            return session
+            return signed
         if self._users is None:
             raise Unauthenticated("this server has no users: sign in with a token")
-        return replace(
-            session, principal=self._users.admit(signed.tenant, signed.user, signed.stamp)
-        )
+        return self._users.admit(signed.tenant, signed.user, signed.stamp)
 
     def set_cookie(self, request: HTTPConnection, response: Response, cookie: str) -> LoginSession:
         """Give the browser a session."""

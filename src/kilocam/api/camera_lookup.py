@@ -141,6 +141,10 @@ class CameraLookup:
         key = await self.key(caller.tenant, camera)
         return key, await self._views.view_for(caller, key)
 
+    async def masks_name(self, caller: Caller, key: CameraKey) -> str:
+        """The name of the masks in the caller's view of a known camera."""
+        return (await self._views.view_for(caller, key)).masks
+
     async def stream(self, request: StreamRequest) -> tuple[CameraKey, ViewOptions]:
         """The name in the log and the view to play; see `StreamChooser.choose`."""
         if self._streams is None:

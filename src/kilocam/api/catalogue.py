@@ -95,6 +95,8 @@ class Caller:
     principal: Principal
     until_us: int | None = None
     """When its session or token expires; None: never."""
+    session: str = ""
+    """The id of its session; empty with a token."""
     address: str = ""
     audit_log: AuditLog | None = None
     key: str | None = None

@@ -66,4 +66,4 @@ def accepted_response(request: Request, status: BaseModel) -> Response:
     """202 with the address of the operation."""
     body, tenant = status.model_dump(mode="json"), request.query_params.get("tenant")
     location = f"/v1/operations/{body['id']}" + (f"?tenant={tenant}" if tenant else "")
-    return StatusResponse(body, 202, {"Location": location, "Cache-Control": "no-store"})
+    return StatusResponse(body, 202, {"Location": location})

@@ -1,9 +1,10 @@
-"""ASGI middleware: size limit of bodies, compressed bodies, and HEAD requests."""
+"""ASGI middleware: size limit of bodies, compressed bodies, HEAD requests, and caching."""
 
 import asyncio
 import zlib
 from collections.abc import Mapping
 
+from starlette.datastructures import MutableHeaders
 from starlette.exceptions import HTTPException
 from starlette.routing import compile_path
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
@@ -16,6 +17,29 @@ _MAX_PART_BYTES = 64 << 10
 _COMPRESSION_HEADERS = frozenset({b"content-encoding", b"content-length"})
 _ROUTING_KEYS = ("endpoint", "route", "state")
 """Keys that routing adds to the scope; the access log needs them."""
+
+
+class PrivateByDefaultMiddleware:
+    """Forbids caches to store an answer, unless it has a `Cache-Control` of its own.
+
+    Without the header a cache may guess (RFC 9111 section 4.2.2). Cloudflare then gives every
+    `.csv` and `.jpg` to anybody, whatever cookie the first request had.
+    """
+
+    def __init__(self, app: ASGIApp) -> None:
+        self._app = app
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Pass the request on."""
+
+        async def send_private(message: Message) -> None:
+            if message["type"] in ("http.response.start", "websocket.http.response.start"):
+                headers = MutableHeaders(raw=list(message.get("headers", ())))
+                headers.setdefault("Cache-Control", "private, no-store")
+                message = {**message, "headers": headers.raw}
+            await send(message)
+
+        await self._app(scope, receive, send_private)
 
 
 class BodyLimitMiddleware:

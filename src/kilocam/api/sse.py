@@ -110,7 +110,7 @@ def sse_response(events: AsyncGenerator[str, None], check_access: _AccessCheck) 
     return StreamingResponse(
         _send_while_allowed(events, check_access),
         media_type=_MEDIA_TYPE,
-        headers={"Cache-Control": "no-store", "X-Accel-Buffering": "no"},
+        headers={"X-Accel-Buffering": "no"},
     )
 
 

@@ -155,6 +155,10 @@ select tenant, id, role, name, hash, created as created_us, expires as expires_u
   revoked as revoked_us
 from token where tenant = $1 and id = $2;
 
+-- name: unrevoked_tokens
+-- Those of some tokens that exist and are not revoked.
+select id from token where tenant = $1 and id = any($2::text[]) and revoked is null;
+
 -- name: tokens
 -- A page of tokens by id.
 select tenant, id, role, name, created as created_us, expires as expires_us, revoked as revoked_us

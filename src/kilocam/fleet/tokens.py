@@ -4,17 +4,21 @@ A token is `kct.<tenant>.<id>.<secret>`. The tenant selects the rows in which it
 secret has 256 random bits. Nobody can guess it, so a plain SHA-256 hash is stored.
 
 Valid tokens are cached for 30 s. Other API servers report a revoked token sooner. While the
-database does not answer, cached tokens stay valid for up to an hour. The cache holds 10,000 tokens
-and drops the one that was used longest ago.
+database does not answer, cached tokens stay valid for up to an hour. So `run` looks for revocations
+also of tokens that are not in use. The cache holds 10,000 tokens and drops the one that was used
+longest ago.
 """
 
 import hashlib
 import hmac
+import logging
 import secrets
+from collections import defaultdict
 from dataclasses import dataclass
 
-from kilocam.core import Clock, ConfigError, check_id
+from kilocam.core import Clock, ConfigError, RetryDelay, check_id
 from kilocam.core.cache import Cache
+from kilocam.core.errors import skip_partial_outage
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import SYSTEM, Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
@@ -36,10 +40,13 @@ from kilocam.fleet.pagination import check_limit, make_page
 from kilocam.fleet.types import ListPage, NewToken, Role, Token
 
 _SQL = load_queries("kilocam.fleet")
+_log = logging.getLogger(__name__)
 
 _PREFIX = "kct"
+_REVOKED = "the token was revoked: make a new one"
 _CACHE_US = 30_000_000
 _OFFLINE_CACHE_US = HOUR_US
+_RECHECK_S = 10
 _MAX_CACHED = 10_000
 _MAX_NAME_LENGTH = 200
 _MAX_LIFETIME_US = 36_525 * DAY_US
@@ -59,7 +66,9 @@ class TokenStore:
         self._clock = clock
         self._cache = Cache[str, _CachedToken](_MAX_CACHED)
         self._revoked = Cache[tuple[str, str], None](_MAX_CACHED)
-        """Tokens revoked by this process; a lookup under way must not cache them again."""
+        """Tokens known to be revoked; a lookup under way must not cache them again."""
+        self._used_us: dict[tuple[str, str], int] = {}
+        """When each valid token was last used here, if within an hour."""
 
     async def create(
         self,
@@ -158,9 +167,12 @@ class TokenStore:
                 self._cache.drop(digest)
                 raise
             except FleetUnavailable:
+                if _parts(bearer)[:2] in self._revoked:
+                    raise Unauthenticated(_REVOKED) from None
                 if cached is None or now - cached.checked_us > _OFFLINE_CACHE_US:
                     raise
         token = cached.token
+        self._used_us[token.tenant, token.id] = now
         if token.expires_us is not None and token.expires_us <= self._clock.wall_us():
             raise Unauthenticated("the token has expired: make a new one")
         return token
@@ -179,8 +191,39 @@ class TokenStore:
                 "the token is not known here: make one with `kilocam token create`"
             )
         if row["revoked_us"] is not None:
-            raise Unauthenticated("the token was revoked: make a new one")
+            raise Unauthenticated(_REVOKED)
         return _without_hash(row)
+
+    def is_revoked(self, tenant: str, token: str) -> bool:
+        """Whether this process knows of a revocation. From now on `run` looks for one."""
+        self._used_us[tenant, token] = self._clock.monotonic_us()
+        return (tenant, token) in self._revoked
+
+    async def run(self) -> None:
+        """Learn of revocations that no other process has reported, until cancelled."""
+        retry = RetryDelay(_log, "looking for revoked tokens", first_s=1, longest_s=_RECHECK_S)
+        await retry.repeat(self.recheck, every_s=_RECHECK_S)
+
+    async def recheck(self) -> None:
+        """Ask the database about the tokens of the last hour."""
+        oldest_us = self._clock.monotonic_us() - _OFFLINE_CACHE_US
+        self._used_us = {key: at_us for key, at_us in self._used_us.items() if at_us >= oldest_us}
+        used = defaultdict[str, set[str]](set)
+        for tenant, token in self._used_us:
+            if (tenant, token) not in self._revoked:
+                used[tenant].add(token)
+        for tenant, ids in used.items():
+            with skip_partial_outage():
+                for token in ids - await self._find_valid(tenant, ids):
+                    self.drop_from_cache(tenant, token)
+
+    async def _find_valid(self, tenant: str, ids: set[str]) -> set[str]:
+        try:
+            async with tenant_transaction(self._database, tenant) as transaction:
+                rows = await transaction.fetch(_SQL["unrevoked_tokens"], tenant, sorted(ids))
+        except FleetNotFound:  # the tenant was erased
+            return set()
+        return {row["id"] for row in rows}
 
     def drop_from_cache(self, tenant: str, token: str) -> None:
         """Stop trusting the cache for a revoked token."""

@@ -83,7 +83,7 @@ async def test_playlist_links_need_no_authentication(
 async def test_changed_link_is_refused(gateway: GatewayFixture) -> None:
     async with gateway.signed_in() as client:
         answer = await client.get("/v1/cameras/gate/hls/index.m3u8", params=between(0, 8))
-    link = next(line for line in answer.text.splitlines() if line.endswith(".m4s"))
+    link = next(line for line in answer.text.splitlines() if ".m4s?" in line)
     proof = re.search(r"\.(.)[^./]+/default", link)
     assert proof is not None
     other = "B" if proof[1] == "A" else "A"

@@ -75,6 +75,10 @@ async def test_footage_equals_that_at_the_site_and_has_the_masks_of_both(linked)
     masked = await anybody.get((await playlist_links(ann, HERE))[-1])
     assert (masked.status_code, masked.content == whole.content) == (200, False)
     assert (await anybody.get((await playlist_links(centre.admin(), HERE))[-1])).is_success
+    leaving = centre.admin()
+    link = (await playlist_links(leaving, HERE))[-1]
+    ok(await leaving.delete("/v1/session"))
+    assert (await anybody.get(link)).status_code == 403
     ok(await centre.admin().put(f"{HERE}/rules/window", json=MASK))
     await site.report()
     for client, camera, names in ((ann, HERE, ["own", "window"]), (local, THERE, ["window"])):

@@ -115,9 +115,22 @@ async def test_cached_segment_needs_its_own_link(gateway, tmp_path):
         shutil.rmtree(tmp_path / "cache")
         (tmp_path / "cache").mkdir()
         part = await client.get(link, headers={"Range": "bytes=10-19"})
-        whole = await client.get(link + "?again")
+        whole = await client.get(link + "&again")
     assert (part.status_code, part.headers["x-cache"]) == (206, "MISS")
     assert (whole.headers["x-cache"], whole.content[10:20]) == ("HIT", part.content)
+
+
+async def test_cached_segment_ends_with_the_permission_of_its_viewer(gateway, tmp_path):
+    async with balanced(gateway, tmp_path, "nginx", CACHE) as (client, _):
+        first = (await played(client))[1][-1]
+        ok(await client.delete("/v1/session"))
+        client.cookies = {SESSION_COOKIE: gateway.cookie()}
+        second = (await played(client))[1][-1]
+        assert (await client.get(second)).headers["x-cache"] == "HIT"
+        for ended in (first, second.partition("?")[0]):
+            refused = await client.get(ended)
+            assert refused.json()["type"] == "urn:kilocam:problem:forbidden"
+            assert refused.headers["cache-control"] == "private, no-store"
 
 
 async def test_valid_links_pass_when_their_address_is_over_its_limit(

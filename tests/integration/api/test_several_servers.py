@@ -15,6 +15,7 @@ from bench.harness.postgres import SECRETS
 from bench.harness.postgres import Installation as Database
 from prometheus_client import CollectorRegistry
 from tests.fakes.whole_api import PASSWORD, SPAN, WholeApi, ok, store_ten_seconds
+from tests.integration.api.routes.test_media_links import segment_link
 
 from kilocam.api import RateLimit
 from kilocam.api.problems import Problem
@@ -122,6 +123,18 @@ def on(api: WholeApi, client: httpx.AsyncClient) -> httpx.AsyncClient:
     moved = api.client()
     moved.cookies.update(client.cookies)
     return moved
+
+
+async def test_playlist_ends_on_the_other_server_with_its_session_or_token(pair):
+    a, b, _ = pair
+    made = ok(await a.admin().post("/v1/tokens", json={"role": "viewer"}))
+    program, ann = a.client(), await a.user("Ann", role="viewer")
+    program.headers["Authorization"] = f"Bearer {made['token']}"
+    links = [await segment_link(each) for each in (program, ann)]
+    assert [(await b.client().get(each)).status_code for each in links] == [200, 200]
+    ok(await a.admin().delete(f"/v1/tokens/{made['id']}"))
+    ok(await ann.delete("/v1/session"))
+    assert [(await b.client().get(each)).status_code for each in links] == [403, 403]
 
 
 async def status(client: httpx.AsyncClient, **options) -> int:

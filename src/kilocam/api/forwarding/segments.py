@@ -16,7 +16,7 @@ from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, Caller
 from kilocam.api.forwarding.site_answers import SAFE_HEADERS, invalid_answer
 from kilocam.api.forwarding.site_calls import SiteCalls, SiteRequest
-from kilocam.api.rate_limit import RateLimit
+from kilocam.api.media_links import MediaLinks
 from kilocam.api.rest import binary_response
 from kilocam.api.sites.links import LinkedSite
 from kilocam.core import CameraKey, now_us
@@ -70,7 +70,7 @@ class SiteSegments:
         lines = playlist.decode(errors="replace").splitlines()
         return "".join(f"{rewritten(line)}\n" for line in lines).encode()
 
-    def mount(self, app: FastAPI, limit: RateLimit) -> None:
+    def mount(self, app: FastAPI, links: MediaLinks) -> None:
         """Add the route. Both tokens are in the part of its path that the access log hides."""
 
         @app.get(
@@ -85,9 +85,10 @@ class SiteSegments:
             try:
                 verify_media_url(self._keys, token, resource, now_us())
             except MediaUrlRefused:
-                limit.take(address)
+                links.limit.take(address)
                 raise
-            limit.take(f"{address} {key}")
+            links.limit.take(f"{address} {key}")
+            await links.check(request)
             site_token, _, masks = signed.partition("~")
             return await self._serve(request, key, masks, f"{MEDIA_PATH}{site_token}/{rest}")
 

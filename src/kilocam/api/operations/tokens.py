@@ -1,15 +1,15 @@
 """Operations on API tokens."""
 
-import asyncio
 from typing import Annotated, Literal
 
 from pydantic import Field
 
 from kilocam.accounts.sessions import SessionManager
+from kilocam.accounts.token_revocations import TokenRevoker
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.core import format_time, now_us, parse_duration
 from kilocam.core.types.api_model import ApiModel
-from kilocam.fleet import Fleet, FleetConflict, Role, Token, token_subject
+from kilocam.fleet import Fleet, Role, Token
 
 
 class CreateToken(ApiModel):
@@ -68,7 +68,7 @@ class TokenOperations:
 
     def __init__(self, fleet: Fleet, sessions: SessionManager) -> None:
         self._tokens = fleet.tokens
-        self._sessions = sessions
+        self._revoker = TokenRevoker(fleet.tokens, sessions)
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -106,18 +106,9 @@ class TokenOperations:
         return TokenList(items=[_token_out(t) for t in page.items], next_cursor=page.next_cursor)
 
     async def revoke(self, caller: Caller, given: OneToken) -> Nothing:
-        """Revoke a token, and end its sessions."""
-        try:
-            await self._tokens.revoke(caller.tenant, given.id, actor=caller.actor)
-        except FleetConflict:
-            # An earlier call may have failed after revoking the token, before ending its sessions.
-            await self._end_sessions(caller.tenant, given.id)
-            raise
-        await self._end_sessions(caller.tenant, given.id)
+        """Revoke a token, and end its sessions and playlists."""
+        await self._revoker.revoke(caller.tenant, given.id, actor=caller.actor)
         return Nothing()
-
-    async def _end_sessions(self, tenant: str, token: str) -> None:
-        await asyncio.to_thread(self._sessions.end_all, tenant, token_subject(token))
 
 
 def _token_out(token: Token) -> TokenOut:

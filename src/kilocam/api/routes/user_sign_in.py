@@ -98,9 +98,8 @@ class UserSignInRoutes:
         for path, redirect in (("", self._begin), ("/callback", self._finish), ("/end", self._end)):
             app.add_api_route(_OIDC + path, redirect, dependencies=limit, include_in_schema=False)
 
-    async def get_sign_in_options(self, response: Response) -> SignInOptions:
+    async def get_sign_in_options(self) -> SignInOptions:
         """Get the ways to sign in, and a challenge for a passkey."""
-        response.headers["Cache-Control"] = "no-store"
         return SignInOptions(
             has_users=bool(self.users.tenants()),
             has_tenants=any(each != DEFAULT_TENANT for each in self.users.tenants()),

@@ -214,7 +214,7 @@ def _make_routes(
     forward_to_sites(catalogue, site_calls, cameras, sites, segments)
     forward_cases_and_operations(catalogue, site_calls, regions, exports)
     app = make_app(services, site_calls)
-    segments.mount(app, services.limit)
+    segments.mount(app, services.media_links)
     if installation.settings.tracing.endpoint:
         app.add_middleware(TracingMiddleware)
     EventStreamRoutes(

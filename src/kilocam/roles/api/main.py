@@ -9,6 +9,7 @@ from contextlib import AsyncExitStack, contextmanager
 import uvicorn
 from typing_extensions import override
 
+from kilocam.accounts.token_revocations import TokenRevoker
 from kilocam.api.access_log import log_only_warnings_on_terminal
 from kilocam.api.app import WebApp
 from kilocam.api.https.listener import HttpsListener
@@ -106,6 +107,7 @@ async def main(child: RoleProcess) -> None:
         work = [
             stores.masks.run(lambda: _load_masks(stores.fleet)),
             stores.users.run(),
+            TokenRevoker(stores.fleet.tokens, stores.sessions).run(),
             receive_device_reports(bus, server.devices),
             stores.audit_log.run(),
             stores.operations.worker.run(),

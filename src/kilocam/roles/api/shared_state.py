@@ -7,11 +7,11 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
+from kilocam.accounts.token_revocations import forget_revoked_token
 from kilocam.api.peers import ApiPeers
 from kilocam.bus import Bus
 from kilocam.core import CameraKey
 from kilocam.evidence import ClipFiles
-from kilocam.fleet import Fleet, token_subject
 from kilocam.installation.first_token import copy_first_token
 from kilocam.installation.installation import Installation
 from kilocam.installation.model_manager import model_group
@@ -50,7 +50,7 @@ class SharedApiState:
         peers.after_missed_change(users.reload_all)
         peers.after_missed_change(masks.reload_all)
         self._revocations.attach(
-            stores.sessions.revocations, peers, partial(_forget_token, stores.fleet)
+            stores.sessions.revocations, peers, partial(forget_revoked_token, stores.fleet.tokens)
         )
         work = [
             application.servers.run(),
@@ -87,10 +87,3 @@ class SharedApiState:
     async def leave(self) -> None:
         """Tell the others that this server stops."""
         await self._group.leave()
-
-
-def _forget_token(fleet: Fleet, revoked: str) -> None:
-    """Revoking a token ends its sessions; that entry also takes it out of the cache."""
-    tenant, is_token, token = revoked.partition("/" + token_subject(""))
-    if is_token:
-        fleet.tokens.drop_from_cache(tenant, token)

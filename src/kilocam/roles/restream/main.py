@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Sequence
 from contextlib import AsyncExitStack
 
+from kilocam.accounts.token_revocations import follow_revoked_tokens
 from kilocam.api.https.listener import HttpsListener
 from kilocam.core.metrics import counts_by_label
 from kilocam.database import PoolLimits, TenantDatabase
@@ -47,7 +48,8 @@ async def main(child: RoleProcess) -> None:
             stack.push_async_callback(close)
         _show_metrics(child, service, ports)
         freeze_garbage_collector()
-        await child.until_stopped(_keep_open(child, ports), service.run(), audit_log.run())
+        revoked = follow_revoked_tokens(fleet.tokens, data.ended_sessions)
+        await child.until_stopped(_keep_open(child, ports), service.run(), audit_log.run(), revoked)
 
 
 async def _keep_open(child: RoleProcess, ports: Sequence[_Port]) -> None:

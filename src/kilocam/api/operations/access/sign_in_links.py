@@ -32,5 +32,7 @@ class SignInLinkOperations:
     async def create(self, caller: Caller, given: Nothing) -> LinkOut:  # noqa: ARG002 - none given
         """A link for the caller. Its session ends with the caller's at the latest."""
         expires = format_time(now_us() + LINK_US)
-        link = self._sessions.issue_link(caller.principal, until_us=caller.until_us)
+        link = self._sessions.issue_link(
+            caller.principal, until_us=caller.until_us, parent=caller.session
+        )
         return LinkOut(link=f"/v1/session/link?link={link}", expires=expires)

@@ -124,8 +124,8 @@ export class HlsPlayer {
       if ((isCodec || (data.fatal && data.type === Hls.ErrorTypes.MEDIA_ERROR)) && this.fallBack()) return;
       if (!data.fatal) return;
       if (data.type === Hls.ErrorTypes.MEDIA_ERROR) return hls.recoverMediaError();
-      // Links end when a part of the pictures is hidden, or not any more: there are new ones.
-      if (data.frag && data.response?.code === 404 && Date.now() - this.renewed > RENEW_MS) {
+      // Links end when masks or permissions change: there may be new ones.
+      if (data.frag && [403, 404].includes(data.response?.code ?? 0) && Date.now() - this.renewed > RENEW_MS) {
         this.renewed = Date.now();
         return this.load(this.now);
       }
