@@ -25,6 +25,10 @@ _EVERY_S = 1.0
 _log = logging.getLogger(__name__)
 
 
+class RevocationUnstored(FleetUnavailable):
+    """The token is refused, but the database does not have the revocation yet."""
+
+
 class TokenRevoker:
     """Revokes tokens together with their sessions and playlists."""
 
@@ -34,7 +38,7 @@ class TokenRevoker:
         self._stored: set[str] = set()
 
     async def revoke(self, tenant: str, token: str, *, actor: str) -> None:
-        """Raises the errors of `TokenStore.revoke`; `FleetUnavailable` says if it is revoked."""
+        """Raises the errors of `TokenStore.revoke`, and `RevocationUnstored`."""
         end = self._sessions.end_all
         try:
             await self._tokens.revoke(tenant, token, actor=actor)
@@ -50,7 +54,7 @@ class TokenRevoker:
             until_us, add = now_us() + _UNSTORED_US, self._sessions.revocations.add
             await asyncio.to_thread(add, f"{prefix}{token} {actor}", until_us)
             await asyncio.to_thread(end, tenant, token_subject(token), until_us)
-            raise FleetUnavailable(
+            raise RevocationUnstored(
                 f"token {token!r} is refused from now on, but the database does not answer: when "
                 "it is back, check that the list of tokens shows the revocation"
             ) from None

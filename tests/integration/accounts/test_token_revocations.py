@@ -40,6 +40,7 @@ async def test_revocation_during_an_outage_holds_and_is_stored_after_a_restart(a
         ok(await other.get("/v1/session"))
     assert (await client.get("/v1/session")).status_code == 401
 
+    assert [each["action"] for each in await api.audit(id_)].count("revoke_token") == 1
     tokens = TokenStore(api.stores.database, SystemClock())
     ended = Revocations(api.installation.data.ended_sessions)
     assert (await tokens.describe("default", id_)).revoked_us is None

@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.accounts.sessions import SessionManager
-from kilocam.accounts.token_revocations import TokenRevoker
+from kilocam.accounts.token_revocations import RevocationUnstored, TokenRevoker
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.core import format_time, now_us, parse_duration
 from kilocam.core.types.api_model import ApiModel
@@ -107,7 +107,11 @@ class TokenOperations:
 
     async def revoke(self, caller: Caller, given: OneToken) -> Nothing:
         """Revoke a token, and end its sessions and playlists."""
-        await self._revoker.revoke(caller.tenant, given.id, actor=caller.actor)
+        try:
+            await self._revoker.revoke(caller.tenant, given.id, actor=caller.actor)
+        except RevocationUnstored:
+            caller.audit("revoke_token", detail=f'id="{given.id}"')
+            raise
         return Nothing()
 
 

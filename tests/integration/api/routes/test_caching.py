@@ -56,7 +56,7 @@ async def test_streams_failures_and_refusals_of_middleware_are_private(api, monk
         await admin.get("/metrics"),
         await admin.post("/mcp", json={"jsonrpc": "2.0", "id": 1, "method": "tools/list"}),
         await admin.head("/v1/events/stream"),
-        await admin.post("/v1/cameras", content=b"x", headers={"Content-Encoding": "gzip"}),
+        await admin.post("/v1/cameras", content=b"no gzip", headers={"Content-Encoding": "gzip"}),
         await admin.get("/v1/nowhere.jpg"),
         await admin.get("/assets/nothing.js"),
         await admin.post("/v1/cameras", content=bytes(2 << 20)),
