@@ -43,7 +43,9 @@ class Credentials:
         self._cipher = cipher
         self._clock = clock or SystemClock()
 
-    async def invite(self, tenant: str, id_: str) -> tuple[User, str]:
+    async def invite(
+        self, tenant: str, id_: str, *, is_first_administrator: bool = False
+    ) -> tuple[User, str]:
         """A new invitation for a user. Accepting it replaces all of the user's secrets."""
         secret = secrets.token_urlsafe(24)
 
@@ -51,7 +53,11 @@ class Credentials:
             if user.kind == "oidc":
                 raise InvalidField("id", "this user signs in at the provider: change it there")
             until_us = self._clock.wall_us() + INVITATION_US
-            return user.replace(invitation_hash=hash_secret(secret), invited_until_us=until_us)
+            return user.replace(
+                invitation_hash=hash_secret(secret),
+                invited_until_us=until_us,
+                is_first_administrator=is_first_administrator,
+            )
 
         return await self._directory.change(tenant, id_, edit), f"{tenant}.{id_}.{secret}"
 

@@ -57,6 +57,8 @@ class User(Document):
     """Stands for the user in authenticators; empty until the user begins to add a passkey."""
     invitation_hash: str = Field(default="", repr=False)
     invited_until_us: int = 0
+    is_first_administrator: bool = False
+    """Invited by the installation's administrator; only one user is."""
 
     def principal(self, tenant: str, details: Iterable[CameraDetails]) -> Principal:
         """The user's permissions with these camera groups."""
@@ -73,6 +75,7 @@ class User(Document):
             cameras=None if self.role else frozenset(granted["viewer"] | granted["operator"]),
             operated=frozenset(() if screen else granted["operator"]),
             live_only=screen,
+            is_first_administrator=self.is_first_administrator,
         )
 
 

@@ -120,6 +120,12 @@ class Caller:
         """Whether it belongs to the installation's owner, not to a further tenant."""
         return self.principal.tenant in (SYSTEM, DEFAULT_TENANT)
 
+    @property
+    def manages_models(self) -> bool:
+        """Whether it may add and remove models, which serve all tenants."""
+        who = self.principal
+        return who.role is Role.ADMIN and (who.tenant == SYSTEM or who.is_first_administrator)
+
     def need(
         self, role: Role, operation: str, *, in_system: bool = False, reach: Reach = Reach.TENANT
     ) -> None:

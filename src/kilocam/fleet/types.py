@@ -190,6 +190,8 @@ class Principal:
     """Cameras for which a viewer has the role operator."""
     live_only: bool = False
     """A wall screen, which sees nothing of the past."""
+    is_first_administrator: bool = False
+    """The user whom the installation's administrator has invited; see `Caller.manages_models`."""
 
     @property
     def user(self) -> str:

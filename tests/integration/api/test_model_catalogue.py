@@ -11,16 +11,19 @@ import pytest
 from bench.harness.large_models import link_model
 from bench.harness.nats import Server
 from tests.fakes.file_server import FileServer
-from tests.fakes.whole_api import ok
+from tests.fakes.whole_api import PASSWORD, ok
 from tests.fakes.worker_restart import ASYNC, wait_for_end
 from tests.integration.api.test_several_servers import until
 
+from kilocam.accounts import user_id
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed, models_directory
 from kilocam.bus import Bus
 from kilocam.core.background import in_background
 from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.fleet import SYSTEM
 from kilocam.installation.model_manager import ModelManager, model_group
+from kilocam.operations import NewOperation
 
 pytestmark = pytest.mark.asyncio
 LIST, DETR = "/v1/model-catalogue", f"/v1/model-catalogue/{STRONG_MODEL}"
@@ -111,6 +114,34 @@ async def test_failure_is_listed_with_its_cause(api, mirror):
         assert "403" in (await wait_for_end(api.owner(), begun))["problem"]["detail"]
     assert (await detr(api))["state"] == "failed"
     assert "403" in (await detr(api))["machines"][0]["problem"]
+
+
+async def accept(api, invited):
+    client = api.client()
+    body = {"invitation": ok(invited)["link"].rpartition("/")[2], "password": PASSWORD}
+    ok(await client.put("/v1/session/invitation", json=body))
+    return client
+
+
+async def test_only_the_first_administrator_keeps_the_right_to_add_models(api):
+    async def invite(name, tenant="default"):
+        given = {"name": name, "role": "admin"}
+        return await accept(api, await api.owner().post(f"/v1/users?tenant={tenant}", json=given))
+
+    stranger, ann, ben = await invite("Cy", "other"), await invite("Ann"), await invite("Ben")
+    assert ok(await ann.get(LIST))["may_change"]
+    begun = ok(await ann.put(DETR, headers=ASYNC))
+    operation = f"/v1/operations/{begun['id']}"
+    for other in (stranger, ben):
+        assert (await other.put(DETR)).status_code == 403
+        assert (await other.get(operation)).status_code == 404
+    move = await api.stores.operations.store.create(SYSTEM, NewOperation("move_tenant"))
+    assert (await ann.delete(f"/v1/operations/{move.id}")).status_code == 404
+    assert [e["id"] for e in ok(await ann.get("/v1/operations?kind=all"))["items"]] == [begun["id"]]
+    ok(await ann.get(operation))
+    ok(await ann.delete(DETR))
+    taken_over = await accept(api, await ben.post(f"/v1/users/{user_id('Ann')}/invitation"))
+    assert (await taken_over.put(DETR)).status_code == 403
 
 
 async def test_refusals_name_their_cause(api, mirror, monkeypatch):

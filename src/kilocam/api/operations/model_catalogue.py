@@ -30,7 +30,7 @@ from kilocam.operations import (
     OperationRun,
 )
 
-_KIND = "add_model"
+ADD_MODEL = "add_model"
 _POLL_S = 1.0
 _ORDER_S = 3.0
 """Until the heartbeats of all machines show the effect of an order."""
@@ -112,7 +112,7 @@ class ModelCatalogueOperations:
 
     def __init__(self, source: ModelSource, long: LongCalls) -> None:
         self._source, self._long = source, long
-        long.add(OperationKind(_KIND, self._step, self._undo))
+        long.add(OperationKind(ADD_MODEL, self._step, self._undo))
 
     def register(self, catalogue: Catalogue) -> None:
         """Add the operations to the catalogue."""
@@ -141,7 +141,7 @@ class ModelCatalogueOperations:
         machines = await self._source.machines()
         return CatalogueModelList(
             items=[_model(each, machines) for each in machines[0].models],
-            may_change=caller.principal.tenant == SYSTEM,
+            may_change=caller.manages_models,
             read_only_machines=[each.machine for each in machines if not each.is_writable],
         )
 
@@ -169,7 +169,7 @@ class ModelCatalogueOperations:
 
     async def _prepare(self, caller: Caller, given: CatalogueModelName) -> NewOperation:
         await self._changeable(caller, given.name)
-        return NewOperation(_KIND, {"machines": [*await self._states(given.name)]}, given.name)
+        return NewOperation(ADD_MODEL, {"machines": [*await self._states(given.name)]}, given.name)
 
     async def _step(self, run: OperationRun) -> NextStep | Finished:
         """Watch the machines, and repeat the order for those that missed it or were restarted."""
@@ -202,7 +202,7 @@ class ModelCatalogueOperations:
             await self._source.stop(run.record.title)
 
     async def _open_operations(self, name: str) -> Sequence[str]:
-        found = await self._long.store.newest(SYSTEM, kind=_KIND)
+        found = await self._long.store.newest(SYSTEM, kind=ADD_MODEL)
         return [e.id for e in found if e.title == name and e.is_open and not e.ending]
 
     async def _states(self, name: str) -> dict[str, CatalogueStatus]:
@@ -211,7 +211,7 @@ class ModelCatalogueOperations:
         return {m.machine: each for m in machines for each in m.models if each.name == name}
 
     async def _changeable(self, caller: Caller, name: str) -> CatalogueStatus:
-        if caller.principal.tenant != SYSTEM:
+        if not caller.manages_models:
             raise _forbidden()
         machines = await self._source.machines()
         known = {each.name: each for each in machines[0].models}
@@ -238,8 +238,8 @@ def _forbidden() -> Problem:
     return Problem(
         403,
         "forbidden",
-        "models serve all tenants, so only the administrator of the installation manages them: "
-        "use the token in admin-token, or sign in with `kilocam link`",
+        "models serve all tenants, so only the first administrator manages them: sign in as that "
+        "user or with `kilocam link`, or use the token in admin-token",
     )
 
 

@@ -9,7 +9,7 @@ from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.link_authors import LinkAuthors
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
-from kilocam.fleet import DisplayName, FleetConflict, InvalidField, Role, random_id
+from kilocam.fleet import DEFAULT_TENANT, DisplayName, FleetConflict, InvalidField, Role, random_id
 from kilocam.notifications import Inbox
 
 
@@ -138,8 +138,20 @@ class UserOperations:
 
     async def renew_invitation(self, caller: Caller, given: OneUser) -> InvitationOut:
         """A link with the secret in its fragment, which reaches no log of a server."""
-        user, invitation = await self._credentials.invite(caller.tenant, given.id)
+        user, invitation = await self._credentials.invite(
+            caller.tenant, given.id, is_first_administrator=self._is_first(caller, given.id)
+        )
         return InvitationOut(**dict(user_out(user)), link=f"/#/invitation/{invitation}")
+
+    def _is_first(self, caller: Caller, id_: str) -> bool:
+        """Whoever holds an invitation can take the account, so it gives no right that they lack."""
+        if caller.tenant != DEFAULT_TENANT or not caller.manages_models:
+            return False
+        users = self._users.users(caller.tenant).values()
+        admins = {each.id: each for each in users if each.role == "admin" and each.enabled}
+        return id_ in admins and not any(
+            each.is_first_administrator for each in admins.values() if each.id != id_
+        )
 
     async def change(self, caller: Caller, given: ChangeUser) -> UserOut:
         """Change a user; open sessions get the new permissions."""

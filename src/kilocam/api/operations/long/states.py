@@ -9,6 +9,7 @@ from pydantic import Field
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
 from kilocam.api.long_calls import KINDS, LongCalls, OperationStatus, may_see, operation_status
 from kilocam.api.operations.backfill import BackfillOperations, OperationOut
+from kilocam.api.operations.model_catalogue import ADD_MODEL
 from kilocam.api.problems import Problem
 from kilocam.api.sse import KEEPALIVE_S, ListenerLimit
 from kilocam.core.types.api_model import ApiModel
@@ -103,7 +104,7 @@ class StateOperations:
         kind = None if given.kind == "all" else given.kind
         actor = None if caller.principal.role is Role.ADMIN else caller.actor
         found = await self._store.newest(caller.tenant, kind=kind, actor=actor)
-        if _manages_tenants(caller):
+        if caller.manages_models:
             found += await self._store.newest(SYSTEM, kind=kind)
         found.sort(key=lambda each: -each.created_us)
         return OperationStatusList(items=[operation_status(e) for e in found if _sees(caller, e)])
@@ -139,7 +140,7 @@ class StateOperations:
         try:
             record = await self._store.get(caller.tenant, id_)
         except (OperationNotFound, OperationsUnavailable) as error:
-            if not _manages_tenants(caller):
+            if not caller.manages_models:
                 raise
             try:  # a move can be cancelled while the shard of the caller's tenant is dead
                 record = await self._store.get(SYSTEM, id_)
@@ -155,12 +156,9 @@ class StateOperations:
         return operation_status(record)
 
 
-def _manages_tenants(caller: Caller) -> bool:
-    """Whether it also sees the operations of the installation, such as the move of a tenant."""
-    return caller.principal.tenant == SYSTEM and caller.principal.role is Role.ADMIN
-
-
 def _sees(caller: Caller, record: OperationRecord) -> bool:
+    if record.tenant == SYSTEM and caller.principal.tenant != SYSTEM and record.kind != ADD_MODEL:
+        return False  # the first administrator does not see or cancel the moves of tenants
     if record.kind == BACKFILL_KIND:
         return caller.principal.cameras is None
     return may_see(caller, record)
