@@ -20,6 +20,7 @@ def test_sign_in_link_works_once_and_is_then_refused_with_an_explanation(
     page.context.clear_cookies()
     page.goto(link)
     expect(page.get_by_role("alert")).to_contain_text("used already")
+    expect(page.locator("body")).not_to_contain_text("`")
     expect(page.get_by_text("kilocam link")).to_be_visible()  # where a new one comes from
     page.get_by_label(FIELD).fill(system.token)
     page.get_by_role("button", name="Sign in").click()
@@ -34,7 +35,7 @@ def test_token_signs_in_and_sign_out_ends_the_session(
     expect(page.get_by_role("heading", name="Sign in to Kilocam")).to_be_visible()
     page.get_by_label(FIELD).fill("kct.default.0000000000.wrong")
     page.keyboard.press("Enter")
-    expect(page.get_by_role("alert")).to_contain_text("token")
+    expect(page.get_by_role("alert")).to_contain_text("“kilocam token create”")
     page.get_by_label(FIELD).fill(system.token)
     page.keyboard.press("Enter")
     expect(page.get_by_role("heading", name="cam-1")).to_be_visible()  # where the address pointed

@@ -2,6 +2,7 @@
 import { isDataSaverOn } from "./ui/DataSaver";
 import { chosenStream } from "./player/streamChoice";
 import { AskOut, CameraOut, CameraStateOut, Operations, ROUTES, SavedOut, StepOut } from "./operations";
+import { parseAnswer } from "./serverText";
 import { shownZone } from "./format";
 import { inRegion } from "./regions/chosenRegion";
 import { noteSilent } from "./regions/silentRegions";
@@ -46,7 +47,7 @@ async function request(path: string, options: RequestInit): Promise<Response> {
   }
   noteSilent(answer.headers.get("kilocam-silent-regions")?.split(",") ?? [], path.split("?")[0]);
   if (!answer.ok) {
-    const problem = await answer.json().catch(() => ({}));
+    const problem = await answer.text().then(parseAnswer).catch(() => ({}));
     throw new ApiError(answer.status, problem.detail ?? answer.statusText, problem.errors);
   }
   return answer;
@@ -54,7 +55,7 @@ async function request(path: string, options: RequestInit): Promise<Response> {
 
 async function call<T>(path: string, options: RequestInit = {}): Promise<T> {
   const answer = await request(path, options);
-  return (answer.status === 204 ? undefined : await answer.json()) as T;
+  return (answer.status === 204 ? undefined : parseAnswer(await answer.text())) as T;
 }
 
 type Name = keyof Operations;
@@ -222,7 +223,7 @@ export async function ask(given: Operations["ask"][0], tell: (step: StepOut) => 
       const [, name] = /^event: ?(.*)$/m.exec(part) ?? [];
       const [, data] = /^data: ?(.*)$/m.exec(part) ?? [];
       if (!data) continue; // a sign of life
-      const told = JSON.parse(data);
+      const told = parseAnswer(data);
       if (name === "step") tell(told);
       if (name === "answer") return told;
       if (name === "problem") throw new ApiError(told.status, told.detail);

@@ -1,4 +1,5 @@
 // Sends the sound of the microphone to the speaker of a camera.
+import { parseAnswer } from "../serverText";
 import { t } from "../i18n";
 
 declare const MICROPHONE_URL: string; // set by build.mjs
@@ -62,7 +63,7 @@ function openSocket(camera: string, onReady: () => void, end: (trouble: string) 
   const early: ArrayBuffer[] = []; // people speak as soon as they press
   socket.onopen = () => early.splice(0).forEach((sound) => socket.send(sound));
   socket.onmessage = ({ data }) => {
-    const { detail } = JSON.parse(data);
+    const { detail } = parseAnswer(data);
     if (detail) end(detail);
     else onReady();
   };

@@ -2,6 +2,7 @@
 // of some MIME type, every other one is media; {"detail": …} says why there is no picture.
 import { formatMoment } from "../format";
 import { avoidH265, isH265, withH265 } from "../h265";
+import { parseAnswer } from "../serverText";
 import { t } from "../i18n";
 
 const KEEP_S = 15;
@@ -137,7 +138,7 @@ export class MsePlayer {
       if (this.socket !== socket) return;
       this.heard = performance.now();
       if (typeof message.data !== "string") return this.append(message.data as ArrayBuffer);
-      const first = JSON.parse(message.data) as { mime?: string; detail?: string };
+      const first = parseAnswer(message.data) as { mime?: string; detail?: string };
       if (!first.mime) return void (told = first.detail ?? "");
       begun = Math.min(begun, this.heard);
       this.begin(first.mime);

@@ -5,6 +5,7 @@ import { footage, playlistUrl } from "../api";
 import { localTimes } from "../format";
 import { growingPlaylist } from "./growingPlaylist";
 import { avoidH265, isH265, withH265 } from "../h265";
+import { parseAnswer } from "../serverText";
 import { t } from "../i18n";
 
 const BEFORE_MS = 12_000; // loaded before the moment, so that a step back needs no new playlist
@@ -162,7 +163,8 @@ export class HlsPlayer {
   private async explain(): Promise<void> {
     const url = playlistUrl(this.camera, this.wanted, this.until);
     const problem = await fetch(url)
-      .then((answer) => answer.json())
+      .then((answer) => answer.text())
+      .then(parseAnswer)
       .catch(() => null);
     this.report.trouble(localTimes(problem?.detail ?? t("The footage cannot be loaded")));
   }
