@@ -12,6 +12,7 @@ from fastapi import FastAPI
 
 from kilocam.api import ApiServices, Catalogue, make_app, operations
 from kilocam.api.routes.alert_stream import AlertStreamRoute
+from kilocam.api.routes.event_hook import EventHookRoutes
 from kilocam.api.routes.event_stream import EventStreamRoutes
 from kilocam.api.routes.operation_socket import OperationSocket
 from kilocam.api.routes.share_links import ShareLinkRoutes
@@ -35,6 +36,7 @@ def describe_api() -> tuple[FastAPI, Catalogue]:
     EventStreamRoutes(Mock(), Mock(), Mock(), Mock()).mount(app)
     AlertStreamRoute(Mock(), Mock(), Mock(), Mock()).mount(app)
     TalkWebSocket(Mock(), Mock(), Mock(), Mock()).mount(app)
+    EventHookRoutes(Mock(), catalogue, Mock(), Mock(), Mock()).mount(app)
     OperationSocket(catalogue, Mock(), Mock()).mount(app)
     for routes in (UserSignInRoutes, ShareLinkRoutes):
         _empty(routes, identity=services.identity).mount(app)

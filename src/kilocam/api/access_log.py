@@ -1,9 +1,10 @@
 """Access log and request metrics.
 
-The log has no query strings, since they contain sign-in links, and no tokens of media URLs.
+The log has no query strings, since they contain sign-in links, and no secrets of paths.
 """
 
 import logging
+import re
 import time
 from typing import TextIO
 
@@ -13,6 +14,9 @@ from kilocam.core.metrics import Metrics
 
 MEDIA_PATH = "/v1/media/"
 MEDIA_CHECK_PATH = "/v1/media/check"
+HOOK_PATH = "/v1/hook"
+_HOOK_SECRET = re.compile(r"(v1/+hook).+", re.IGNORECASE | re.DOTALL)
+"""Also in an address that was mistyped in a device."""
 _BUCKETS = (0.005, 0.02, 0.1, 0.5, 2.0, 10.0)
 _DEBUG_PATHS = frozenset({"/healthz", "/readyz", "/servingz", "/metrics", MEDIA_CHECK_PATH})
 _log = logging.getLogger(__name__)
@@ -89,6 +93,7 @@ def redact_path(path: str) -> str:
     """The path for the log, on one line and without tokens."""
     if path.startswith(MEDIA_PATH) and path != MEDIA_CHECK_PATH:
         path = f"{MEDIA_PATH}***/{path.removeprefix(MEDIA_PATH).partition('/')[2]}"
+    path = _HOOK_SECRET.sub(r"\1/***", path)
     return path.encode("unicode_escape").decode()[:300]
 
 

@@ -12,6 +12,8 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from kilocam.api.catalogue import MAX_BODY_BYTES
 from kilocam.api.problems import Problem, problem_response
 
+IS_HEAD = "kilocam.is_head"
+"""A key in the ASGI scope of a GET request that stands for a HEAD request."""
 _GZIP = 16 + zlib.MAX_WBITS
 _MAX_PART_BYTES = 64 << 10
 _COMPRESSION_HEADERS = frozenset({b"content-encoding", b"content-length"})
@@ -143,7 +145,7 @@ class HeadRequestMiddleware:
         if scope["type"] != "http" or scope["method"] != "HEAD":
             await self._app(scope, receive, send)
             return
-        get_scope = {**scope, "method": "GET"}
+        get_scope = {**scope, "method": "GET", IS_HEAD: True}
         headers_sent = asyncio.Event()
 
         async def send_headers(message: Message) -> None:

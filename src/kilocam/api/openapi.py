@@ -63,7 +63,8 @@ _TENANT: JsonObject = {
 OPEN_OPERATIONS = frozenset({
     "alive", "serving", "ready", "sign_in", "sign_out", "get_media", "get_sign_in_options",
     "sign_in_by_password", "sign_in_by_passkey", "check_invitation", "accept_invitation",
-    "open_share_link", "get_shared_clip", "export_shared_case",
+    "open_share_link", "get_shared_clip", "export_shared_case", "check_media_link",
+    "get_hook", "post_hook", "get_hook_with_password", "post_hook_with_password",
 })  # fmt: skip
 """Operations without authentication, or with credentials in their input."""
 

@@ -34,6 +34,7 @@ from kilocam.client.schemas import (
     DigestOut,
     DiscoveryOut,
     EvaluatedOut,
+    EventAddressList,
     EventClassList,
     EventList,
     EventOut,
@@ -61,6 +62,7 @@ from kilocam.client.schemas import (
     MachineList,
     ModelList,
     MutedCameraList,
+    NewEventAddressOut,
     NewShareLinkOut,
     NewTokenOut,
     NotificationList,
@@ -609,6 +611,20 @@ class ClientOperations:
     @operation("GET", "/v1/events/{id}")
     def get_event(self, *, id: str) -> OneEventOut:
         """Get an event with the track of its object."""
+
+    @operation("GET", "/v1/event-addresses")
+    def list_event_addresses(self) -> EventAddressList:
+        """List the event addresses, without their secrets."""
+
+    @operation("POST", "/v1/event-addresses")
+    def create_event_address(
+        self, *, camera: str, class_: str, name: str | None = ...
+    ) -> NewEventAddressOut:
+        """Create a secret address that adds one class of event to one camera."""
+
+    @operation("DELETE", "/v1/event-addresses/{id}")
+    def revoke_event_address(self, *, id: str) -> None:
+        """Revoke an event address."""
 
     @operation("GET", "/v1/event-classes")
     def list_event_classes(self) -> EventClassList:

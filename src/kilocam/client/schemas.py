@@ -7,6 +7,7 @@ from typing import Any, Literal, NotRequired, TypedDict
 class HttpsOut(TypedDict):
     url: str
     fingerprint: str
+    authority_fingerprint: str
     listen: str
     problem: str
     may_change: bool
@@ -820,6 +821,28 @@ OneEventOut = TypedDict(
         "snapshot_url": str,
         "clip_url": str,
         "sights": list[SightOut],
+    },
+)
+EventAddressOut = TypedDict(
+    "EventAddressOut", {"id": str, "name": str, "camera": str, "class": str, "created": str}
+)
+
+
+class EventAddressList(TypedDict):
+    items: list[EventAddressOut]
+    next_cursor: NotRequired[None]
+
+
+NewEventAddressOut = TypedDict(
+    "NewEventAddressOut",
+    {
+        "id": str,
+        "name": str,
+        "camera": str,
+        "class": str,
+        "created": str,
+        "link": str,
+        "secret": str,
     },
 )
 

@@ -61,6 +61,19 @@ def test_token_works_until_it_is_revoked(owner, system, new_page):
     assert program.get(f"{system.url}/v1/cameras", headers=headers).status == 401
 
 
+def test_doorbell_address_works_until_it_is_revoked(owner, new_page):
+    owner.click("Doorbells", "New address")
+    owner.submit("Create the address", {"Name": "Shelly"})
+    address, device = owner.field("Address").input_value(), new_page(signed_in=False).request
+    assert device.head(address).ok  # an event would disturb the other tests of this system
+    owner.click("Close")
+    check(owner, "doorbells")
+    owner.page.once("dialog", lambda dialog: dialog.accept())
+    owner.click("Revoke Shelly")
+    owner.sees("Shelly was removed")
+    assert device.get(address).status == 401
+
+
 def test_output_is_added_changed_and_removed(owner):
     owner.click("Outputs", "New output")
     owner.submit("Save", {"Name": "My hook", "Address": "http://127.0.0.1:9/hidden", "Secret": "a"})

@@ -1,6 +1,7 @@
 """The built-in HTTPS port over real sockets, with a client that checks certificates strictly."""
 
 import asyncio
+import hashlib
 import socket
 import ssl
 from contextlib import asynccontextmanager
@@ -70,6 +71,8 @@ async def test_choice_and_certificate_last_over_a_restart(tmp_path, address):
         assert opened.url == f"https://{address}"
         authority = (await https.certificate(administrator(), Nothing())).body
         assert b"PRIVATE" not in authority
+        digest = hashlib.sha256(ssl.PEM_cert_to_DER_cert(authority.decode())).digest()
+        assert opened.authority_fingerprint == digest.hex(" ").upper() != opened.fingerprint
     async with listening(tmp_path) as https:
         assert await greet(address, authority) == b"hello"
         await https.put(administrator(), SetHttps(listen=""))

@@ -37,6 +37,7 @@ TABLE = [
     (set(), None, "add_model remove_model"),
     ({"admin"}, None, "list_model_catalogue"),
     ({"admin"}, None, "set_https"),
+    ({"admin"}, None, "create_event_address list_event_addresses revoke_event_address"),
     (PEOPLE, None, "get_https get_certificate"),
     ({"admin"}, None, """create_token list_tokens revoke_token create_link list_streams
         list_letters list_users invite_user renew_invitation change_user remove_user

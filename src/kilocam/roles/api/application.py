@@ -25,6 +25,7 @@ from kilocam.api.operations.camera_card import CameraCardOperations
 from kilocam.api.operations.camera_controls import CameraControlOperations
 from kilocam.api.operations.camera_device import CameraDeviceOperations
 from kilocam.api.operations.cases import CaseOperations
+from kilocam.api.operations.external.event_addresses import EventAddressOperations
 from kilocam.api.operations.files.exports import ExportOperations
 from kilocam.api.operations.files.keep_footage import KeepSteps
 from kilocam.api.operations.health.overview import HealthOperations
@@ -40,6 +41,7 @@ from kilocam.api.rate_limit import GuessLimit
 from kilocam.api.regions.notification_feed import RegionFollower
 from kilocam.api.request_tracing import TracingMiddleware
 from kilocam.api.routes.alert_stream import AlertStreamRoute
+from kilocam.api.routes.event_hook import EventHookRoutes
 from kilocam.api.routes.event_stream import EventStreamRoutes
 from kilocam.api.routes.operation_socket import OperationSocket
 from kilocam.api.routes.share_links import ShareLinkRoutes
@@ -57,6 +59,7 @@ from kilocam.fleet import (
     AddressCipher,
     SiteCameras,
 )
+from kilocam.fleet.event_addresses import EventAddressStore
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.installation import Installation
 from kilocam.installation.model_manager import ModelManager
@@ -165,6 +168,7 @@ async def build_application(
             events=stores.events, users=stores.users, authors=authors, exporter=exporter,
         ),
         *notifying.operations,
+        EventAddressOperations(stores.fleet),
         PlateListOperations(documents, stores.cameras.plates),
         servers,
         SiteListOperations(stores.site_links),
@@ -223,6 +227,8 @@ def _make_routes(
     AlertStreamRoute(stores.searches, cameras, stores.feed, identity, regions).mount(app)
     TalkWebSocket(controls, identity, errors, services.peers, site_calls).mount(app)
     OperationSocket(catalogue, identity, errors).mount(app)
+    addresses = EventAddressStore(stores.fleet.documents)
+    EventHookRoutes(addresses, catalogue, identity, services.limit, services.peers).mount(app)
     mount_region_calls(app, regions, identity, errors)
     return app
 

@@ -30,6 +30,9 @@ class HttpsOut(ApiModel):
     fingerprint: Annotated[
         str, Field(description="SHA-256 of a self-signed certificate; empty for any other.")
     ]
+    authority_fingerprint: Annotated[
+        str, Field(description="SHA-256 of the certificate in kilocam.crt, which devices install.")
+    ]
     listen: str
     problem: str
     may_change: bool
@@ -72,6 +75,7 @@ class HttpsOperations:
         return HttpsOut(
             url=public if public.startswith("https:") else port.url if port else "",
             fingerprint=format_fingerprint(port.chain[0]) if port and is_own else "",
+            authority_fingerprint=format_fingerprint(port.chain[-1]) if port and is_own else "",
             listen=await asyncio.to_thread(listener.read_choice) if manages else "",
             problem=listener.problem if manages else "",
             may_change=manages and not self._is_in_settings,

@@ -40,6 +40,8 @@ SENTENCES = {
     "rule_turned_camera": translatable("The alert “{name}” of {who} moved {camera}."),
     "rule_called_webhook": translatable("The alert “{name}” of {who} called its webhook."),
     "add_event": translatable("{who} added events from outside."),
+    "create_event_address": translatable("{who} created the event address “{name}”."),
+    "revoke_event_address": translatable("{who} revoked the event address “{name}”."),
     "save_preset": translatable("{who} stored a position of {camera}."),
     "remove_preset": translatable("{who} removed a position of {camera}."),
     "add_camera": translatable("{who} added the camera {name}."),

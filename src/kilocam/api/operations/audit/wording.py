@@ -125,6 +125,8 @@ def name_actor(entry: AuditEntry) -> str:
         return translate("{name} (central server)", name=entry.actor_name or id_)
     if kind == "token":
         return translate("The token “{name}”", name=entry.actor_name or id_[:8])
+    if kind == "address":
+        return translate("The event address “{name}”", name=entry.actor_name)
     if kind == "link" and not entry.actor_name:
         return translate("Someone with a sign-in link")
     return entry.actor_name or entry.actor

@@ -100,7 +100,7 @@ class ExternalEventOperations:
             raise InvalidField("start", "an event with an end needs its start, too")
         start_us = now_us() if given.start_us is None else given.start_us
         event = _NewEvent(
-            camera=given.camera, label=re.sub("[ -]", "_", given.label.strip().lower()),
+            camera=given.camera, label=normalise_label(given.label),
             start_us=start_us, end_us=start_us if given.end_us is None else given.end_us,
             text=" ".join((given.text or "").split()),
         )  # fmt: skip
@@ -134,14 +134,24 @@ class ExternalEventOperations:
         return await self._store.save([event])
 
 
-def _check(caller: Caller, event: _NewEvent) -> None:
-    camera, label, now = check_id("camera", event.camera), event.label, now_us()
-    caller.for_camera(camera).need(Role.OPERATOR, _NAME, reach=Reach.CAMERA)
+def normalise_label(typed: str) -> str:
+    """The class for words such as `Door contact`."""
+    return re.sub("[ -]", "_", typed.strip().lower())
+
+
+def check_label(label: str) -> None:
+    """Raise unless other systems may use this class."""
     if not EXTERNAL_LABEL.fullmatch(label):
         raise InvalidField("class", "write 2 to 40 of a-z, 0-9 and _, such as door_contact")
     is_synonym = label not in SIGNAL_LABELS and class_of(label) not in (None, label)
     if is_synonym or label in _RESERVED or label not in stored_labels([label]):
         raise InvalidField("class", f"{label!r} has another meaning here: try {label}_signal")
+
+
+def _check(caller: Caller, event: _NewEvent) -> None:
+    camera, label, now = check_id("camera", event.camera), event.label, now_us()
+    caller.for_camera(camera).need(Role.OPERATOR, _NAME, reach=Reach.CAMERA)
+    check_label(label)
     clock = f"the server's clock shows {format_time(now)}: check the sender's clock and time zone"
     if event.start_us < now - _MAX_AGE_US:
         raise InvalidField("start", f"it is over 7 days ago; {clock}")

@@ -1,7 +1,7 @@
 // Inputs, outputs and routes of the API. `python -m tools.clients` writes this file.
 export type SessionOut = { tenant: string; role: string; subject: string; name: string; user: string; all_cameras: boolean; operated: Array<string>; live_only: boolean; timezone: string; version: string; };
 export type SignedIn = { signed_in: boolean; };
-export type HttpsOut = { url: string; fingerprint: string; listen: string; problem: string; may_change: boolean; is_in_settings: boolean; };
+export type HttpsOut = { url: string; fingerprint: string; authority_fingerprint: string; listen: string; problem: string; may_change: boolean; is_in_settings: boolean; };
 export type LinkOut = { link: string; expires: string; };
 export type SiteOut = { name: string; allow: string; events: string; connected: boolean; cameras: Array<string>; };
 export type SiteList = { items: Array<SiteOut>; };
@@ -84,6 +84,9 @@ export type EventList = { silent_regions?: Array<string>; items: Array<EventOut>
 export type Changes = { silent_regions?: Array<string>; items: Array<EventOut>; after: string; };
 export type SightOut = { at: string; score: number; box: Array<number>; };
 export type OneEventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; sights: Array<SightOut>; };
+export type EventAddressOut = { id: string; name: string; camera: string; class: string; created: string; };
+export type EventAddressList = { items: Array<EventAddressOut>; next_cursor?: null; };
+export type NewEventAddressOut = { id: string; name: string; camera: string; class: string; created: string; link: string; secret: string; };
 export type EventClassList = { silent_regions?: Array<string>; items: Array<string>; next_cursor?: null; };
 export type GapOut = { start: string; end: string; cause: string; detail: string; };
 export type AwayOut = { start: string; end: string; detail: string; };
@@ -259,6 +262,9 @@ export type Operations = {
   add_event: [{ camera: string; class: string; start?: string | null; end?: string | null; text?: string | null; }, EventOut];
   poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; region?: string; }, Changes];
   get_event: [{ id: string; }, OneEventOut];
+  list_event_addresses: [{ }, EventAddressList];
+  create_event_address: [{ camera: string; class: string; name?: string | null; }, NewEventAddressOut];
+  revoke_event_address: [{ id: string; }, null];
   list_event_classes: [{ }, EventClassList];
   get_export: [{ id: string; }, Blob];
   get_footage: [{ id: string; from: string; to: string; }, FootageOut];
@@ -445,6 +451,9 @@ export const ROUTES = {
   add_event: ["POST", "/v1/events"],
   poll_events: ["GET", "/v1/events/poll"],
   get_event: ["GET", "/v1/events/{id}"],
+  list_event_addresses: ["GET", "/v1/event-addresses"],
+  create_event_address: ["POST", "/v1/event-addresses"],
+  revoke_event_address: ["DELETE", "/v1/event-addresses/{id}"],
   list_event_classes: ["GET", "/v1/event-classes"],
   get_export: ["GET", "/v1/operations/{id}/file"],
   get_footage: ["GET", "/v1/cameras/{id}/footage"],

@@ -77,7 +77,7 @@ export function ChangeLimits({ catalogue }: { catalogue: CatalogueModelList }) {
   return (
     <>
       {!catalogue.may_change && (
-        <p>{t("To add or remove a model, sign in with the link that `kilocam link` prints, or run `kilocam models`.")}</p>
+        <p>{t("Only the first administrator adds and removes models. On the server, the command “kilocam models” does it too.")}</p>
       )}
       {!!readOnly.length && <p>{t("The folder of models is read-only on {0}.", readOnly.join(", "))}</p>}
     </>

@@ -91,8 +91,10 @@ function CertificateAdvice({ https }: { https: HttpsOut }) {
       <div class="form">
         <p>{t("Kilocam has signed it itself. Go on if the phone shows this SHA-256 fingerprint:")}</p>
         <code>{https.fingerprint}</code>
-        <p>{t("For push messages and no more warnings, open this page on the phone and install it.")}</p>
+        <p>{t("Push messages need the installed certificate. In Safari, live video and talking may need it too. Open this page on the phone and install it.")}</p>
         <IconButton icon={Download} label={t("Get the certificate")} href={urlOf("get_certificate", {})} showLabel />
+        <p>{t("Trust the file only if its details show this SHA-256 fingerprint:")}</p>
+        <code>{https.authority_fingerprint}</code>
         <small>{t("iPhone: install the profile, then trust it under General, About, Certificate Trust Settings.")}</small>
         <small>{t("Android: search the settings for “CA certificate”, and choose the file.")}</small>
       </div>

@@ -3,6 +3,7 @@ import * as icons from "lucide-preact";
 import { AccountSettings } from "../account/AccountSettings";
 import { AuditLog } from "./AuditLog";
 import { CameraSettings } from "./CameraSettings";
+import { EventAddressSettings } from "./programs/EventAddressSettings";
 import { IconButton } from "../ui/IconButton";
 import { MachineSettings } from "./MachineSettings";
 import { ModelSettings } from "./ModelSettings";
@@ -32,6 +33,7 @@ function partsFor(session: SessionOut) {
     ["time", t("Time zone"), icons.Clock, TimeZoneSettings, isAdmin],
     ["outputs", t("Outputs"), icons.Webhook, OutputSettings, isAdmin],
     ["tokens", t("Tokens"), icons.KeyRound, TokenSettings, isAdmin],
+    ["doorbells", t("Doorbells"), icons.BellRing, EventAddressSettings, isAdmin],
     // Users belong to a tenant; machines are for the administrator of the installation.
     ["machines", t("Machines"), icons.Server, MachineSettings, isAdmin && !session.user],
     ["audit", t("Audit log"), icons.ScrollText, AuditLog, isAdmin],

@@ -1,7 +1,7 @@
 // A link that is shown once: to copy, or to scan with a phone.
-import { useRef, useState } from "preact/hooks";
 import { renderSVG } from "uqr";
 import { api } from "../api";
+import { CopyField } from "./CopyField";
 import { t } from "../i18n";
 import { useLoad } from "./useLoad";
 
@@ -20,21 +20,10 @@ export const QrCode = ({ text }: { text: string }) => (
 export function LinkToSend({ path, note }: { path: string; note: string }) {
   const secure = useLoad(async () => isLocalPage && (await api("get_https", {})).url).data;
   const url = (secure || location.origin) + path;
-  const input = useRef<HTMLInputElement>(null);
-  const [copied, setCopied] = useState(false);
-  const copy = () => {
-    input.current!.select();
-    setCopied(document.execCommand("copy")); // `navigator.clipboard` needs https
-  };
   return (
     <div class="form">
       <p>{note}</p>
-      <div class="bar">
-        <input ref={input} class="spread" readOnly aria-label={t("Link")} value={url} />
-        <button class="main" onClick={copy}>
-          {copied ? t("Copied") : t("Copy")}
-        </button>
-      </div>
+      <CopyField label={t("Link")} value={url} />
       <QrCode text={url} />
       {isLocalPage && !secure && (
         <small>{t("This address works only on this machine. Turn HTTPS on under Settings, Phone.")}</small>

@@ -1,8 +1,9 @@
 // API tokens for programs and sites.
-import { useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { KeyRound, Plus, Trash2 } from "lucide-preact";
 import { api } from "../../api";
 import { announce, attempt, openDialog } from "../../ui/Dialog";
+import { CopyField } from "../../ui/CopyField";
 import { EmptyState } from "../../ui/EmptyState";
 import { Field, Form, Option, Trouble, Values } from "../../ui/Form";
 import { IconButton } from "../../ui/IconButton";
@@ -106,21 +107,10 @@ function TokenForm({ reload }: { reload: () => void }) {
 }
 
 function NewToken({ token }: { token: string }) {
-  const input = useRef<HTMLInputElement>(null);
-  const [copied, setCopied] = useState(false);
-  const copy = () => {
-    input.current!.select();
-    setCopied(document.execCommand("copy")); // `navigator.clipboard` needs https
-  };
   return (
     <div class="form">
       <p>{t("Copy the token now. Kilocam cannot show it again.")}</p>
-      <div class="bar">
-        <input ref={input} class="spread" readOnly aria-label={t("Token")} value={token} />
-        <button class="main" onClick={copy}>
-          {copied ? t("Copied") : t("Copy")}
-        </button>
-      </div>
+      <CopyField label={t("Token")} value={token} />
     </div>
   );
 }
