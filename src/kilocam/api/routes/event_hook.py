@@ -48,7 +48,7 @@ class EventHookRoutes:
 
     def mount(self, app: FastAPI) -> None:
         """Add the routes."""
-        for path, route in (("", self.hook_with_password), ("/{secret:path}", self.hook)):
+        for path, route in (("", self.hook_with_password), ("/{secret:text}", self.hook)):
             for method in ("GET", "POST"):
                 app.add_api_route(
                     HOOK_PATH + path, route, methods=[method], response_class=PlainTextResponse,
