@@ -62,6 +62,10 @@ def run_checks(installation: Installation, http: str | None = None) -> Iterator[
     yield from examine_sub_streams(installation.settings, installation.data.root)
     yield examine_streams(installation.settings)
     yield from examine_outputs(installation)
+    if installation.settings.edge.centre:
+        from kilocam.cli.doctor_site import examine_link  # loads the WebSocket client
+
+        yield examine_link(installation.settings.edge)
     yield from asyncio.run(examine_shards(installation))
     marks = DiskIdentities(installation.data.storage_marks)
     for path in installation.footage:

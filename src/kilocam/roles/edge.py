@@ -42,6 +42,7 @@ from kilocam.outputs.sources import EventChangeSource
 from kilocam.record import Archive, coverage_records
 from kilocam.retention.rule_file import RetentionRuleFile
 from kilocam.sites.central_client import CentralClient
+from kilocam.sites.link_health import note_link
 from kilocam.sites.residency import Residency, SendableEventSource
 from kilocam.sites.tunnel_dialler import TunnelDialler
 from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput, FootageUpload, SiteSync
@@ -301,6 +302,7 @@ async def _report(
     if tunnel:
         good += "; the tunnel is open"
     while True:
+        note_link(sync.link_problem or (tunnel.link_problem if tunnel else ""))
         problems = [sync.problem, *(each.problem for each in deliveries), tunnel and tunnel.problem]
         state = next((f"waiting: {problem}" for problem in problems if problem), good)
         behind_s = 0.0

@@ -8,10 +8,11 @@ may arrive twice. A delayed request may arrive after its repetition, so all are 
 import asyncio
 import gzip
 import json
+import logging
 from collections.abc import Mapping
 from contextlib import suppress
+from email.utils import parsedate_to_datetime
 from typing import Any, Self
-from urllib.parse import urlsplit
 from uuid import uuid4
 
 import httpx2
@@ -19,8 +20,10 @@ import httpx2
 from kilocam.core import Clock, parse_retry_after
 from kilocam.core.settings import EdgeSettings
 from kilocam.outputs.errors import OutputRefused, OutputUnavailable, RemoteDiskFull
-from kilocam.outputs.webhook import ANSWER_S, PERMANENT_STATUSES, map_http_errors, open_client
+from kilocam.outputs.webhook import ANSWER_S, CONNECT_S, PERMANENT_STATUSES
 from kilocam.sites.bandwidth import MIN_PART_BYTES, PART_S, BandwidthLimiter
+from kilocam.sites.central_route import CentralRoute
+from kilocam.sites.link_health import note_clock
 
 _OVERHEAD = 600
 """Bytes of a request without its body: headers, TLS, acknowledgements."""
@@ -38,7 +41,8 @@ class CentralClient:
     def __init__(self, settings: EdgeSettings, clock: Clock) -> None:
         self._settings = settings
         self._clock = clock
-        self._shown = f"the central server at {urlsplit(settings.centre).netloc}"
+        self.route = CentralRoute(settings)
+        self._shown = self.route.shown
         self._client: httpx2.AsyncClient | None = None
         self._took_s = 0.0
         """Duration of the last request, without waiting for the limiter."""
@@ -55,17 +59,35 @@ class CentralClient:
         return self.limiter.sent
 
     async def __aenter__(self) -> Self:
-        """Create the client; nothing is connected yet."""
-        self._client = open_client(
-            base_url=self._settings.centre,
-            headers={"Authorization": f"Bearer {self._settings.token}"},
-        )
+        """The first request connects."""
         return self
 
     async def __aexit__(self, *_: object) -> None:
         """Close connections."""
-        if self._client is not None:
-            await self._client.aclose()
+        await self._disconnect()
+
+    def _open_client(self) -> httpx2.AsyncClient:
+        logging.getLogger("httpx2").setLevel(logging.WARNING)  # INFO has a line for each request
+        settings, context = self._settings, self.route.load_context()
+        to_proxy = context if self.route.has_tls_proxy else None
+        return httpx2.AsyncClient(
+            base_url=settings.centre,
+            headers={"User-Agent": "kilocam", "Authorization": f"Bearer {settings.token}"},
+            timeout=httpx2.Timeout(ANSWER_S, connect=CONNECT_S),
+            trust_env=False,  # only a proxy that is named for this link
+            proxy=httpx2.Proxy(settings.proxy, ssl_context=to_proxy) if settings.proxy else None,
+            verify=context,
+        )
+
+    async def _disconnect(self) -> None:
+        client, self._client = self._client, None
+        if client is not None:
+            await client.aclose()
+
+    async def probe(self) -> None:
+        """Raise `OutputUnavailable` unless the server accepts the token; changes nothing there."""
+        with suppress(OutputRefused):  # only a site learns that this report is not complete
+            await self.post("/v1/site/report", {})
 
     async def wait(self, seconds: float) -> None:
         """Sleep this long, or until the central server can be reached again."""
@@ -106,14 +128,21 @@ class CentralClient:
         async with self.limiter.wait_for_turn(size, urgent=urgent):
             begun_us = self._clock.monotonic_us()
             try:
-                async with map_http_errors(self._shown, ANSWER_S):
-                    assert self._client is not None
+                if self._client is None:
+                    self._client = await asyncio.to_thread(self._open_client)
+                async with asyncio.timeout(ANSWER_S):
                     answer = await self._client.request(method, path, content=body, headers=headers)
-            except OutputUnavailable:
+            except (OSError, httpx2.HTTPError) as error:
                 self._reached.clear()
-                raise
+                await self._disconnect()  # the next client has the present `edge.authority`
+                if isinstance(error, httpx2.ProxyError):
+                    raise OutputUnavailable(self.route.explain_proxy_refusal(error)) from None
+                raise OutputUnavailable(self.route.explain(error)) from None
             self._took_s = (self._clock.monotonic_us() - begun_us) / 1e6
             self._reached.set()
+        with suppress(ValueError, OverflowError):
+            there_s = parsedate_to_datetime(answer.headers.get("date", "")).timestamp()
+            note_clock(self._clock.wall_us() - round(there_s * 1e6))
         return self._parse_answer(answer)
 
     def _parse_answer(self, answer: httpx2.Response) -> Any:
@@ -127,7 +156,7 @@ class CentralClient:
             detail = str(content["detail"])[:300]  # Kilocam's own texts contain no secrets
         except (ValueError, KeyError, TypeError):
             raise OutputUnavailable(
-                f"{self._shown} answered with status {status}, but not like a Kilocam server: "
+                f"{self._shown} answered with status {status}, but not like a Kilocam server; "
                 "check edge.centre, and any proxy in front of the server"
             ) from None
         if status == 409:  # a late request of an earlier process was taken for newer

@@ -5,22 +5,24 @@ A load balancer or the kernel chooses the process. So the site dials until it ha
 
 import asyncio
 import logging
-import ssl
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlsplit
 
 from typing_extensions import override
 from websockets.asyncio.client import ClientConnection, connect
-from websockets.exceptions import InvalidStatus, WebSocketException
+from websockets.exceptions import InvalidStatus, ProxyError, WebSocketException
 from websockets.typing import Subprotocol
 
 from kilocam.core import RetryDelay
 from kilocam.core.retry import backoff
 from kilocam.core.settings import EdgeSettings
+from kilocam.outputs.errors import OutputUnavailable
 from kilocam.sites.bandwidth import BandwidthLimiter
+from kilocam.sites.central_route import CentralRoute
 from kilocam.sites.tunnel import (
     HELLO_S,
     MAX_FRAME_BYTES,
@@ -36,7 +38,7 @@ _MAX_DIALS_AT_ONCE = 8
 _QUICK_ROUNDS = 10
 """Rounds of dialling that may meet no new process before the pauses grow."""
 _HANDSHAKE_BYTES = 1500
-_REMEDY = ": check edge.token, and that a proxy in front of the server passes WebSockets on"
+_REMEDY = "; check edge.token, and that each proxy on the way passes WebSockets on"
 _log = logging.getLogger(__name__)
 
 
@@ -69,13 +71,14 @@ class TunnelDialler:
         self._api_socket = api_socket
         self._limiter = limiter
         self._accepted = accepted
-        self._address = urlsplit(settings.centre.rstrip("/") + TUNNEL_PATH)
-        self._tls = ssl.create_default_context() if self._address.scheme == "https" else None
+        self._route = CentralRoute(settings)
         self._needed_by: dict[bytes, int] = {}
         """For each process with a tunnel, the number of processes that it knows."""
         self._changed = asyncio.Event()
         self._rounds = 0
-        self._retry = RetryDelay(_log, "opening the tunnel", first_s=0.5, longest_s=4)
+        self._retry = RetryDelay(
+            _log, "opening the tunnel", first_s=0.5, longest_s=4, is_reported=False
+        )
         self._api_problem = ""
 
     @property
@@ -86,6 +89,11 @@ class TunnelDialler:
     @property
     def problem(self) -> str:
         """Why the central server cannot reach this site; empty if it can."""
+        return self.link_problem or self._api_problem
+
+    @property
+    def link_problem(self) -> str:
+        """Why tunnels are missing; empty if none is."""
         if not self.count:
             return f"the tunnel is closed: {self._retry.problem or 'connecting'}"
         if self.count < self._needed and self._rounds > _QUICK_ROUNDS:
@@ -93,7 +101,7 @@ class TunnelDialler:
                 f"the tunnel reaches {self.count} of {self._needed} API servers: their load "
                 f"balancer must spread {TUNNEL_PATH} over all of them"
             )
-        return self._api_problem
+        return ""
 
     @property
     def _needed(self) -> int:
@@ -125,21 +133,10 @@ class TunnelDialler:
     async def _dial(self) -> str:
         """Open a tunnel, unless the process that answers has one; returns the problem."""
         await self._limiter.wait_for_frame(_HANDSHAKE_BYTES)
-        shown = f"the central server at {self._address.netloc}"
         try:
-            socket = await _DirectConnect(
-                self._address._replace(scheme="wss" if self._tls else "ws").geturl(),
-                additional_headers={"Authorization": f"Bearer {self._settings.token}"},
-                subprotocols=[Subprotocol(PROTOCOL)], ssl=self._tls, proxy=None, compression=None,
-                open_timeout=HELLO_S, close_timeout=1, ping_interval=None,
-                max_size=2 * MAX_FRAME_BYTES, user_agent_header="kilocam",
-            )  # fmt: skip
-            server = await _read_hello(socket)
-        except InvalidStatus as error:
-            status = error.response.status_code
-            return f"{shown} answered with status {status}{_REMEDY if status < 500 else ''}"
-        except (OSError, EOFError, WebSocketException) as error:
-            return f"{shown} cannot be connected to: {str(error) or 'no answer'}"
+            socket, server = await _connect(self._settings, self._route)
+        except OutputUnavailable as error:
+            return str(error)
         if server in self._needed_by:
             self._tasks.create_task(socket.close())
         else:
@@ -177,6 +174,39 @@ class TunnelDialler:
             return
         self._api_problem = ""
         await stream.join(reader, writer)
+
+
+async def probe_tunnel(settings: EdgeSettings, route: CentralRoute) -> None:
+    """Raise `OutputUnavailable` unless a tunnel can be opened. It replaces none that is in use."""
+    socket, _ = await _connect(settings, route)
+    await socket.close()
+
+
+async def _connect(settings: EdgeSettings, route: CentralRoute) -> tuple[ClientConnection, bytes]:
+    """A WebSocket, and the id of the process that has answered; raises `OutputUnavailable`."""
+    address = urlsplit(settings.centre.rstrip("/") + TUNNEL_PATH)
+    context, is_secure = await asyncio.to_thread(route.load_context), address.scheme == "https"
+    # `Any`: the library takes the options for the proxy as further keywords.
+    to_proxy: dict[str, Any] = {"proxy_ssl": context} if route.has_tls_proxy else {}
+    try:
+        socket = await _DirectConnect(
+            address._replace(scheme="wss" if is_secure else "ws").geturl(),
+            additional_headers={"Authorization": f"Bearer {settings.token}"},
+            subprotocols=[Subprotocol(PROTOCOL)], ssl=context if is_secure else None,
+            proxy=settings.proxy or None, compression=None,
+            open_timeout=HELLO_S, close_timeout=1, ping_interval=None,
+            max_size=2 * MAX_FRAME_BYTES, user_agent_header="kilocam",
+            **to_proxy,
+        )  # fmt: skip
+        return socket, await _read_hello(socket)
+    except InvalidStatus as error:
+        status = error.response.status_code
+        text = f"{route.shown} answered with status {status}{_REMEDY if status < 500 else ''}"
+        raise OutputUnavailable(text) from None
+    except ProxyError as error:
+        raise OutputUnavailable(route.explain_proxy_refusal(error)) from None
+    except (OSError, EOFError, WebSocketException) as error:
+        raise OutputUnavailable(route.explain(error)) from None
 
 
 async def _read_hello(socket: ClientConnection) -> bytes:

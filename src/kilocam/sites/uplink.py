@@ -14,6 +14,7 @@ from uuid import uuid4
 
 from kilocam.core import KilocamError, RetryDelay, now_us
 from kilocam.core.cache import Cache
+from kilocam.core.failures import LastingFailure
 from kilocam.core.settings import EdgeSettings
 from kilocam.outputs.errors import OutputRefused, RemoteDiskFull
 from kilocam.outputs.interfaces import OutgoingEvent
@@ -30,9 +31,16 @@ _LEAD_US = 2_000_000
 _LONGEST_US = 120_000_000
 """Maximum footage of one event; for longer events the time around the best picture."""
 _REMEMBERED = 1000
+_LOSS_SHOWN_S = 3600.0
 
 ReadRecords = Callable[[str, int, int], Iterator[bytes]]
 """Yields a camera's footage of [from, to) as records of the log; blocking."""
+
+
+def _report_loss(operation: str, error: KilocamError) -> None:
+    """Something is left out and not tried again, so Health shows it for a while."""
+    failure = LastingFailure("task_failing", "sites", operation, after_s=0)
+    failure.report(str(error), valid_s=_LOSS_SHOWN_S)
 
 
 class FootageUpload:
@@ -57,6 +65,7 @@ class FootageUpload:
                         out.write(self._key.apply(record, out.tell()))
                 except FootageLocked as error:  # later uploads must not wait for a lost key
                     _log.warning("an upload to the central server ends early: %s", error)
+                    _report_loss("reading footage for the central server", error)
             self.size = self._file.stat().st_size
         except OSError:
             self._file.unlink(missing_ok=True)
@@ -120,7 +129,11 @@ class CentralEventOutput(_CentralOutput):
         """Return once the central server has stored all events."""
         del after
         await self._masks_reported.wait()  # or viewers could see OCR text from masked areas
-        await self._central.post("/v1/site/events", {"events": [dict(i.body) for i in items]})
+        try:
+            await self._central.post("/v1/site/events", {"events": [dict(i.body) for i in items]})
+        except OutputRefused as error:  # the delivery soon gives that event up
+            _report_loss("sending events to the central server", error)
+            raise
 
 
 class CentralFootageOutput(_CentralOutput):
@@ -239,13 +252,17 @@ class _FootageRequest:
         }  # fmt: skip
 
 
+def _retry_delay(operation: str, *, is_reported: bool = True) -> RetryDelay:
+    return RetryDelay(_log, operation, first_s=AGAIN_S, longest_s=AGAIN_S, is_reported=is_reported)
+
+
 class SiteSync:
     """Reports the site's status to the central server, and uploads requested footage one by one.
 
     Attributes:
         masks_are_reported: set while the central server knows the current cameras and masks.
         may_upload: set while it does and no requested footage waits.
-        problem: why the central server cannot be reached; empty if it can.
+        problem: why a report or an upload fails; empty if none does.
     """
 
     def __init__(
@@ -269,19 +286,26 @@ class SiteSync:
         self.masks_are_reported = asyncio.Event()
         self.may_upload = asyncio.Event()
         self.problem = ""
+        self._report_retry = _retry_delay("reporting cameras", is_reported=False)
+
+    @property
+    def link_problem(self) -> str:
+        """Why the central server gets no reports; empty if it does."""
+        return self._report_retry.problem
 
     async def run(self) -> None:
         """Run without end."""
         async with asyncio.TaskGroup() as group:
-            group.create_task(self._repeat("reporting cameras", self._report, REPORT_S))
+            group.create_task(self._repeat(self._report_retry, self._report, REPORT_S))
             if self._settings.events == "send":
-                group.create_task(self._repeat("reporting footage", self._account, ACCOUNT_S))
-            group.create_task(self._repeat("sending footage", self._fetch_requested_footage, 0.0))
+                retry = _retry_delay("reporting footage to the central server")
+                group.create_task(self._repeat(retry, self._account, ACCOUNT_S))
+            retry = _retry_delay("sending footage to the central server")
+            group.create_task(self._repeat(retry, self._fetch_requested_footage, 0.0))
 
     async def _repeat(
-        self, operation: str, step: Callable[[], Awaitable[None]], every_s: float
+        self, retry: RetryDelay, step: Callable[[], Awaitable[None]], every_s: float
     ) -> None:
-        retry = RetryDelay(_log, operation, first_s=AGAIN_S, longest_s=AGAIN_S)
         while True:
             try:
                 await step()
@@ -328,6 +352,7 @@ class SiteSync:
             self.may_upload.set()
 
     async def _account(self) -> None:
+        await self.masks_are_reported.wait()  # a link that is down is one problem, not two
         await self._status_source.account(self._central, self._folder / "account")
 
     async def _fetch_requested_footage(self) -> None:

@@ -1,7 +1,8 @@
 """The certificate that Kilocam makes for itself, and the address for which it is made.
 
 Phones install only authorities, so one signs it. The key of that authority is never stored: who
-breaks into the server cannot sign for other sites in front of those phones.
+breaks into the server cannot sign for other sites in front of those phones. So it signs the
+renewals in advance, and phones and sites that trust it need no new file.
 """
 
 import fcntl
@@ -23,6 +24,9 @@ PEM = serialization.Encoding.PEM
 _LIFETIME = timedelta(days=820)
 """Apple's systems refuse more than 825 days."""
 _RENEW_BEFORE = timedelta(days=14)
+_TERM = timedelta(days=730)
+_TERMS = 10
+"""Certificates of one authority; each begins a term after the one before."""
 _SIGNS_CERTIFICATES = x509.KeyUsage(
     digital_signature=False, content_commitment=False, key_encipherment=False,
     data_encipherment=False, key_agreement=False, key_cert_sign=True, crl_sign=True,
@@ -72,23 +76,49 @@ def ensure_certificate(file: Path, host: str, now: datetime) -> None:
     file.parent.mkdir(mode=0o700, exist_ok=True)
     with file.with_suffix(".lock").open("a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # all API processes must show the same one
+        renewals = file.with_suffix(".renewals")
         with suppress(FileNotFoundError, ValueError):
             present = read_chain(file)[0]
-            if host in list_hosts(present) and now + _RENEW_BEFORE < present.not_valid_after_utc:
-                return
-        write_atomic(file, _issue(host, now))
+            if host in list_hosts(present):
+                if not _is_current(present, now) and _renew(file, renewals, now):
+                    return
+                if now + _RENEW_BEFORE < present.not_valid_after_utc:
+                    return
+        servers, rest = _issue(host, now)
+        write_atomic(renewals, b"".join(servers))
+        write_atomic(file, servers[0] + rest)
 
 
-def _issue(host: str, now: datetime) -> bytes:
+def _is_current(certificate: x509.Certificate, now: datetime) -> bool:
+    begin, end = certificate.not_valid_before_utc, certificate.not_valid_after_utc
+    return begin <= now < end - _RENEW_BEFORE
+
+
+def _renew(file: Path, renewals: Path, now: datetime) -> bool:
+    """Replace the server's certificate by that for this time, if one was signed."""
+    present = read_chain(file)[0]
+    for each in read_chain(renewals) if renewals.exists() else ():
+        if each.public_key() == present.public_key() and _is_current(each, now):
+            old, new = present.public_bytes(PEM), each.public_bytes(PEM)
+            write_atomic(file, file.read_bytes().replace(old, new))
+            return True
+    return False
+
+
+def _issue(host: str, now: datetime) -> tuple[list[bytes], bytes]:
+    """The server's certificates for all terms, and the authority's with the server's key."""
     signer, key = ec.generate_private_key(ec.SECP256R1()), ec.generate_private_key(ec.SECP256R1())
     # Browsers confuse two authorities of one name.
     issuer = f"Kilocam {host[:30]} {now:%Y-%m-%d %H:%M:%S}"
     begin = now - timedelta(days=1)  # a phone's clock may be behind
 
-    def certify(name: str, owner: ec.EllipticCurvePrivateKey, *more: x509.ExtensionType) -> bytes:
+    def certify(
+        name: str, owner: ec.EllipticCurvePrivateKey, terms: range, *more: x509.ExtensionType
+    ) -> bytes:
         builder = x509.CertificateBuilder(
             _common_name(issuer), _common_name(name), owner.public_key(),
-            x509.random_serial_number(), begin, begin + _LIFETIME,
+            x509.random_serial_number(),
+            begin + terms[0] * _TERM, begin + terms[-1] * _TERM + _LIFETIME,
         )  # fmt: skip
         for each in (
             x509.SubjectKeyIdentifier.from_public_key(owner.public_key()),
@@ -99,16 +129,16 @@ def _issue(host: str, now: datetime) -> bytes:
             builder = builder.add_extension(each, critical=is_critical)
         return builder.sign(signer, hashes.SHA256()).public_bytes(PEM)
 
-    server = certify(
-        "Kilocam",
-        key,
+    is_server = (
         x509.BasicConstraints(ca=False, path_length=None),
         x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]),
         x509.SubjectAlternativeName([_general_name(host)]),
     )
     is_authority = x509.BasicConstraints(ca=True, path_length=0)
     secret = key.private_bytes(PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
-    return server + certify(issuer, signer, is_authority, _SIGNS_CERTIFICATES) + secret
+    servers = [certify("Kilocam", key, range(n, n + 1), *is_server) for n in range(_TERMS)]
+    authority = certify(issuer, signer, range(_TERMS), is_authority, _SIGNS_CERTIFICATES)
+    return servers, authority + secret
 
 
 def _common_name(name: str) -> x509.Name:

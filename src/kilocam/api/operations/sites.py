@@ -38,6 +38,7 @@ from kilocam.fleet import Role, SiteCameras
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.site_cameras import SiteCameraNames
 from kilocam.record import FormatError, tolerated_ahead_us
+from kilocam.sites.link_health import note_clock
 
 SITE_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {FormatError: (422, "invalid")}
 """HTTP status and problem type for errors of these operations."""
@@ -213,6 +214,11 @@ class SiteOperations:
             tenant=tenant, name=site, allow=given.allow, events=given.events,
             cameras=frozenset(local_ids.values()),
         ))  # fmt: skip
+        # Sites of all releases tell their time in this way.
+        if newest_us := max(
+            (e.last_packet_us for e in present if e.state == "recording"), default=0
+        ):
+            note_clock(newest_us - now_us(), site, tenant)
         for order in given.orders:
             await self._sites.update_request(
                 tenant, site, str(order.id), order.come, order.size,

@@ -15,6 +15,7 @@ from pydantic import (
 
 from kilocam.core.errors import ConfigError
 from kilocam.core.ids import check_id
+from kilocam.core.network.outgoing import normalise_proxy
 from kilocam.core.types.retention_rule import check_margin
 from kilocam.core.units import parse_duration, parse_size
 
@@ -91,6 +92,7 @@ class Section(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True)
 
 
+ProxyUrl = Annotated[str, AfterValidator(normalise_proxy), Field(repr=False)]
 MIN_WEIGHT, MAX_WEIGHT = 0.1, 10.0
 Weight = Annotated[float, Field(ge=MIN_WEIGHT, le=MAX_WEIGHT)]
 KEY_FORM = written_as(r"[!-~]*", "it contains spaces or characters that no key has: copy it again")

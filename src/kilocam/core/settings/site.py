@@ -13,7 +13,7 @@ from pydantic import (
 
 from kilocam.core.errors import ConfigError
 from kilocam.core.languages import ENGLISH, parse_language
-from kilocam.core.settings.fields import KEY_FORM, Section, checked_id
+from kilocam.core.settings.fields import KEY_FORM, ProxyUrl, Section, checked_id
 from kilocam.core.types.camera_url import is_loopback
 from kilocam.core.units import find_timezone
 
@@ -67,6 +67,12 @@ class EdgeSettings(Section):
     """Address of the central server: `https://host`. Default: this machine is no site."""
     token: Annotated[str, KEY_FORM, Field(repr=False)] = ""
     """Token from the central server: `kilocam token create --role site --name SITE`."""
+    authority: str = ""
+    """File with the certificate of a further authority to trust: that of the central server, or of
+    a proxy that inspects HTTPS. Default: only those of the system."""
+    proxy: ProxyUrl = ""
+    """HTTP proxy for the link: `http://host:3128` or `http://user:password@host:3128`. Default:
+    none, whatever `HTTPS_PROXY` says."""
     tenant: Annotated[str, checked_id("tenant")] = "default"
     """Tenant whose cameras the central server shows."""
     allow: SiteAllowance = "none"

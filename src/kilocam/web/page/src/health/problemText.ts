@@ -28,6 +28,7 @@ const KINDS: Record<string, Words> = {
   machine_away: [t("A machine is away"), t("Check its power and its network."), MACHINES],
   site_silent: [t("A site does not answer"), t("Check its power and its network.")],
   site_problem: [t("A site needs attention"), t("Sign in there, and open Health.")],
+  site_clock: [t("The clocks of a site and its central server differ"), t("Set a time server on both.")],
   link_down: [t("No link to the central server"), t("Recording goes on here. The details tell why.")],
   machine_clock: [t("The server's clock is wrong"), t("Set a time server on this machine.")],
   short_of_memory: [t("Too little memory"), t("Add memory, or switch off what the details name.")],
