@@ -10,13 +10,18 @@ import json
 import logging
 import ssl
 from collections.abc import Mapping
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 from typing import Self
 
 import httpx2
 
 from kilocam.core import Clock, SystemClock, parse_retry_after
+from kilocam.core.network.outgoing import (
+    create_client_context,
+    describe_proxy,
+    find_cause,
+)
 from kilocam.core.tracing import child_span, describe_span
 from kilocam.llm.dialect import (
     RequestDialect,
@@ -90,18 +95,24 @@ class LanguageModel:
 
     async def __aenter__(self) -> Self:
         """Create the HTTP client; it does not connect yet."""
-        key = self.endpoint.api_key
         logging.getLogger("httpx2").setLevel(logging.WARNING)  # INFO has a line for each request
-        self._client = httpx2.AsyncClient(
+        self._context = create_client_context()
+        self._client = self._open_client()
+        return self
+
+    def _open_client(self) -> httpx2.AsyncClient:
+        key, proxy, context = self.endpoint.api_key, self.endpoint.proxy, self._context
+        to_proxy = context if proxy.startswith("https:") else None
+        return httpx2.AsyncClient(
             headers={
                 "Accept-Encoding": "identity",  # a small response cannot grow when decompressed
                 **({"Authorization": f"Bearer {key}"} if key else {}),
             },
             timeout=httpx2.Timeout(self._limit_s, connect=CONNECT_S),
             trust_env=False,  # no proxy of the environment gets pictures or the key
-            verify=ssl.create_default_context(),
+            verify=context,
+            proxy=httpx2.Proxy(proxy, ssl_context=to_proxy) if proxy else None,
         )
-        return self
 
     async def __aexit__(self, *_: object) -> None:
         """Close the connections."""
@@ -227,15 +238,11 @@ class LanguageModel:
                             raise
         except (TimeoutError, httpx2.TimeoutException) as error:
             if isinstance(error, httpx2.ConnectTimeout):
-                raise self._error(
-                    LlmFailure.UNREACHABLE, "does not answer; check llm.base_url"
-                ) from None
+                raise self._unreachable_error("does not answer", error) from None
             text = f"gave no answer in {self._limit_s:g} s"
             raise self._error(LlmFailure.LATE, text) from None
-        except httpx2.ConnectError:
-            raise self._error(
-                LlmFailure.UNREACHABLE, "cannot be reached; check llm.base_url"
-            ) from None
+        except (httpx2.ConnectError, httpx2.ProxyError) as error:
+            raise self._unreachable_error("cannot be reached", error) from None
         except httpx2.HTTPError as error:
             text = f"closed the connection or sent invalid HTTP ({type(error).__name__})"
             raise self._error(LlmFailure.CUT_OFF, text) from None
@@ -243,7 +250,11 @@ class LanguageModel:
     async def _exchange(self, request: Mapping[str, object]) -> bytes:
         assert self._client is not None
         url = f"{self.endpoint.base_url.rstrip('/')}/chat/completions"
-        async with self._client.stream("POST", url, json=request) as response:
+        # Behind a proxy, a pool keeps each connection whose handshake has failed, until it is full.
+        async with (
+            self._open_client() if self.endpoint.proxy else nullcontext(self._client) as client,
+            client.stream("POST", url, json=request) as response,
+        ):
             if response.status_code != 200:
                 start = await _read_start(response)
                 raise self._refusal(response.status_code, response.headers, start)
@@ -291,6 +302,16 @@ class LanguageModel:
             str(finish).lower() in _LENGTH_FINISHES,
             prompt_tokens if isinstance(prompt_tokens, int) else None,
         )
+
+    def _unreachable_error(self, text: str, error: Exception) -> LlmError:
+        text += describe_proxy(self.endpoint.proxy)
+        if refused := find_cause(error, ssl.SSLCertVerificationError):
+            text += f" ({refused.verify_message}); for an own authority, set SSL_CERT_FILE"
+        elif isinstance(error, httpx2.ProxyError):
+            text += f", which has refused ({str(error)[:80]}); check llm.proxy and its login"
+        else:
+            text += f"; check llm.base_url{' and llm.proxy' if self.endpoint.proxy else ''}"
+        return self._error(LlmFailure.UNREACHABLE, text)
 
     def _error(self, trouble: LlmFailure, text: str, wait_us: int = 0, status: int = 0) -> LlmError:
         return LlmError(f"{self.endpoint.label} {text}", trouble, wait_us=wait_us, status=status)

@@ -16,6 +16,7 @@ class Endpoint:
     model: str
     api_key: str = field(default="", repr=False)
     """Empty if the endpoint needs no key."""
+    proxy: str = field(default="", repr=False)
 
     @property
     def label(self) -> str:
@@ -31,4 +32,9 @@ class Endpoint:
 
 def llm_endpoint(settings: LlmSettings) -> Endpoint:
     """Return the configured endpoint."""
-    return Endpoint(base_url=settings.base_url, model=settings.model, api_key=settings.api_key)
+    return Endpoint(
+        base_url=settings.base_url,
+        model=settings.model,
+        api_key=settings.api_key,
+        proxy=settings.proxy,
+    )

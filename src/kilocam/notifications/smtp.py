@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from typing_extensions import override
 
 from kilocam.core import KilocamError
+from kilocam.core.network.outgoing import create_client_context
 from kilocam.core.settings import MailSettings
 
 if TYPE_CHECKING:
@@ -84,7 +85,7 @@ class SmtpMailer:
 
     def _send(self, message: EmailMessage, clients: "list[_Client]") -> tuple[str, ...]:
         settings = self._settings
-        tls = self._tls or ssl.create_default_context()
+        tls = self._tls or create_client_context()
         client = (
             _TlsClient(clients, settings.server, self._times, tls)
             if settings.security == "tls"

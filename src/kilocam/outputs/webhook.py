@@ -15,8 +15,7 @@ import hashlib
 import hmac
 import json
 import logging
-import ssl
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from typing import Self
 from urllib.parse import urlsplit
@@ -24,6 +23,7 @@ from urllib.parse import urlsplit
 import httpx2
 
 from kilocam.core import Clock, now_us, parse_retry_after
+from kilocam.core.network.outgoing import create_client_context
 from kilocam.core.settings import StreamSettings
 from kilocam.outputs.errors import OutputRefused, OutputUnavailable
 from kilocam.outputs.interfaces import SCHEMA, VERSION, OpenAddress, OutgoingEvent
@@ -52,6 +52,8 @@ class WebhookOutput:
         self._open_address = open_address
         self._name = stream.name
         self._url = stream.url
+        # A proxy would connect to addresses that `open_address` has not checked.
+        self._proxy = "" if open_address else stream.proxy
         self._shown = f"webhook at {urlsplit(stream.url).netloc}"
         self._secret = stream.secret.encode()
         self._clock = clock
@@ -60,7 +62,7 @@ class WebhookOutput:
 
     async def __aenter__(self) -> Self:
         """Create the client; nothing is connected yet."""
-        self._client = open_client(self._answer_s)
+        self._client = open_client(self._answer_s, proxy=self._proxy)
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -70,8 +72,9 @@ class WebhookOutput:
 
     async def probe(self) -> str:
         """Open a connection. A request could set off whatever the receiver does at an event."""
-        parts = urlsplit(self._url)
-        tls = ssl.create_default_context() if parts.scheme == "https" else None
+        parts = urlsplit(self._proxy or self._url)
+        shown = f"the proxy of {self._shown}" if self._proxy else self._shown
+        tls = create_client_context() if parts.scheme == "https" else None
         try:
             async with asyncio.timeout(CONNECT_S):
                 _, writer = await asyncio.open_connection(
@@ -79,9 +82,9 @@ class WebhookOutput:
                 )
         except (OSError, UnicodeError) as error:
             cause = str(error) or f"no answer within {CONNECT_S:g} s"
-            raise OutputUnavailable(f"{self._shown} cannot be connected to: {cause}") from None
+            raise OutputUnavailable(f"{shown} cannot be connected to: {cause}") from None
         writer.transport.abort()
-        return f"{self._shown} accepts connections; no request was sent"
+        return f"{shown} accepts connections; no request was sent"
 
     async def idle(self) -> None:
         """Webhooks need no keep-alive."""
@@ -90,7 +93,13 @@ class WebhookOutput:
         """Return once the receiver has answered all requests with 2xx."""
         del after
         for body in _bodies(items):
-            await self._post(body)
+            try:
+                await self._post(body)
+            except OutputUnavailable:
+                if self._proxy:  # its pool would keep each connection whose handshake has failed
+                    await self.__aexit__()
+                    await self.__aenter__()
+                raise
 
     async def _post(self, body: bytes) -> None:
         assert self._client is not None
@@ -150,24 +159,26 @@ async def map_http_errors(receiver: str, answer_s: float) -> AsyncIterator[None]
         raise OutputUnavailable(f"{receiver} did not answer within {answer_s:g} s") from None
     except httpx2.ConnectError as error:
         raise OutputUnavailable(f"{receiver} cannot be connected to: {error}") from None
+    except httpx2.ProxyError as error:
+        raise OutputUnavailable(f"{receiver}: its proxy has refused ({str(error)[:80]})") from None
     except httpx2.HTTPError as error:
         text = f"{receiver}: the connection failed ({type(error).__name__})"
         raise OutputUnavailable(text) from None
 
 
-def open_client(
-    answer_s: float = ANSWER_S, *, base_url: str = "", headers: Mapping[str, str] | None = None
-) -> httpx2.AsyncClient:
+def open_client(answer_s: float = ANSWER_S, *, proxy: str = "") -> httpx2.AsyncClient:
     """Create an HTTP client; the caller closes it."""
     logging.getLogger("httpx2").setLevel(
         logging.WARNING
     )  # it logs complete addresses, which may be secret
+    context = create_client_context()
+    to_proxy = context if proxy.startswith("https:") else None
     return httpx2.AsyncClient(
-        base_url=base_url,
-        headers={"User-Agent": "kilocam", **(headers or {})},
+        headers={"User-Agent": "kilocam"},
         timeout=httpx2.Timeout(answer_s, connect=CONNECT_S),
         trust_env=False,  # no proxies or logins from the environment
-        verify=ssl.create_default_context(),
+        verify=context,
+        proxy=httpx2.Proxy(proxy, ssl_context=to_proxy) if proxy else None,
         follow_redirects=False,
     )
 

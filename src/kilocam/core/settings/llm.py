@@ -13,6 +13,7 @@ from pydantic import (
 from kilocam.core.settings.fields import (
     HOST_FORM,
     KEY_FORM,
+    ProxyUrl,
     Section,
 )
 
@@ -54,6 +55,9 @@ class LlmSettings(Section):
     Kilocam downloads a small vision-language model and checks pictures itself."""
     api_key: Annotated[str, KEY_FORM, Field(repr=False)] = ""
     """Key for the endpoint, if it requires one."""
+    proxy: ProxyUrl = ""
+    """HTTP proxy for the endpoint: `http://host:3128` or `http://user:password@host:3128`. Default:
+    none, whatever `HTTPS_PROXY` says."""
     descriptions_per_day: Annotated[int, Field(ge=0, le=1_000_000)] = 500
     """Captions for each tenant and UTC day. `0`: none."""
     tokens_per_question: Annotated[int, Field(ge=0, le=1_000_000)] = 30_000

@@ -7,11 +7,11 @@ from pydantic import (
     model_validator,
 )
 
-from kilocam.core.settings.fields import DurationUs, Section, checked_id
+from kilocam.core.settings.fields import DurationUs, ProxyUrl, Section, checked_id
 
 _OUTPUT_KEYS: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
     "kafka": (("url",), ("user", "secret")),
-    "webhook": (("url", "secret"), ("alerts",)),
+    "webhook": (("url", "secret"), ("alerts", "proxy")),
     "mqtt": (("url",), ("user", "secret", "pictures", "switches")),
     "parquet": (("path",), ("every",)),
 }
@@ -35,6 +35,9 @@ class StreamSettings(Section):
     """Classes or groups of objects whose events are sent. Default: all."""
     alerts: bool = False
     """Send only alerts of saved searches. Only for `webhook`."""
+    proxy: ProxyUrl = ""
+    """HTTP proxy for the receiver: `http://host:3128` or `http://user:password@host:3128`. Only for
+    `webhook`. Default: none, whatever `HTTPS_PROXY` says."""
     pictures: bool = False
     """Publish the picture of each camera's last event, with its masks. Only for `mqtt`."""
     switches: bool = False
@@ -56,7 +59,17 @@ class StreamSettings(Section):
         for key in needed:
             if not getattr(self, key):
                 raise ValueError(f"{key} is missing; an output of kind {self.kind!r} needs it")
-        for key in ("url", "path", "user", "secret", "every", "alerts", "pictures", "switches"):
+        for key in (
+            "url",
+            "path",
+            "user",
+            "secret",
+            "every",
+            "alerts",
+            "pictures",
+            "switches",
+            "proxy",
+        ):
             if getattr(self, key) and key not in (*needed, *known):
                 raise ValueError(f"{key} does not belong to kind {self.kind!r}; leave it out")
         if "user" in known and bool(self.user) != bool(self.secret):
