@@ -45,7 +45,7 @@ _FORMAT_WITHOUT_DUMP = 1
 _ABOUT = "backup.json"
 _FOLDERS = ("assignments", "certificate-pins", "films")
 """Folders of the data directory that are copied, in addition to all files in it."""
-_EXCLUDED = ("keys.json", "storage.json", "clock.json")
+_EXCLUDED = ("keys.json", "storage.json", "clock.json", "last-time.json")
 """The keys are copied separately; another machine has other disks and another clock."""
 _REPLACED = "replaced-"
 _TEMPORARY = (".new", ".lock")

@@ -1,8 +1,6 @@
 """The checks of `kilocam doctor`: each finds a problem and tells how to fix it."""
 
 import asyncio
-import ctypes
-import ctypes.util
 import os
 import resource
 import shutil
@@ -36,6 +34,7 @@ from kilocam.cli.startup import check_cameras, choose_address, listen_address
 from kilocam.cli.sub_stream_offer import examine_sub_streams
 from kilocam.core import ConfigError, format_time, url_scheme
 from kilocam.core.data_dir import DataDir
+from kilocam.core.machine.kernel_clock import synchronised_time_us
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.core.types.accelerators import Accelerator, with_accelerator
 from kilocam.ingest import scanner_name
@@ -50,7 +49,6 @@ from kilocam.supervisor.status import read_failures, running_supervisor
 _MIN_OPEN_FILES = 4096
 _WRITE_TEST_MB = 64
 _MIN_MB_S = 40.0
-_STA_UNSYNC = 0x40  # timex.status, adjtimex(2)
 
 
 def run_checks(installation: Installation, http: str | None = None) -> Iterator[CheckResult]:
@@ -143,13 +141,8 @@ def _files() -> CheckResult:
 
 
 def _clock() -> CheckResult:
-    """Check whether the clock is synchronised (adjtimex(2))."""
-    buffer = ctypes.create_string_buffer(512)
-    library = ctypes.CDLL(ctypes.util.find_library("c"), use_errno=True)
-    state = library.adjtimex(buffer)
-    # struct timex: modes (int, padded), offset, freq, maxerror, esterror (long), status (int)
-    status = int.from_bytes(buffer.raw[40:44], "little")
-    synced = state >= 0 and not status & _STA_UNSYNC
+    """Check whether the clock is synchronised."""
+    synced = synchronised_time_us() is not None
     return CheckResult(
         name="clock",
         ok=synced,

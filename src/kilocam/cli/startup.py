@@ -14,6 +14,7 @@ from kilocam.cli.preflight import ROLES_WITH_ENGINES, check_can_start
 from kilocam.cli.sign_in_line import sign_in_line
 from kilocam.core import ConfigError
 from kilocam.core.background import in_background
+from kilocam.core.clock import SHIFT_VARIABLE, set_clock_shift
 from kilocam.core.compiled import COMPILED_VARIABLE
 from kilocam.core.data_dir import data_dir_error
 from kilocam.core.files import write_atomic
@@ -26,6 +27,7 @@ from kilocam.fleet import (
 )
 from kilocam.installation.assignment_file import declared_camera
 from kilocam.installation.installation import API_NAME, RECORDER_NAME, Installation
+from kilocam.installation.last_time import find_clock_shift, store_time_regularly
 from kilocam.installation.local_assignments import LocalAssignments
 from kilocam.installation.machine_identity import log_names, prepare_to_join
 from kilocam.installation.onvif_demand import OnvifDemand
@@ -46,8 +48,8 @@ _READY_TIMEOUT_S = 60.0
 view work without queue and database."""
 _MACHINE_STOP_S = 15.0
 """Enough for the process `machine` to hand the cameras over."""
-_PASSED_ON = ("KILOCAM_CACHE", COMPILED_VARIABLE)
-"""The folder with the models and the choice of the scanner; children get no other `KILOCAM_*`."""
+_PASSED_ON = ("KILOCAM_CACHE", COMPILED_VARIABLE, SHIFT_VARIABLE)
+"""The models' folder, the scanner and the clock's shift; children get no other `KILOCAM_*`."""
 
 _HTTP_ADVICE = {
     errno.EADDRINUSE: "stop the program that uses it or choose another with --http",
@@ -124,6 +126,7 @@ class Startup:
         installation.data.open()
         raise_file_limit(len(installation.settings.camera) + _FILES_BESIDE_CAMERAS)
         with DataLock(installation.data.run) as lock:
+            set_clock_shift(find_clock_shift(installation.data.last_time))
             stages = self._prepare()
             # The log is written by a thread: a supervisor that waits for the reader of its
             # standard error could not restart a recorder.
@@ -147,7 +150,10 @@ class Startup:
 
     async def _supervise(self, stages: list[list[ChildSpec]], lock: DataLock) -> None:
         supervisor = Supervisor(stages, self._installation.data.run, lock=lock)
-        async with in_background(self._print_when_ready(supervisor)):
+        async with (
+            in_background(store_time_regularly(self._installation.data.last_time)),
+            in_background(self._print_when_ready(supervisor)),
+        ):
             await supervisor.run()
 
     async def _print_when_ready(self, supervisor: Supervisor) -> None:

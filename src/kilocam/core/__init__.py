@@ -4,7 +4,7 @@ Code that only one package needs belongs there. Start reading at `types/footage.
 """
 
 from kilocam.core.circuit_breaker import CircuitBreaker
-from kilocam.core.clock import Clock, SystemClock
+from kilocam.core.clock import Clock, SystemClock, now_us
 from kilocam.core.confidence_interval import wilson_interval
 from kilocam.core.errors import ConfigError, KilocamError
 from kilocam.core.ids import CameraKey, check_id, make_timed_id, parse_timed_id
@@ -44,7 +44,6 @@ from kilocam.core.types.gstreamer_pipeline import (
 from kilocam.core.units import (
     format_duration,
     format_time,
-    now_us,
     parse_duration,
     parse_retry_after,
     parse_size,

@@ -132,6 +132,11 @@ class DataDir:
         return self.root / "clock.json"
 
     @property
+    def last_time(self) -> Path:
+        """The time at which Kilocam last ran, for a start with a clock that is behind."""
+        return self.root / "last-time.json"
+
+    @property
     def machine_states(self) -> Path:
         """The state of all machines, as this one sees it."""
         return self.run / "machine-states.json"

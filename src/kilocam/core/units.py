@@ -2,7 +2,6 @@
 
 import difflib
 import re
-import time
 from datetime import UTC, datetime, timedelta, tzinfo
 from email.utils import parsedate_to_datetime
 from zoneinfo import ZoneInfo, available_timezones
@@ -32,11 +31,6 @@ _DURATION_US = {
 }
 _MAX_RETRY_AFTER_US = HOUR_US
 _SIZE = re.compile(r"(\d{1,18}(?:\.\d{1,18})?)\s*([KMGTP]i?B|B)", re.ASCII)
-
-
-def now_us() -> int:
-    """Wall time now, microseconds since 1970 UTC."""
-    return time.time_ns() // 1000
 
 
 def format_time(wall_us: int) -> str:

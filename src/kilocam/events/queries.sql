@@ -543,9 +543,11 @@ from (select) one left join retention_clock on true;
 select sum(epoch) from fence where is_open;
 
 -- name: drop_old_alerts
--- Deletes up to $2 alerts of all tenants from before a time in microseconds.
+-- Deletes up to $2 alerts of all tenants from before a time in microseconds. `at` alone does not
+-- tell: it is from the clock of the database, which may have been behind.
 delete from alert where ctid = any(array(
-  select ctid from alert where at < to_timestamp($1::bigint / 1e6)
+  select ctid from alert
+  where at < to_timestamp($1::bigint / 1e6) and start < to_timestamp($1::bigint / 1e6)
     and tenant not in (select fenced_tenants()) limit $2));
 
 -- name: drop_old_marks

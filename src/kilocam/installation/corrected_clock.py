@@ -11,9 +11,9 @@ from pathlib import Path
 
 from kilocam.core import Clock
 from kilocam.core.files import write_atomic
+from kilocam.core.machine.kernel_clock import boot_id
 from kilocam.record import BootTimeClock
 
-_BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 _STEP_US = 250_000
 """A smaller change is not worth a step in the times of footage."""
 _LOAD_EVERY_S = 0.5
@@ -43,7 +43,7 @@ class ClockCorrection:
         """Read the file; after a reboot the clock is taken to be as wrong as before."""
         try:
             stored = json.loads(self._file.read_text())
-            is_same_boot = stored["boot"] == _boot_id()
+            is_same_boot = stored["boot"] == boot_id()
             boot_us, offset_us = int(stored["boot_us"]), int(stored["offset_us"])
         except (OSError, ValueError, KeyError, TypeError, OverflowError):
             self._boot_us = None
@@ -66,7 +66,7 @@ class ClockCorrection:
             self._boot_us = None
         elif self._boot_us is None or abs(boot_us - self._boot_us) > _STEP_US:
             offset_us = self._own_boot_us() - boot_us
-            values = {"boot": _boot_id(), "boot_us": boot_us, "offset_us": offset_us}
+            values = {"boot": boot_id(), "boot_us": boot_us, "offset_us": offset_us}
             write_atomic(self._file, json.dumps(values))
             self._boot_us = boot_us
 
@@ -88,7 +88,3 @@ class CorrectedClock:
     def monotonic_us(self) -> int:
         """Microseconds since a fixed moment."""
         return self._monotonic.monotonic_us()
-
-
-def _boot_id() -> str:
-    return _BOOT_ID.read_text().strip()

@@ -92,7 +92,8 @@ class StorageReporter:
 
     def _warning(self, usage: StorageUsage, forecast: StorageReport) -> str:
         early, capacity = usage.early, forecast.capacity_bytes
-        is_deleting = forecast.at_us - early.last_us < HOUR_US and (
+        is_recent = early.last_us > 0 and abs(forecast.at_us - early.last_us) < HOUR_US
+        is_deleting = is_recent and (
             forecast.fits_us is None or early.age_us < forecast.promised_us
         )
         if is_deleting and self._storage.cold:

@@ -64,16 +64,19 @@ async def test_clock_that_jumps_ahead_deletes_no_events_for_a_day(
     assert "event" in " ".join(await run(events, clock, 5))
 
 
+@pytest.mark.parametrize("database_off_us", [0, -START_US], ids=["right", "database in 1970"])
 async def test_clock_that_jumps_a_month_deletes_no_alerts(
-    control: ControlDatabase, clock: SteppingClock, tmp_path: Path
+    control: ControlDatabase, clock: SteppingClock, tmp_path: Path, database_off_us: int
 ) -> None:
     events = EventRetention(control, [tmp_path], lambda: KEEP, clock)
     await events.run_once()
     async with control.all_tenants() as transaction:
         await transaction.execute(
             "insert into alert (tenant, search, event, start, at)"
-            " values ('a', 's', gen_random_uuid(), now(), to_timestamp($1::bigint / 1e6))",
+            " values ('a', 's', gen_random_uuid(), to_timestamp($1::bigint / 1e6),"
+            " to_timestamp($2::bigint / 1e6))",
             clock.now,
+            clock.now + database_off_us,
         )
 
     async def count() -> object:

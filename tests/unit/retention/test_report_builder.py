@@ -62,6 +62,13 @@ def test_no_warning_without_a_promise_at_risk(report):
     assert not report(max_size="50GB", cold="s3://bucket/a").warning
 
 
+def test_no_deletion_is_reported_in_the_first_hour_of_1970():
+    settings = Settings()
+    rules = resolve_rules(settings, RetentionRuleSet(), {GATE: WEEK.keep_us})
+    reporter = StorageReporter(settings.storage, "", "r")
+    assert not reporter.report(USAGE, rules, {GATE: 1}, ThinningStatus(), 60_000_000).warning
+
+
 def test_early_deletion_warns_for_an_hour(report):
     early = EarlyDeletions(bytes=1, last_us=START_US, age_us=3 * DAY)
     assert "after 3 days" in report(replace(USAGE, early=early)).warning

@@ -172,7 +172,7 @@ def test_corrected_time_survives_a_set_clock_and_a_reboot(tmp_path, monkeypatch)
     reader.load()
     clock.off = 0
     assert reader.wall_us() == clock.now
-    monkeypatch.setattr(corrected_clock, "_boot_id", lambda: "the next boot")
+    monkeypatch.setattr(corrected_clock, "boot_id", lambda: "the next boot")
     clock.off, reader = 5 * MINUTE, ClockCorrection(file, clock)
     reader.load()
     assert reader.wall_us() == clock.now

@@ -6,9 +6,8 @@ is adopted only after `CLOCK_CONFIRMATION_US` of running time. The state is stor
 recorded with a wrong clock would confirm that clock after a restart.
 """
 
-import time
-
 from kilocam.core import Clock, SystemClock
+from kilocam.core.clock import uptime_us
 
 CLOCK_TOLERANCE_US = 600 * 1_000_000
 """Differences by NTP or a reboot are smaller and adopted at once."""
@@ -21,7 +20,7 @@ class BootTimeClock(SystemClock):
 
     def monotonic_us(self) -> int:
         """CLOCK_BOOTTIME in microseconds."""
-        return time.clock_gettime_ns(time.CLOCK_BOOTTIME) // 1000
+        return uptime_us()
 
 
 class RetentionClock:

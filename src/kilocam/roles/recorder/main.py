@@ -23,6 +23,7 @@ from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.assignment_file import watch_assignment
 from kilocam.installation.corrected_clock import ClockCorrection, CorrectedClock
 from kilocam.installation.installation import Installation
+from kilocam.installation.last_time import report_clock
 from kilocam.installation.message_schemas import create_bus
 from kilocam.record import Archive, BootTimeClock, DiskIdentities, LogOptions, LogWriter
 from kilocam.retention.rule_store import size_in_settings
@@ -183,6 +184,7 @@ async def _follow_assignment(
 
 async def _report(child: RoleProcess, cameras: RecordedCameras, writer: LogWriter) -> None:
     while True:
+        report_clock()
         if not cameras.cameras:  # as after a drain; only sealed files are copied whole
             writer.seal_soon()
         recording = cameras.recording

@@ -23,7 +23,7 @@ from kilocam.api.operations.typed_times import ZoneOf
 from kilocam.api.problems import Problem
 from kilocam.api.regions.camera_split import refuse_if_silent, split_cameras
 from kilocam.api.sites.regions import CENTRAL, Regions
-from kilocam.core import format_time
+from kilocam.core import format_time, now_us
 from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.units import find_timezone
@@ -124,7 +124,7 @@ class ChartOperations:
 
     def _day(self, caller: Caller, given: ChartFilter) -> tuple[date, tzinfo]:
         zone = given.zone(caller.tenant, self._zone_of) or UTC
-        today = datetime.now(zone).date()
+        today = datetime.fromtimestamp(now_us() / 1e6, zone).date()
         if given.day and not _FIRST_DAY <= given.day <= today:
             raise InvalidField("day", f"choose a day from {_FIRST_DAY} to {today}")
         return given.day or today, zone

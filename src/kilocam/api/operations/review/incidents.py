@@ -54,7 +54,7 @@ from kilocam.api.regions.camera_split import CameraSplit, refuse_if_silent, spli
 from kilocam.api.regions.pages import PageOrder, SortKey, merge_pages, page_start
 from kilocam.api.regions.positions import format_positions, parse_positions
 from kilocam.api.sites.regions import CENTRAL, Regions
-from kilocam.core import format_time
+from kilocam.core import format_time, now_us
 from kilocam.core.names import NamedCamera
 from kilocam.events import CYCLIST, describe_anomaly
 from kilocam.events.public_event import event_out
@@ -323,7 +323,7 @@ class IncidentOperations:
 
 
 def _days(given: IncidentFilter, zone: tzinfo) -> list[date]:
-    today = datetime.now(zone).date()
+    today = datetime.fromtimestamp(now_us() / 1e6, zone).date()
     last = given.day or today
     if not _FIRST_DAY <= last <= today + _MAX_AHEAD:
         raise InvalidField("day", f"nothing can be stored of {last}: choose another day")
