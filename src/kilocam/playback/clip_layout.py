@@ -10,7 +10,6 @@ from kilocam.playback.errors import PlaybackError
 from kilocam.playback.footage_cache import FootageCache, FootageRange
 from kilocam.playback.footage_source import FootageSource
 from kilocam.playback.keyframe_index import (
-    MAX_GOP_SEARCH_US,
     Keyframe,
     KeyframeIndex,
     downscaling_note,
@@ -65,10 +64,7 @@ def find_clip_layout(
     keys = keys or _unmarked_key(library.source, wanted)
     if not keys:
         check_playable(library.source, wanted)
-        raise PlaybackError(
-            f"camera {wanted.key.camera!r} has no playable footage in this range; choose a range "
-            "from its timeline"
-        )
+        raise no_playable_footage(library.source, wanted)
     first = playable_tracks(keys[0].session)
     rate = first.video.clock_rate
     view = _view_for(keys, wanted.view, use)
@@ -100,6 +96,16 @@ def _view_for(keys: list[Keyframe], view: ViewOptions, use: AudioUse) -> ViewOpt
     return view if len(kinds) == 1 else replace(view, codecs=frozenset())
 
 
+def no_playable_footage(source: FootageSource, wanted: FootageRange) -> PlaybackError:
+    """The error for a range that gives no picture."""
+    remedy = "choose a range from its timeline"
+    if source.coverage(wanted.key, wanted.from_us, wanted.to_us)[0]:
+        remedy = "its pictures lack their key frame, so choose a longer range"
+    return PlaybackError(
+        f"camera {wanted.key.camera!r} has no playable footage in this range; {remedy}"
+    )
+
+
 def check_playable(source: FootageSource, wanted: FootageRange) -> None:
     """Raise `NotPlayable` when the footage in the range cannot be played."""
     for session, _ in source.read(source.marks(wanted.key, wanted.from_us, wanted.to_us)[:1]):
@@ -111,7 +117,7 @@ def _keys(index: KeyframeIndex, wanted: FootageRange) -> tuple[list[Keyframe], i
     found: list[Keyframe] = []
     end_us = wanted.from_us
     key, from_us, to_us = wanted.key, wanted.from_us, wanted.to_us
-    for run in index.runs(key, from_us - MAX_GOP_SEARCH_US, to_us):
+    for run in index.runs_from_key(key, from_us, to_us):
         in_run = [k for k in index.keys(run) if k.at_us < to_us]
         before = [k for k in in_run if k.at_us <= from_us][-1:]
         connected = before if run.end_us > from_us else []

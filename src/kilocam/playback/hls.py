@@ -8,8 +8,9 @@ from itertools import takewhile
 from math import ceil
 
 from kilocam.core import format_time
+from kilocam.playback.keyframe_index import SLOT_US
 from kilocam.playback.segment_muxer import init_name
-from kilocam.playback.segmenter import SLOT_US, Segment, SegmentPlan
+from kilocam.playback.segmenter import Segment, SegmentPlan
 
 CONTENT_TYPE = "application/vnd.apple.mpegurl"
 _LEAST_TARGET_S = 6

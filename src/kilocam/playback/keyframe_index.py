@@ -20,7 +20,7 @@ from kilocam.media import (
 )
 from kilocam.playback.audio_formats import AudioUse
 from kilocam.playback.errors import NotPlayable
-from kilocam.playback.footage_source import FootageSource, has_break
+from kilocam.playback.footage_source import MAX_JITTER_US, FootageSource, has_break
 from kilocam.playback.playable_tracks import (
     OTHER_CODECS,
     low_delay_format,
@@ -29,10 +29,14 @@ from kilocam.playback.playable_tracks import (
 )
 from kilocam.playback.start_points import StartPoints, is_browser_start
 from kilocam.record import PieceRef
+from kilocam.record.gop_tracker import MAX_PLAYED_GOP_US
 from kilocam.rtsp import AccessUnit, AccessUnitReader
 
-MAX_GOP_SEARCH_US = 90_000_000
-"""How far back to search for a key frame. Some cameras send one a minute to save bit rate."""
+GOP_SEARCH_US = 90_000_000
+"""How far to search for a key frame at first. Some cameras send one a minute to save bit rate."""
+SLOT_US = 4_000_000
+"""The first key frame in each such time begins a segment."""
+_SEARCHES_US = (GOP_SEARCH_US, 4 * GOP_SEARCH_US, 2 * MAX_PLAYED_GOP_US)
 _MAX_CACHED = 50_000
 _PEEK = 4096
 """Bytes of a key frame that hold its parameter sets, besides its first packet."""
@@ -128,6 +132,21 @@ class KeyframeIndex:
         """The runs of [from_us, to_us)."""
         return split_at_breaks(self._source.marks(key, from_us, to_us), from_us)
 
+    def runs_from_key(self, key: CameraKey, from_us: int, to_us: int) -> list[ContinuousFootage]:
+        """The runs of [from_us, to_us), with enough before it to play from its start.
+
+        That is the last key frame, and one of an earlier slot: it decides where a segment begins,
+        and stands in for a damaged one.
+        """
+        for back_us in _SEARCHES_US:
+            runs = self.runs(key, from_us - back_us, to_us)
+            if not runs or runs[0].begins or runs[0].end_us + MAX_JITTER_US <= from_us:
+                break
+            times = (mark.entry.key_us for mark in runs[0].marks)
+            if len({at_us // SLOT_US for at_us in times if 0 < at_us <= from_us}) > 1:
+                break
+        return runs
+
     def keys(self, run: ContinuousFootage, *, settled: bool = False) -> Iterator[Keyframe]:
         """The intact key frames of a run in order, read as the iterator advances.
 
@@ -146,7 +165,7 @@ class KeyframeIndex:
 
     def last_before(self, key: CameraKey, at_us: int) -> Keyframe | None:
         """The last intact key frame at or before a moment, within the run of that moment."""
-        runs = self.runs(key, at_us - MAX_GOP_SEARCH_US, at_us + 1)
+        runs = self.runs_from_key(key, at_us, at_us + 1)
         if not runs:
             return None
         found = [k for k in self.keys(runs[-1]) if k.at_us <= at_us]

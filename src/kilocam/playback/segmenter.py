@@ -16,7 +16,8 @@ from kilocam.playback.audio_formats import AudioUse, becomes_aac
 from kilocam.playback.errors import NoSuchSegment
 from kilocam.playback.footage_source import FootageSource
 from kilocam.playback.keyframe_index import (
-    MAX_GOP_SEARCH_US,
+    GOP_SEARCH_US,
+    SLOT_US,
     ContinuousFootage,
     Keyframe,
     KeyframeIndex,
@@ -24,11 +25,12 @@ from kilocam.playback.keyframe_index import (
     played_format,
 )
 from kilocam.playback.playable_tracks import playable_tracks, session_audio_format
+from kilocam.record.gop_tracker import MAX_PLAYED_GOP_US
 
-SLOT_US = 4_000_000
 CLOSED_US = 15_000_000
 """A run has ended if no piece came for this time."""
 _LONG_GOP_US = 15_000_000
+_MAX_SEGMENT_US = MAX_PLAYED_GOP_US + SLOT_US
 _UNSETTLED = 3
 """The newest pieces of a run, which may still change."""
 _SOUND_NEAR_US = 1_000_000
@@ -64,7 +66,7 @@ class SegmentName:
         if match is None:
             raise NoSuchSegment(f"{text[:80]!r} is not the name of a media segment")
         session, start, end = (int(part) for part in match.groups()[:3])
-        if not start < end <= start + 2 * MAX_GOP_SEARCH_US:
+        if not start < end <= start + _MAX_SEGMENT_US:
             raise NoSuchSegment(f"segment {text!r} ends before it starts or is too long")
         return cls(
             session=session, start_us=start, end_us=end, sound=match[4] != "v",
@@ -131,8 +133,8 @@ class Segmenter:
     ) -> SegmentPlan:
         """The recorded segments of [from_us, to_us).
 
-        A segment ends at the next key frame. Some cameras send one only every minute. Then the last
-        segment ends with the footage recorded so far, and so does the plan.
+        A segment ends at the next key frame. Some cameras send one only every few minutes. Until
+        it arrives, the last segment ends with the footage recorded so far, and so does the plan.
 
         Args:
             key: the camera.
@@ -144,31 +146,45 @@ class Segmenter:
                 only if it would otherwise be empty.
         """
         segments: list[Segment] = []
-        high_us = min(to_us + MAX_GOP_SEARCH_US, now_us)
+        runs, searched_us = self._runs(key, from_us, to_us)
+        high_us = min(searched_us, now_us)
         complete = to_us <= now_us
-        for run in self._keys.runs(key, from_us - MAX_GOP_SEARCH_US, to_us + MAX_GOP_SEARCH_US):
+        for run in runs:
             follows = False
             for cut in self._cuts(self._near(run, from_us), high_us):
                 if cut.key.at_us >= to_us:
                     break
                 if cut.end_us is None:
-                    open_end = _recorded_end(run)
+                    open_end = min(_recorded_end(run), cut.key.at_us + _MAX_SEGMENT_US)
                     waits = now_us - cut.key.at_us > _LONG_GOP_US and not (grows and segments)
                     if waits and open_end > max(from_us, cut.key.at_us):
                         segment = self._segment(key, replace(cut, end_us=open_end), view)
                         same = bool(segments) and segment.same_init(segments[-1])
                         segments.append(replace(segment, follows=follows and same))
                         return SegmentPlan(segments=tuple(segments), complete=True)
-                    complete = complete and to_us + MAX_GOP_SEARCH_US <= now_us
+                    complete = complete and searched_us <= now_us
                     break
-                if cut.end_us <= from_us:
+                end_us = min(cut.end_us, cut.key.at_us + _MAX_SEGMENT_US)
+                if end_us <= from_us:
                     follows = False
                     continue
-                segment = self._segment(key, cut, view)
+                segment = self._segment(key, replace(cut, end_us=end_us), view)
                 same = bool(segments) and segment.same_init(segments[-1])
                 segments.append(replace(segment, follows=follows and same))
-                follows = True
+                follows = end_us == cut.end_us
         return SegmentPlan(segments=tuple(segments), complete=complete)
+
+    def _runs(
+        self, key: CameraKey, from_us: int, to_us: int
+    ) -> tuple[list[ContinuousFootage], int]:
+        """The runs of a range up to the key frame after it, and the end of the searched time."""
+        for high_us in (to_us + GOP_SEARCH_US, to_us + _MAX_SEGMENT_US + CLOSED_US):
+            runs = self._keys.runs_from_key(key, from_us, high_us)
+            if not runs or runs[-1].end_us + CLOSED_US < high_us:
+                break
+            if any(mark.entry.key_us >= to_us for mark in runs[-1].marks[:-_UNSETTLED]):
+                break
+        return runs, high_us
 
     def _near(self, run: ContinuousFootage, from_us: int) -> ContinuousFootage:
         """The run without the start that does not affect its cuts from `from_us` on.

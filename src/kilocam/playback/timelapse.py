@@ -6,14 +6,17 @@ from itertools import chain
 from kilocam.core import CameraKey
 from kilocam.media import MediaTrack, TimelapseEncoder, ViewOptions, mime_type
 from kilocam.playback.clip import Clip, ClipHeader, ClipParts
-from kilocam.playback.errors import NoFootage, NoPicture, NotPlayable, PlaybackError
+from kilocam.playback.clip_layout import no_playable_footage
+from kilocam.playback.errors import NoFootage, NoPicture, NotPlayable
 from kilocam.playback.footage_cache import FootageCache, FootageRange
-from kilocam.playback.footage_source import MAX_JITTER_US
-from kilocam.playback.keyframe_index import MAX_GOP_SEARCH_US
+from kilocam.playback.footage_source import MAX_JITTER_US, FootageSource
+from kilocam.playback.keyframe_index import GOP_SEARCH_US
 from kilocam.playback.snapshot import Snapshot, snapshot
 
 FPS = 25
 _WIDEST = 1280
+_TRIED_KEYS = 3
+"""Of each part, in case the last one is damaged."""
 
 
 def timelapse(library: FootageCache, wanted: FootageRange, seconds: float) -> Clip:
@@ -25,10 +28,7 @@ def timelapse(library: FootageCache, wanted: FootageRange, seconds: float) -> Cl
     pictures = _pictures(library, wanted, max(2, round(seconds * FPS)))
     first = next(pictures, None)
     if first is None:
-        raise PlaybackError(
-            f"camera {wanted.key.camera!r} has no playable footage in this range; choose a range "
-            "from its timeline"
-        )
+        raise no_playable_footage(library.source, wanted)
     width, height = first.picture.display_size
     scale = min(1.0, _WIDEST / width)
     encoder = TimelapseEncoder((round(width * scale) // 2 * 2, round(height * scale) // 2 * 2), FPS)
@@ -51,20 +51,40 @@ def _parts(encoder: TimelapseEncoder, pictures: Iterator[Snapshot]) -> ClipParts
 
 
 def _pictures(library: FootageCache, wanted: FootageRange, count: int) -> Iterator[Snapshot]:
-    """The last key frame of each of `count` equal parts; parts in gaps give no picture."""
+    """The last key frame of each of `count` equal parts; parts without footage give no picture.
+
+    A part with footage but no key frame repeats the picture before it.
+    """
     step_us = max(1, (wanted.to_us - wanted.from_us) // count)
     shown: Snapshot | None = None
-    shown_us = 0
-    for at_us in range(wanted.from_us + step_us - 1, wanted.to_us, step_us):
-        marks = library.source.marks(wanted.key, at_us - MAX_GOP_SEARCH_US, at_us + 1)
-        keys = [mark.entry.key_us for mark in marks if 0 < mark.entry.key_us <= at_us]
-        if not keys or at_us - marks[-1].entry.end_us > MAX_JITTER_US:
+    for from_us in range(wanted.from_us, wanted.to_us - step_us + 1, step_us):
+        times = _last_key_times(library.source, wanted.key, from_us, from_us + step_us)
+        if times is None:
             continue
-        if keys[-1] != shown_us:
-            shown_us = keys[-1]
-            shown = _picture(library, wanted.key, shown_us, wanted.view) or shown
+        if from_us == wanted.from_us and (earlier := library.keys.last_before(wanted.key, from_us)):
+            times.append(earlier.at_us)
+        pictures = (_picture(library, wanted.key, at_us, wanted.view) for at_us in times)
+        shown = next(filter(None, pictures), shown)
         if shown is not None:
             yield shown
+
+
+def _last_key_times(
+    source: FootageSource, key: CameraKey, from_us: int, to_us: int
+) -> list[int] | None:
+    """The times of the last key frames of a part, newest first; None if it has no footage.
+
+    A part may last for hours, so the search begins at its end.
+    """
+    back_us = GOP_SEARCH_US
+    while True:
+        low_us = max(from_us, to_us - back_us)
+        marks = source.marks(key, low_us - MAX_JITTER_US, to_us)
+        keyed = (mark.entry.key_us for mark in reversed(marks) if mark.entry.key_us)
+        times = [at_us for at_us in keyed if from_us <= at_us < to_us]
+        if times or low_us == from_us:
+            return times[:_TRIED_KEYS] if marks else None
+        back_us *= 4
 
 
 def _picture(

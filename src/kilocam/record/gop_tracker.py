@@ -12,6 +12,8 @@ MAX_UNKEYED_GOP_US = 10_000_000
 """Length of the windows of video without key frames."""
 MAX_GOP_US = 60_000_000
 """A longer GOP counts as video without key frames, because decoding one picture costs too much."""
+MAX_PLAYED_GOP_US = 900_000_000
+"""Footage can be played up to this time after its key frame. Smart codecs send one in minutes."""
 _LATE_PICTURE_US = 500_000
 """A slow camera's picture that is this late in a window begins the window instead, because live
 analysis reads only a window's start."""

@@ -11,6 +11,7 @@ from kilocam.core.units import HOUR_US
 from kilocam.database import ControlDatabase, DatabaseError, Row, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.record import EventTimes
+from kilocam.record.gop_tracker import MAX_PLAYED_GOP_US
 
 _SQL = load_queries("kilocam.retention", "event_times.sql")
 
@@ -67,6 +68,8 @@ class DatabaseEventTimes:
     ) -> dict[CameraKey, EventTimes]:
         cameras = [key.tenant for key in keys], [key.camera for key in keys]
         around = from_us - _LOOK_AROUND_US, to_us + _LOOK_AROUND_US
+        # The last GOP of a file may be twice as long as the longest one in it.
+        ahead_us = min(2 * (to_us - from_us), MAX_PLAYED_GOP_US)
 
         async def read_shard(transaction: Transaction) -> list[Row]:
             # Progress is read first, so no event of it can be missing.
@@ -78,7 +81,9 @@ class DatabaseEventTimes:
             analysed = await transaction.fetch(
                 _SQL["analysed"], *cameras, *around, _WINDOW_DISTANCE_US, _NOT_ANALYSED
             )
-            events = await transaction.fetch(_SQL["events"], *cameras, *around)
+            events = await transaction.fetch(
+                _SQL["events"], *cameras, around[0], max(around[1], to_us + ahead_us)
+            )
             parts = {"past": past, "analysed": analysed, "events": events}
             return [{**row, "part": name} for name, part in parts.items() for row in part]
 

@@ -4,8 +4,9 @@ from itertools import groupby
 from pathlib import Path
 
 import pytest
+from bench.harness.footage import FootageSpec, Outage
 from tests.fakes.media_samples import check_decodes
-from tests.fakes.playable_log import PlayableLog, at
+from tests.fakes.playable_log import PlayableLog, at, store_playable_log
 from tests.integration.playback.test_mp4_files import numbers_in
 
 from kilocam.playback import PlaybackError
@@ -39,6 +40,20 @@ def test_timelapse_skips_gaps_and_scales_other_sizes(troubled: PlayableLog, tmp_
     dark = [shot.wall_us for shot in troubled.truth.shots if at(12) <= shot.wall_us < at(15)]
     assert dark == []
     assert len(numbers) >= 12
+
+
+@pytest.mark.parametrize(("from_s", "to_s"), [(-86_000, 400), (-30, 86_370), (-2e6, 5e5)])
+def test_timelapse_of_a_long_range_shows_short_footage(
+    plain: PlayableLog, tmp_path: Path, from_s: float, to_s: float
+) -> None:
+    last = [shot.number for shot in plain.truth.shots if shot.key][-1]
+    assert film_of(plain, tmp_path / "out.mp4", from_s, to_s, 30)[-1] == last
+
+
+def test_timelapse_shows_each_visit(tmp_path: Path) -> None:
+    gaps = Outage(from_s=4, to_s=1002), Outage(from_s=1008, to_s=5004)
+    visits = store_playable_log(tmp_path / "log", FootageSpec(seconds=5012, outages=gaps))
+    assert film_of(visits, tmp_path / "out.mp4", -40, 86_360, 30) == [20, 40, 60]
 
 
 def test_timelapse_without_footage_is_an_error(plain: PlayableLog) -> None:

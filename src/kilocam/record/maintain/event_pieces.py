@@ -2,7 +2,7 @@
 
 A stretch is an event with the time before and after it. It needs the pieces from the key frame
 before its start up to its end. Files are thinned one by one, and a GOP may continue in the next
-file. So the last GOP of a file is taken to be as long as a GOP can be.
+file. So the last GOP of a file is taken to last a minute, or twice its longest GOP.
 """
 
 from bisect import bisect_right
@@ -11,7 +11,7 @@ from enum import Enum
 
 from kilocam.core import Span, merge_spans
 from kilocam.core.types.retention_rule import RetentionRule
-from kilocam.record.gop_tracker import MAX_GOP_US
+from kilocam.record.gop_tracker import MAX_GOP_US, MAX_PLAYED_GOP_US
 from kilocam.record.index import IndexEntry
 from kilocam.record.maintain.retention_policy import EventTimes
 
@@ -54,19 +54,21 @@ def choose_event_pieces(
 
 def _gop_ends(pieces: Sequence[IndexEntry]) -> list[int]:
     """For each piece the time of the next key frame after it, or the latest possible one."""
-    latest: list[int] = []
+    begins: list[int] = []
     begin_us: int | None = None
     for number, piece in enumerate(pieces):
         if piece.key_us or begin_us is None or piece.session != pieces[number - 1].session:
             begin_us = piece.key_us or piece.wall_us
-        latest.append(begin_us + MAX_GOP_US)
+        begins.append(begin_us)
+    seen_us = max((e.wall_us - at_us for e, at_us in zip(pieces, begins, strict=True)), default=0)
+    longest_us = min(max(MAX_GOP_US, 2 * seen_us), MAX_PLAYED_GOP_US)
     ends: list[int] = []
     next_us: int | None = None
     for number in reversed(range(len(pieces))):
         piece = pieces[number]
         if number + 1 < len(pieces) and piece.session != pieces[number + 1].session:
             next_us = piece.end_us
-        ends.append(max(piece.end_us, latest[number] if next_us is None else next_us))
+        ends.append(max(piece.end_us, begins[number] + longest_us if next_us is None else next_us))
         next_us = piece.key_us or next_us
     return ends[::-1]
 

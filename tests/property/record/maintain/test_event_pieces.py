@@ -48,6 +48,17 @@ def test_event_is_decodable_wherever_files_end(gops, key_delay_us, cuts, start_u
         assert all(use is PieceUse.NOTHING for use in uses[shown[-1] + 2 :] if len(edges) == 2)
 
 
+def test_event_keeps_a_key_frame_that_is_minutes_earlier_in_another_file():
+    """Key frames are 240 s apart, and the file ends 120 s after the last one."""
+    pieces = [
+        IndexEntry(0, n, n * PIECE_US, PIECE_US, 0 if n % 480 else n * PIECE_US + 1, 1, 0, 0, 1)
+        for n in range(1080)
+    ]
+    times = EventTimes(events=[Span(start_us=700_000_000, end_us=710_000_000)])
+    uses = choose_event_pieces(pieces, times, RetentionRule(keep_us=1, before_us=0, after_us=0))
+    assert uses == [PieceUse.NOTHING] * 960 + [PieceUse.FROM_KEY] + [PieceUse.WHOLE] * 119
+
+
 @given(st.lists(RULES, min_size=1, max_size=3), AGES)
 @settings(max_examples=100, deadline=None)
 def test_longest_rule_keeps_what_each_rule_keeps(rules, age_us):
