@@ -83,6 +83,28 @@ def test_clip_has_each_picture_once(
     assert numbers == [n % 100 for n in range(80, 160)]
 
 
+@pytest.mark.parametrize(
+    ("old_s", "sessions"),
+    [(12, [(3.95, 0.5)]), (6.5, [(1, 4), (6.2, 5.8)])],
+    ids=["for a moment", "in two sessions"],
+)
+def test_clip_loses_no_picture_to_a_recorder_that_comes_back(
+    tmp_path: Path, old_s: float, sessions: list[tuple[float, float]]
+) -> None:
+    """The camera begins each session with a key frame, so the recorders have different ones."""
+    record(tmp_path / "here", 0, replace(OLD, seconds=old_s))
+    writer = open_log(tmp_path / "there")
+    for from_s, seconds in sessions:
+        spec = replace(NEW, start_us=at(from_s), seconds=seconds)
+        write_footage(LateSession(writer, at(from_s)), spec, epoch=writer.epoch)
+    writer.close()
+    library = FootageCache(Archive([tmp_path / "here"], sources=[OtherMachine(tmp_path / "there")]))
+    (tmp_path / "moved.mp4").write_bytes(b"".join(clip(library, WHOLE).chunks))
+    times = [time for time, _ in numbers_in(tmp_path / "moved.mp4")]
+    assert times[-1] > 11.8
+    assert max(after - before for before, after in pairwise(times)) < 0.2
+
+
 def test_segments_cross_the_move_without_a_hole(moved: tuple[FootageCache, OtherMachine]) -> None:
     library, other = moved
     segments = library.segmenter.plan(GATE, at(0), at(30), at(1000)).segments

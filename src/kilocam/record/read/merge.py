@@ -10,7 +10,7 @@ Late footage (P13) replaces all other pieces from its first key frame to its end
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import pairwise, takewhile
+from itertools import pairwise, takewhile, zip_longest
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -27,6 +27,8 @@ SEAM_US = MAX_GOP_US + 2 * JITTER_TOLERANCE_US
 _SAME_KEY_US = 500_000
 _EARLIER_KEY_US = 100_000
 """An earlier key frame counts as the same only within this time, as a mistake loses pictures."""
+_RECONNECT_US = 30_000_000
+"""A run that follows within this time shows that the one before has ended; below `SEAM_US`."""
 _REORDERED_PIECES = 3
 """Pieces after a key frame that may begin with a picture that is shown before it."""
 _MOMENT = attrgetter("moment")
@@ -175,12 +177,17 @@ def _fill(upper: list[PieceRef], lower: list[PieceRef]) -> list[PieceRef]:
 
     merged: list[PieceRef] = []
     resume = 0
-    for run in _runs(upper):
+    runs = list(_runs(upper))
+    for run, following in zip_longest(runs, runs[1:]):
+        end_us = _end(run[-1])
+        has_ended = following is not None and following[0].moment - end_us <= _RECONNECT_US
         kept, from_us = _without_start(run, run_at(run[0].moment - 1))
-        kept, until_us = _without_end(kept, run_at(_end(run[-1])))
-        if not kept:
-            continue
+        kept, until_us = _without_end(kept, run_at(end_us), has_ended=has_ended)
         stop = max(resume, bisect_left(lower, from_us, key=_MOMENT))
+        # `lower` would continue with a key frame from before this run, so it needs no help.
+        is_within_gop = stop > resume and _key_time(lower[stop - 1]) == until_us
+        if not kept or is_within_gop:
+            continue
         merged += lower[resume:stop]
         merged += kept
         resume = max(stop, bisect_right(lower, until_us, key=_MOMENT) - 1)
@@ -203,21 +210,28 @@ def _without_start(run: list[PieceRef], earlier: list[PieceRef]) -> tuple[list[P
     return run, run[0].moment
 
 
-def _without_end(run: list[PieceRef], later: list[PieceRef]) -> tuple[list[PieceRef], int]:
+def _without_end(
+    run: list[PieceRef], later: list[PieceRef], *, has_ended: bool
+) -> tuple[list[PieceRef], int]:
     """Leave the time from its last key frame on to `later`; also returns when that one begins.
 
-    A recorder that is only a moment ahead does not take over: both may still be recording.
+    A recorder that is only a moment ahead does not take over, unless `run` has certainly ended:
+    both may still be recording.
     """
     if not run:
         return run, 0
     end_us = _end(run[-1])
-    if later and _end(later[-1]) - end_us > JITTER_TOLERANCE_US:
+    if later and _end(later[-1]) - end_us > (0 if has_ended else JITTER_TOLERANCE_US):
         low = bisect_left(later, end_us - MAX_GOP_US, key=_MOMENT)
         for piece in reversed(later[low : bisect_right(later, end_us, key=_MOMENT)]):
-            if 0 < piece.entry.key_us <= end_us:
-                key_us = min(max(piece.moment, piece.entry.key_us), _end(piece))
+            if (key_us := _key_time(piece)) and piece.entry.key_us <= end_us:
                 return run[: bisect_left(run, _same_key(run, key_us), key=_MOMENT)], key_us
     return run, end_us
+
+
+def _key_time(piece: PieceRef) -> int | None:
+    """The time of a piece's key frame, within the piece; None without one."""
+    return min(max(piece.moment, piece.entry.key_us), _end(piece)) if piece.entry.key_us else None
 
 
 def _same_key(run: list[PieceRef], key_us: int) -> int:
