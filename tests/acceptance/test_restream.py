@@ -1,9 +1,12 @@
 """ffmpeg reads the restream of a whole Kilocam; `python -m bench.restream` has more clients."""
 
 import asyncio
+import re
 import socket
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
+from fractions import Fraction
+from itertools import takewhile
 
 import pytest
 from bench.harness.cluster import running_cluster
@@ -89,6 +92,20 @@ def test_plays_with_a_frozen_database_and_after_killed_recorders(system):
     for name in ("recorder-0", "recorder-1"):
         it.wait_replaced(name, it.kill(name))
     wait_playing(f"{base}/cam0")
+
+
+def test_video_and_sound_play_on_through_killed_recorders(system):
+    it, base = system
+    wait_playing(f"{base}/cam0")
+    command = ffmpeg(f"{base}/cam0", "-t", "30", "-flush_packets", "1", "-f", "framemd5")
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as player:
+        head = "".join(takewhile(lambda line: line.startswith("#"), player.stdout))
+        for name in ("recorder-0", "recorder-1"):
+            it.wait_replaced(name, it.kill(name))
+        rows = [line.split(",") for line in player.stdout]
+    for track, unit in re.findall(r"#tb (\d): (\S+)", head):
+        assert max(int(row[2]) for row in rows if row[0] == track) * Fraction(unit) > 29
+    assert {row[0] for row in rows} == {"0", "1"}
 
 
 def test_camera_of_another_machine():
