@@ -38,6 +38,8 @@ Description = Annotated[
 DescribedBy = Annotated[str, Field(description="Model that wrote `description`.")]
 Share = Annotated[float, Field(ge=-1, le=2)]
 
+SITE_SCORE_DIGITS = 3
+
 
 class KnownPlateOut(ApiModel):
     """An entry of a list of plates."""
@@ -142,7 +144,10 @@ def site_event_body(shown: Mapping[str, Any], positions: Sequence[TimedBox]) -> 
     return {
         **{name: shown[name] for name in names if shown.get(name)},
         "text": "".join(shown["text"]),
-        "sights": [(p.at_us, round(p.score, 3), [round(v, 4) for v in p.box]) for p in positions],
+        "sights": [
+            (p.at_us, round(p.score, SITE_SCORE_DIGITS), [round(v, 4) for v in p.box])
+            for p in positions
+        ],
     }
 
 

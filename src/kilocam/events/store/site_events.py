@@ -17,6 +17,7 @@ from kilocam.database import NoPartition, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import InvalidEventRequest, map_event_errors
 from kilocam.events.partitions import earliest_row_us, valid_day
+from kilocam.events.public_event import SITE_SCORE_DIGITS
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.store.camera_faults import save_lasting_faults
 from kilocam.events.store.contributions import ContributionKind, add_contributions
@@ -74,10 +75,11 @@ def thin_positions(
     """Reduce positions to `most` (at least 4), spread evenly.
 
     The first, the last and that with the highest score are always included. If the best picture is
-    another one, its position is included twice. Servers of earlier releases accept that, but would
-    refuse a new field.
+    another one, or could be after rounding, its position is included twice. Servers of earlier
+    releases accept that, but would refuse a new field.
     """
-    highest = max(range(len(positions)), key=lambda at: positions[at].score, default=0)
+    scores = [round(each.score, SITE_SCORE_DIGITS) for each in positions]
+    highest = max(range(len(positions)), key=scores.__getitem__, default=0)
     best = [at for at, each in enumerate(positions) if each.at_us == best_us and at != highest][:1]
     chosen = set(range(len(positions)))
     if len(positions) + len(best) > most:

@@ -74,3 +74,8 @@ async def test_thinned_positions_include_first_last_and_best() -> None:
         assert len(left) == min(many, 12) or len(left) == 11
         assert {sights[0], sights[-1], max(sights, key=lambda seen: seen.score)} <= set(left)
         assert sorted(left, key=lambda seen: seen.at_us) == list(left)
+
+
+async def test_best_position_is_marked_if_rounding_makes_another_as_high() -> None:
+    close = [TimedBox(at_us=n * S, score=0.9101 + n / 10_000, box=(0, 0, 1, 1)) for n in range(2)]
+    assert thin_positions(close, best_us=S).count(close[1]) == 2
