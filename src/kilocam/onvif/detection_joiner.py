@@ -6,6 +6,9 @@ detector that flaps, or a camera that reports motion under two topics, notifies 
 Some detectors report each visitor, but never an end (Uniview, Tapo). They show it by reporting a
 beginning again, and their events then end at their last report. A stored end never moves back, so
 an event grows for only some seconds until its detector has shown that it reports ends.
+
+Others send an end only together with the next beginning (Tapo). Such an end tells nothing about the
+visit before it, so an end counts only once no beginning has followed at once.
 """
 
 from collections import deque
@@ -26,6 +29,8 @@ RELIABLE_REPEAT_US = 60_000_000
 """The same for a detector that has reported an end before."""
 UNPROVEN_US = 10_000_000
 """An event grows for this long after the report of a detector that has not reported an end yet."""
+PAIR_US = 1_500_000
+"""An end and a beginning within this time were sent together, maybe in two answers."""
 MAX_OPEN_COUNT = 32
 """Limit for the events of a camera at one time, and for the detectors of each."""
 _SPAN_COUNT = 8
@@ -71,11 +76,17 @@ class DetectionJoiner:
         self._now_us = 0
         self._reports_ends: dict[tuple[str, str], bool] = {}
         """By label and detector, once it is known."""
+        self._fresh_ends: dict[tuple[str, str, str], tuple[CameraDetection, int]] = {}
+        """Ends that a beginning may still follow, by label, name and detector, with their times."""
 
     @property
     def is_active(self) -> bool:
         """Whether the camera detects something in its picture now."""
-        return any(e.detectors and e.event.label not in _CONTACTS for e in self._open.values())
+        return any(
+            label not in _CONTACTS and (label, name, detector) not in self._fresh_ends
+            for (label, name), each in self._open.items()
+            for detector in each.detectors
+        )
 
     @property
     def spans(self) -> tuple[tuple[int, int], ...]:
@@ -87,7 +98,9 @@ class DetectionJoiner:
         self._now_us = now_us
         for detection in detections:
             self._has_detector |= detection.label not in _CONTACTS
+            self._confirm_ends(now_us - detection.age_us - PAIR_US)
             self._add(detection, now_us - detection.age_us)
+        self._confirm_ends(now_us - PAIR_US)
         for name, each in list(self._open.items()):
             self._forget_silent_detectors(each, now_us)
             if any(self._is_trusted(each, detector, now_us) for detector in each.detectors):
@@ -103,6 +116,7 @@ class DetectionJoiner:
     def interrupt(self) -> None:
         """The subscription is lost: events end at the camera's last answer."""
         self.known_since_us = None
+        self._confirm_ends(self._now_us)
         for each in self._open.values():
             each.detectors.clear()
 
@@ -125,6 +139,8 @@ class DetectionJoiner:
 
     def _is_trusted(self, opened: _OpenEvent, detector: str, now_us: int) -> bool:
         """Whether the silence of an active detector shows that it still detects something."""
+        if (opened.event.label, opened.event.channel, detector) in self._fresh_ends:
+            return False
         reports_ends = self._reports_ends.get((opened.event.label, detector))
         if reports_ends is not None:
             return reports_ends
@@ -145,6 +161,7 @@ class DetectionJoiner:
         if detection.is_active is False:
             self._add_end(detection, found, at_us)
             return
+        self._fresh_ends.pop((*name, detection.detector), None)
         if found and self._is_new_visit(detection, found, at_us):
             found = self._end_visit(found, detection, at_us)
         if found and not found.detectors and abs(at_us - found.event.end_us) > JOIN_US:
@@ -164,11 +181,33 @@ class DetectionJoiner:
     def _add_end(self, detection: CameraDetection, found: _OpenEvent | None, at_us: int) -> None:
         if detection.label in _CONTACTS and len(self._idle_contacts) < MAX_OPEN_COUNT:
             self._idle_contacts.add((detection.label, detection.name))
-        was_active = found is not None and found.detectors.pop(detection.detector, None) is not None
+        last = found.detectors.get(detection.detector) if found else None
         is_known = (detection.label, detection.detector) in self._reports_ends
-        if not detection.is_initial and (was_active or is_known):
-            self._learn(detection, reports_ends=True)
-        if found is not None and was_active:
+        if not detection.is_initial and (last or is_known):
+            if detection.label == INPUT or len(self._fresh_ends) >= _MAX_DETECTOR_COUNT:
+                self._learn(detection, reports_ends=True)
+            else:
+                key = detection.label, detection.name, detection.detector
+                self._fresh_ends.setdefault(key, (detection, at_us))
+                if last and at_us - last.at_us > self._usual_silence_us(detection.label):
+                    return  # a stored end never moves back, so the event waits
+        self._deactivate(detection, at_us)
+
+    def _usual_silence_us(self, label: str) -> int:
+        is_reliable = any(ends and key[0] == label for key, ends in self._reports_ends.items())
+        return RELIABLE_REPEAT_US if is_reliable else REPEAT_US
+
+    def _confirm_ends(self, until_us: int) -> None:
+        """No beginning has followed the ends up to this time, so they are true ones."""
+        for key, (end, at_us) in list(self._fresh_ends.items()):
+            if at_us <= until_us:
+                del self._fresh_ends[key]
+                self._learn(end, reports_ends=True)
+                self._deactivate(end, at_us)
+
+    def _deactivate(self, end: CameraDetection, at_us: int) -> None:
+        found = self._open.get((end.label, end.name))
+        if found is not None and found.detectors.pop(end.detector, None) is not None:
             self._extend(found, at_us)
 
     def _is_new_visit(self, detection: CameraDetection, found: _OpenEvent, at_us: int) -> bool:
@@ -184,15 +223,21 @@ class DetectionJoiner:
     ) -> _OpenEvent | None:
         """Close an event, unless a reliable detector still sees the same visit."""
         del found.detectors[again.detector]
-        if (again.label, again.detector) not in self._reports_ends:
-            self._learn(again, reports_ends=False)
+        self._learn_endless(again)
         if at_us <= found.event.start_us or any(
             self._reports_ends.get((again.label, detector)) and at_us - report.at_us > JOIN_US
             for detector, report in found.detectors.items()
         ):
             return found
+        for detector in found.detectors:  # their ends came with this beginning, too
+            if (again.label, again.name, detector) in self._fresh_ends:
+                self._learn_endless(replace(again, detector=detector))
         self._close((again.label, again.name))
         return None
+
+    def _learn_endless(self, detection: CameraDetection) -> None:
+        if (detection.label, detection.detector) not in self._reports_ends:
+            self._learn(detection, reports_ends=False)
 
     def _is_news(self, initial: CameraDetection, *, is_open: bool) -> bool:
         """A contact that is normally closed must not notify at each start of Kilocam."""

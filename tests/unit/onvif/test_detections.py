@@ -180,6 +180,26 @@ def test_visit_after_a_lost_end_is_a_new_event():
     assert [start for _, start, _ in visits] == [0, 20, 100]
 
 
+@pytest.mark.parametrize("label", ["person", "doorbell"])
+@pytest.mark.parametrize("lag", [None, 0, 1])
+@pytest.mark.parametrize("starts", [(1, 71, 141, 171), (1, 21, 901), (1, 7, 45, 90)])
+def test_end_that_comes_with_the_next_beginning_is_no_end(label, lag, starts):
+    on, off, steps = detection(label), detection(label, False), []
+    for at in starts:
+        steps += [(at, [off, on])] if lag is None else [(at - lag, off), (at, on)]
+    visits = with_answers(*steps)
+    assert [start for _, start, _ in visits] == [at for at in starts if at != 7]
+    assert all(end - start <= 16 for _, start, end in visits)
+
+
+def test_two_detectors_with_late_ends_make_one_event_a_visit():
+    both = [detection(is_active=state, detector=each) for state in (False, True) for each in "ab"]
+    visits = with_answers(*((at, both) for at in (0, 70, 140)))
+    assert [(start, end - start <= 10) for _, start, end in visits] == [
+        (0, True), (70, True), (140, True)
+    ]  # fmt: skip
+
+
 def test_class_lasts_while_it_is_listed():
     def sees(classes):
         topic = "tns1:RuleEngine/ObjectDetection/Object"
