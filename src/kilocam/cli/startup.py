@@ -34,6 +34,7 @@ from kilocam.installation.onvif_demand import OnvifDemand
 from kilocam.record import DiskIdentities, prepare_paths
 from kilocam.supervisor.child_spec import ChildScaling, ChildSpec, ChildTimeouts, RoleChild
 from kilocam.supervisor.logging_setup import output_line, set_up_logging
+from kilocam.supervisor.memory_watch import MemoryWatch
 from kilocam.supervisor.open_file_limit import raise_file_limit
 from kilocam.supervisor.status import DataLock
 from kilocam.supervisor.supervisor import Supervisor
@@ -150,8 +151,10 @@ class Startup:
 
     async def _supervise(self, stages: list[list[ChildSpec]], lock: DataLock) -> None:
         supervisor = Supervisor(stages, self._installation.data.run, lock=lock)
+        limit_bytes = self._installation.limits.memory_bytes
         async with (
             in_background(store_time_regularly(self._installation.data.last_time)),
+            in_background(MemoryWatch(limit_bytes, analyses="analyst" in self._roles).run()),
             in_background(self._print_when_ready(supervisor)),
         ):
             await supervisor.run()

@@ -72,22 +72,23 @@ def read_readiness(run_dir: Path) -> dict[str, bool]:
     Raises:
         OSError, ValueError, KeyError: status.json cannot be read, or is too old.
     """
-    return {child["name"]: bool(child["ready"]) for child in _read_children(run_dir)}
+    return {child["name"]: bool(child["ready"]) for child in _read_status(run_dir)["children"]}
 
 
 def read_loads(run_dir: Path) -> dict[str, float]:
     """The load of each child; empty without a current status.json."""
     try:
-        return {child["name"]: float(child["load"]) for child in _read_children(run_dir)}
+        return {child["name"]: float(child["load"]) for child in _read_status(run_dir)["children"]}
     except (OSError, ValueError, KeyError):
         return {}
 
 
 def read_failures(run_dir: Path) -> list[FailureReport]:
-    """The lasting failures of all children; none without a current status.json."""
+    """The lasting failures of all processes; none without a current status.json."""
     try:
-        children = _read_children(run_dir)
-        found = [FailureReport(**each) for child in children for each in child.get("failures", ())]
+        status = _read_status(run_dir)
+        processes = status, *status["children"]
+        found = [FailureReport(**e) for process in processes for e in process.get("failures", ())]
     except (OSError, ValueError, KeyError, TypeError):
         return []
     found.sort(key=lambda each: each.since_us, reverse=True)  # of equal ones, the oldest stays
@@ -107,13 +108,13 @@ def without_secrets(text: str) -> str:
     return redact_url_paths(redact(text))
 
 
-def _read_children(run_dir: Path) -> list[dict[str, Any]]:  # Any: values of JSON
+def _read_status(run_dir: Path) -> dict[str, Any]:  # Any: values of JSON
     file = run_dir / "status.json"
-    status = json.loads(file.read_text())
+    status: dict[str, Any] = json.loads(file.read_text())
     age_us = now_us() - status["updated_us"]
     if age_us >= _MAX_STATUS_AGE_US:
         raise ValueError(f"{file} is {age_us // 1_000_000} s old: is its disk full?")
-    return list(status["children"])
+    return status
 
 
 def write_status(run_dir: Path, state: str, children: Sequence[ChildStatus]) -> None:
@@ -126,6 +127,7 @@ def write_status(run_dir: Path, state: str, children: Sequence[ChildStatus]) -> 
                 "pid": os.getpid(),
                 "state": state,
                 "updated_us": now_us(),
+                "failures": [asdict(each) for each in own_failures()],
                 "children": [asdict(child) for child in children],
             },
             indent=1,

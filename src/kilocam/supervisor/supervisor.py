@@ -202,7 +202,9 @@ class Supervisor:
     async def _report(self) -> None:
         """Update status.json; a disk that hangs or is full does not disturb the supervisor."""
         every_s = _STATUS_EVERY_S
-        retry = RetryDelay(_log, "writing status.json", first_s=every_s, longest_s=every_s)
+        retry = RetryDelay(  # its failures could reach Health only through that file
+            _log, "writing status.json", first_s=every_s, longest_s=every_s, is_reported=False
+        )
         while True:
             state = "stopping" if self._stopping.is_set() else "running"
             try:
