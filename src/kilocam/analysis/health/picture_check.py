@@ -4,20 +4,18 @@ A picture is compared with the camera's usual view: the directions of its edges,
 little, and its sharpness. A dark picture that still shows the usual edges is a night, not a fault.
 """
 
-from dataclasses import dataclass
-
 from kilocam.analysis.detection.motion_detection import Grey
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks
 from kilocam.analysis.health.features import (
     MEASURES,
     Edges,
     SceneFeatures,
-    blend_edges,
     compare_edges,
     measure_scene,
     strongest_contrast,
 )
 from kilocam.analysis.health.frozen_picture import FrozenPictureCheck
+from kilocam.analysis.health.scene_view import ALIKE, SETTLED_US, SceneView, pack_view, unpack_view
 from kilocam.core import CameraKey
 from kilocam.core.types.reported_events import FaultLabel, FaultVerdict
 
@@ -46,68 +44,35 @@ _BLANK_DETAIL, _BLANK_DETAIL_SHARE = 2.5, 0.025
 """A blank picture has less detail than this, in grey levels or as a share of its brightness ..."""
 _LOST_DETAIL = 0.15
 """... or than this share of the usual detail, after correction for the brightness."""
-_RECOGNISED, _ALIKE = 0.17, 0.5
+_RECOGNISED = 0.17
 """Likeness of edges. That of unrelated views is 0 with a deviation of about 0.04."""
-_SAME_LIGHT = 1.6
-"""Greatest ratio of brightness. With other light, another view is learnt without a report."""
 _BLURRED, _SHARP = 0.55, 0.75
-_LEARN_US, _SETTLED_US = 300 * S, 60 * S
 _ACCEPT_VIEW_US = 600 * S
 """After this time, the view of a moved camera is its usual one."""
-
-
-@dataclass(slots=True)
-class _View:
-    """What a camera shows, averaged over some minutes."""
-
-    edges: Edges
-    brightness: float
-    spread: float
-    detail: float
-    since_us: int
-    likeness: float = 1.0
-    """Of its pictures. It stays low for a camera that patrols or is carried around."""
-    sharpness: float = 0.0
-    size: tuple[int, ...] = ()
-
-    @classmethod
-    def of(cls, scene: SceneFeatures, at_us: int) -> "_View":
-        return cls(scene.edges, scene.brightness, scene.spread, scene.detail, at_us)
-
-    def rate(self, at_us: int, elapsed_us: int) -> float:
-        """The weight of a new picture; a young view is the mean of its pictures."""
-        return min(1.0, elapsed_us / min(_LEARN_US, at_us - self.since_us + elapsed_us))
-
-    def learn(self, scene: SceneFeatures, likeness: float, rate: float) -> None:
-        blend = MEASURES.blend_edges if MEASURES else blend_edges
-        self.edges = blend(self.edges, scene.edges, rate)
-        self.brightness += rate * (scene.brightness - self.brightness)
-        self.spread += rate * (scene.spread - self.spread)
-        self.detail += rate * (scene.detail - self.detail)
-        self.likeness += rate * (likeness - self.likeness)
-
-    def has_light_of(self, scene: SceneFeatures) -> bool:
-        return 1 / _SAME_LIGHT < (scene.brightness + 1) / (self.brightness + 1) < _SAME_LIGHT
-
-    def is_settled(self, at_us: int) -> bool:
-        return at_us - self.since_us >= _SETTLED_US and self.likeness >= _ALIKE
+_SAVE_VIEW_US = 600 * S
 
 
 class PictureCheck:
-    """Follows one camera; about 25 kB."""
+    """Follows one camera; about 25 kB. `saved` is from `take_view` of an earlier check."""
 
-    def __init__(self, key: CameraKey) -> None:
+    def __init__(self, key: CameraKey, saved: bytes = b"") -> None:
         self._key = key
         self._at_us = 0
         self._frozen = FrozenPictureCheck()
-        self._usual: _View | None = None
-        self._other: _View | None = None
+        self._usual: SceneView | None = None
+        self._other: SceneView | None = None
         """The view since the usual one was last recognised."""
         self._dark_edges: Edges | None = None
         self._seen: dict[FaultLabel, tuple[bool, int]] = {}
         """Whether the last pictures showed a fault, and since when."""
         self.verdicts: dict[FaultLabel, FaultVerdict] = {}
         """The last verdicts; none for a fault of which nothing is known yet."""
+        self._taken: tuple[tuple[int, int], int] = (0, 0), 0
+        """The starts of the view and of its blur that `take_view` gave last, and when."""
+        if found := unpack_view(saved):
+            self._usual, blurred_us = found
+            if blurred_us:
+                self._set_verdict("out_of_focus", blurred_us, is_present=True)
 
     def observe(
         self, at_us: int, gop_us: int, grey: Grey, blocks: PixelBlocks | None
@@ -140,6 +105,17 @@ class PictureCheck:
         has_fault = any(each.is_present for each in self.verdicts.values())
         has_sign = any(is_present for is_present, _ in self._seen.values())
         return has_fault or has_sign or self._frozen.has_hints
+
+    def take_view(self) -> bytes | None:
+        """The usual view, if it has changed enough to be saved again."""
+        if self._usual is None or not self._usual.is_settled(self._at_us):
+            return None
+        blur = self.verdicts.get("out_of_focus")
+        starts = self._usual.since_us, blur.since_us if blur and blur.is_present else 0
+        if starts == self._taken[0] and abs(self._at_us - self._taken[1]) < _SAVE_VIEW_US:
+            return None
+        self._taken = starts, self._at_us
+        return pack_view(self._usual, starts[1])
 
     def forget_view(self) -> None:
         """Learn the view anew, because the camera was turned on purpose."""
@@ -194,7 +170,7 @@ class PictureCheck:
     ) -> None:
         usual, at_us = self._usual, self._at_us
         if usual is None:
-            self._usual = _View.of(scene, at_us)
+            self._usual = SceneView.of(scene, at_us)
         elif likeness >= _RECOGNISED or not usual.is_settled(at_us):
             self._other = None
             self._note("moved", is_present=False)
@@ -205,27 +181,29 @@ class PictureCheck:
             self._seen.pop("out_of_focus", None)
             self._check_other_view(usual, scene, elapsed_us)
 
-    def _check_other_view(self, usual: _View, scene: SceneFeatures, elapsed_us: int) -> None:
+    def _check_other_view(self, usual: SceneView, scene: SceneFeatures, elapsed_us: int) -> None:
         other, at_us = self._other, self._at_us
         likeness = compare_edges(other.edges, scene.edges) if other else 0.0
-        if other is None or likeness < _ALIKE:
-            other = self._other = _View.of(scene, at_us)
+        if other is None or likeness < ALIKE:
+            other = self._other = SceneView.of(scene, at_us)
             self._seen.pop("moved", None)
         else:
             other.learn(scene, likeness, other.rate(at_us, elapsed_us))
         is_moved = usual.has_light_of(scene)
-        if at_us - other.since_us >= (_ACCEPT_VIEW_US if is_moved else _SETTLED_US):
+        if at_us - other.since_us >= (_ACCEPT_VIEW_US if is_moved else SETTLED_US):
             self._usual, self._other = other, None
         elif is_moved:
             self._note("moved", is_present=True)
 
     def _check_focus(
-        self, usual: _View, scene: SceneFeatures, blocks: PixelBlocks, rate: float
+        self, usual: SceneView, scene: SceneFeatures, blocks: PixelBlocks, rate: float
     ) -> bool:
         """Whether the picture is blurred. Fog and dusk lower the spread as much as the contrast."""
         measure = MEASURES.strongest_contrast if MEASURES else strongest_contrast
         sharpness: float = measure(blocks.contrasts) / max(scene.spread, 1.0)
         was_blurred = self._shows("out_of_focus")
+        if "out_of_focus" not in self._seen and "out_of_focus" in self.verdicts:  # after a pause
+            was_blurred = self.verdicts["out_of_focus"].is_present
         if usual.size != blocks.size or not usual.has_light_of(scene):
             self._seen.pop("out_of_focus", None)
             usual.sharpness, usual.size = sharpness, blocks.size
@@ -251,12 +229,15 @@ class PictureCheck:
             if known is not None and known.is_present == is_present:
                 continue
             if self._at_us - since_us >= _BEGIN_AND_END_US[label][not is_present]:
-                self.verdicts[label] = FaultVerdict(
-                    key=self._key, label=label, is_present=is_present, since_us=since_us,
-                    at_us=self._at_us, text=_TEXTS[label],
-                )  # fmt: skip
-                changed.append(self.verdicts[label])
+                changed.append(self._set_verdict(label, since_us, is_present=is_present))
         return changed
+
+    def _set_verdict(self, label: FaultLabel, since_us: int, *, is_present: bool) -> FaultVerdict:
+        self.verdicts[label] = FaultVerdict(
+            key=self._key, label=label, is_present=is_present, since_us=since_us,
+            at_us=self._at_us, text=_TEXTS[label],
+        )  # fmt: skip
+        return self.verdicts[label]
 
 
 def _repeats_edges(before: Edges | None, scene: SceneFeatures) -> bool:

@@ -5,6 +5,7 @@ another machine it continues the event instead of beginning a second one.
 """
 
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -15,7 +16,7 @@ from kilocam.core.units import HOUR_US
 from kilocam.database import NoPartition, Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import map_event_errors
+from kilocam.events.errors import EventsNotFound, map_event_errors
 from kilocam.events.partitions import valid_day
 from kilocam.events.store.reported_events import save_reported_events, stored_event_ids
 from kilocam.events.store.unstorable_windows import UnstorableWindows
@@ -84,6 +85,18 @@ class CameraFaultStore:
         """Save JSON for each watched camera, and forget all other cameras."""
         await self._run("put_rates", tenant, dict(rates))
         await self._run("forget_others", tenant, list(rates))
+
+    async def usual_views(self, tenant: str, cameras: Sequence[str]) -> dict[str, bytes]:
+        """The results of `save_usual_views`, except those of cameras that were turned since."""
+        with suppress(EventsNotFound):  # the tenant was deleted
+            rows = await self._run("views", tenant, cameras, TURN_US)
+            return {row["camera"]: row["usual_view"] for row in rows}
+        return {}
+
+    async def save_usual_views(self, tenant: str, views: Mapping[str, bytes]) -> None:
+        """Save what each of these cameras usually shows."""
+        with suppress(EventsNotFound):
+            await self._run("put_views", tenant, [*views], [*views.values()], self._clock.wall_us())
 
     async def _run(self, query: str, tenant: str, *values: object) -> list[Row]:
         with map_event_errors():

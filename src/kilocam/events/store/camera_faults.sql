@@ -46,6 +46,20 @@ insert into camera_health (tenant, camera, rates)
 select $1, key, value from jsonb_each($2::jsonb) order by key
 on conflict (tenant, camera) do update set rates = excluded.rates;
 
+-- name: views
+-- The usual views of some cameras, if they were saved well after the last turn ($3 microseconds).
+select camera, usual_view from camera_health
+where tenant = $1 and camera = any($2::text[]) and usual_view is not null
+  and (turned is null or view_saved > turned + $3::bigint * interval '1 microsecond');
+
+-- name: put_views
+-- Saves the usual views of some cameras.
+insert into camera_health (tenant, camera, usual_view, view_saved)
+select $1, camera, usual_view, $4 from unnest($2::text[], $3::bytea[]) each (camera, usual_view)
+order by camera
+on conflict (tenant, camera) do update set usual_view = excluded.usual_view,
+  view_saved = excluded.view_saved;
+
 -- name: forget_others
 -- Deletes what is known of all cameras but some.
 delete from camera_health where tenant = $1 and camera <> all($2::text[]);

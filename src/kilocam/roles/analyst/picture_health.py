@@ -31,4 +31,4 @@ def picture_health_service(database: TenantDatabase) -> PictureHealthService:
             _log.warning("tenant %s: faults of pictures cannot be stored: %s", tenant, error)
             return ()
 
-    return PictureHealthService(save)
+    return PictureHealthService(save, store)

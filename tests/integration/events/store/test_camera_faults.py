@@ -44,3 +44,16 @@ async def test_fault_is_one_event_across_restarts_and_at_the_central_server(
     moved = replace(FROZEN, label="moved", since_us=NOW_US, at_us=NOW_US)
     assert await store.apply("default", [moved, replace(moved, label="black")]) == [moved]
     assert [each.label for each in await store.lasting("default")] == ["black"]
+
+
+async def test_usual_view_is_stored_until_its_camera_is_turned(env: EventsFixture) -> None:
+    store = CameraFaultStore(env.database)
+    await store.save_usual_views("default", {"gate": b"old", "yard": b"\0"})
+    await store.save_usual_views("default", {"gate": b"new"})
+    await store.save_usual_rates("default", {"gate": {}, "yard": {}})
+    assert await store.usual_views("default", ["gate", "none"]) == {"gate": b"new"}
+    assert await store.usual_views("other", ["gate"]) == {}
+    await store.note_turn(GATE)
+    assert await store.usual_views("default", ["gate", "yard"]) == {"yard": b"\0"}
+    await store.save_usual_views("deleted", {"gate": b"x"})
+    assert await store.usual_views("deleted", ["gate"]) == {}

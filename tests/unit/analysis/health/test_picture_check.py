@@ -125,6 +125,80 @@ async def test_verdict_waits_for_the_database_and_a_turn_is_no_fault():
     assert saved == ["moved"]
 
 
+HALF_BLURRED = 0.62 * BLURRED + 0.38 * SCENE
+
+
+class RestartedCamera:
+    """A camera whose service can be replaced; it is also the store."""
+
+    def __init__(self):
+        self.count, self.views, self.lasting, self.ends = 0, {}, set(), []
+        self.restart()
+
+    def restart(self):
+        self.service = PictureHealthService(self.save, self)
+        self.count += 100
+
+    async def save(self, _tenant, verdicts):
+        self.ends += [e.label for e in verdicts if not e.is_present and e.label in self.lasting]
+        self.lasting = (self.lasting | {e.label for e in verdicts if e.is_present}) - {*self.ends}
+        return ()
+
+    async def usual_views(self, _tenant, _cameras):
+        return self.views
+
+    async def save_usual_views(self, _tenant, views):
+        self.views |= views
+
+    async def show(self, light, seconds):
+        for _ in range(seconds // 6):
+            self.count += 1
+            (grey, blocks), at_us = picture(light, self.count), self.count * 6 * S
+            window = Window(tenant="default", camera="gate", start_us=at_us, end_us=at_us)
+            self.service.looked(AnalysisSummary(
+                key=GATE, window=window, gop_us=at_us, changed=None, has_moving_object=False,
+                grey=grey, blocks=blocks, has_audio=False,
+            ))  # fmt: skip
+            await self.service.flush()
+        return self.lasting
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(
+    ("label", "before", "after"),
+    [
+        ("moved", OTHER, OTHER),
+        ("moved", SCENE, OTHER),
+        ("out_of_focus", BLURRED, BLURRED),
+        ("out_of_focus", BLURRED, HALF_BLURRED),
+        ("out_of_focus", SCENE, BLURRED),
+    ],
+)
+async def test_restart_ends_no_fault_and_misses_none(label, before, after):
+    camera = RestartedCamera()
+    await camera.show(SCENE, 72)
+    await camera.show(before, 72)
+    for _ in range(2):
+        camera.restart()
+        assert (await camera.show(after, 90), camera.ends) == ({label}, [])
+    camera.restart()
+    assert (await camera.show(SCENE, 30), camera.ends) == (set(), [label])
+
+
+@pytest.mark.asyncio
+async def test_accepted_or_unreadable_view_is_no_fault_after_a_restart():
+    camera = RestartedCamera()
+    await camera.show(SCENE, 72)
+    await camera.show(OTHER, 630)
+    camera.restart()
+    camera.ends.clear()
+    assert not await camera.show(OTHER, 72)
+    for damaged in camera.views["gate"][:-2], b"\2" + camera.views["gate"][1:]:
+        camera.views["gate"] = damaged
+        camera.restart()
+        assert not await camera.show(SCENE, 54)
+
+
 @pytest.mark.parametrize(
     ("light", "frozen"), [(SCENE, True), (SCENE * 0 + 5, False), (OTHER, False), (BLURRED, False)]
 )
