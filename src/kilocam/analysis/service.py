@@ -8,7 +8,7 @@ this service.
 
 import asyncio
 from collections import Counter
-from collections.abc import AsyncGenerator, Callable, Collection, Mapping, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import aclosing, suppress
 from dataclasses import dataclass, field
 from types import MappingProxyType
@@ -53,7 +53,7 @@ from kilocam.bus import (
 )
 from kilocam.core import CameraKey, Clock, GopRef
 from kilocam.core.token_bucket import TokenBucket
-from kilocam.core.types.analysis_results import ResumePoint, SkipReason, StageCount
+from kilocam.core.types.analysis_results import Contribution, ResumePoint, SkipReason, StageCount
 from kilocam.core.types.sub_streams import MAX_KEY_FRAME_DISTANCE_US
 
 KEY_FRAME_ARRIVAL_US = 4_000_000
@@ -81,9 +81,13 @@ MAX_STORING = 64
 """No analysis begins while so many results are being written."""
 MIN_WAIT_S = 0.05
 """Quiet cameras that become due within this time are analysed together."""
+_LOAD_NEARBY_S = 5.0
 RECOUNT_US = 2_500
 """For each camera, the time until the backlog is counted again."""
 _UNMEASURED = StreamMeasurement()
+
+LoadObjects = Callable[[CameraKey, int, int], Awaitable[Sequence[Contribution]]]
+"""Gives the stored detections of a camera's windows that begin in a range."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -95,6 +99,8 @@ class AnalysisOptions:
     """Gives the labels to detect for a camera; None: all."""
     needs_pictures: Callable[[CameraKey], bool] = lambda _: False
     """Whether no residual may replace the key frames of a camera now."""
+    load_objects: LoadObjects | None = None
+    """With it, windows that are caught up late continue stored events."""
     live_read_us: int = 600_000
     """Footage read after the start of a live window."""
     key_frame_waits_s: tuple[float, ...] = (0.3, 0.6, 1.2)
@@ -294,7 +300,7 @@ class AnalysisService:
         resume = await self._resume(partition)
         lease = self._partitions[partition]
         for key, objects in resume.objects.items():
-            self._states.add_objects(key, objects)
+            self._states.resume(key, objects)
         checkpoint = lease.checkpoint = CheckpointTracker(resume.position)
         backlog = await self._find_backlog(partition, resume.position)
         async with asyncio.TaskGroup() as readers:
@@ -524,7 +530,7 @@ class AnalysisService:
         return await self._analyse_once(job)
 
     async def _analyse_once(self, job: ScheduledWindow) -> AnalysisOutcome:
-        task = self._build_task(job)
+        task = self._build_task(job, await self._load_nearby(job))
         try:
             outcome = await self._workers.do(task)
         except WorkerError as error:
@@ -544,7 +550,19 @@ class AnalysisService:
             self._tiling_budget.spend(tiles.cost_us)
         return outcome
 
-    def _build_task(self, job: ScheduledWindow) -> AnalysisTask:
+    async def _load_nearby(self, job: ScheduledWindow) -> Sequence[Contribution]:
+        """The stored objects around a late window; without them it would open their events anew.
+
+        It does not wait for a database that is away, or that tenant would hold up the others.
+        """
+        load, span = self._options.load_objects, self._states.lacks(job.key, job.pending.start_us)
+        if load and span and job.queue is WindowQueue.BACKLOG:
+            with suppress(*TEMPORARY_ERRORS):
+                async with asyncio.timeout(_LOAD_NEARBY_S):
+                    return await load(job.key, *span)
+        return ()
+
+    def _build_task(self, job: ScheduledWindow, nearby: Sequence[Contribution]) -> AnalysisTask:
         pending, previous = job.pending, job.previous
         if pending.start_us - pending.gop_us > self._options.max_key_frame_distance_us:
             raise FootageError(
@@ -576,5 +594,7 @@ class AnalysisService:
             if pending.of_sub_stream
             else None,
             compare_unchanged=pending.of_sub_stream and self._alignment_budget.is_available,
-            state=self._states.load(job.key, pending.start_us, newest=not is_backlog),
+            state=self._states.load(
+                job.key, pending.start_us, newest=not is_backlog, nearby=nearby
+            ),
         )

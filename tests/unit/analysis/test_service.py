@@ -188,6 +188,8 @@ class MemoryStorage:
         self.skipped: dict[tuple[str, int], SkipReason] = {}
         self.positions: dict[int, StreamPosition] = {}
         self.settled: frozenset[tuple[CameraKey, int]] = frozenset()
+        self.objects: list[Contribution] = []
+        """Those of an earlier analyst."""
         self.calls = 0
 
     def _here(self) -> None:
@@ -197,7 +199,14 @@ class MemoryStorage:
 
     async def load_checkpoint(self, partition: int) -> ResumePoint:
         self._here()
-        return ResumePoint(position=self.positions.get(partition), windows=self.settled)
+        return ResumePoint(
+            position=self.positions.get(partition),
+            windows=self.settled,
+            objects={GATE: self.objects} if self.objects else {},
+        )
+
+    async def load_objects(self, key: CameraKey, from_us: int, to_us: int) -> list[Contribution]:
+        return [each for each in self.objects if key == GATE and from_us <= each.first_us < to_us]
 
     async def write_all(self, results: Sequence[WindowResult]) -> None:
         self._here()
@@ -267,6 +276,7 @@ class RunningService:
             backlog_delay_s=backlog_delay_s,
             handover_timeout_s=0.5,
             needs_pictures=self.doubtful.__contains__,
+            load_objects=self.storage.load_objects,
         )
         self.service = AnalysisService(
             source=self.queue,
@@ -939,3 +949,16 @@ async def test_short_queue_delay_creates_no_backlog() -> None:
         stage.grant()
         await stage.until(lambda: stage.storage.positions.get(PARTITION) == StreamPosition(1, 3))
         assert {*stage.storage.starts, *(start for _, start in stage.storage.skipped)} == {*starts}
+
+
+async def test_windows_of_a_long_outage_continue_the_events_from_before_it() -> None:
+    async with _running() as stage:
+        box = TimedBox(at_us=stage.queue.start_us - 600 * S, box=(0.1, 0.1, 0.1, 0.1), score=0.9)
+        person = Contribution(event_id="a", opens=False, label="person", still=False, boxes=(box,))
+        stage.storage.objects = [person]
+        stage.queue.offer(second=59)
+        stage.grant()
+        await stage.until(lambda: bool(stage.storage.written))
+        late_us = stage.queue.offer(second=-598)
+        await stage.until(lambda: late_us in stage.storage.starts)
+        assert [each.event_id for each in stage.workers.tasks[-1].state.known] == ["a"]

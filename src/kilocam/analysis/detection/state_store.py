@@ -3,7 +3,8 @@
 Each camera has one background and the trackers of its last analyses. An analysis continues from the
 nearest earlier window, so that a window from the backlog joins the events of its neighbours.
 It also gets the events that this tracker cannot know: those of later windows, of windows that were
-analysed out of order, of the analyst before a restart, and of the strong look.
+analysed out of order, of the analyst before a restart, and of the strong look. Memory holds only
+the last ones, so a window that is caught up late needs the stored events around it (`lacks`).
 """
 
 from collections.abc import Iterable, Sequence
@@ -39,19 +40,30 @@ class _CameraStates:
     """... and their trackers and findings."""
     others: list[Contribution] = field(default_factory=list)
     """Contributions that the tracker of the newest window has not seen."""
+    incomplete_until_us: int = 0
+    """An earlier window may show an object whose contributions are no longer here."""
+
+    def forget(self, objects: Iterable[Contribution]) -> None:
+        for each in objects:
+            self.incomplete_until_us = max(self.incomplete_until_us, each.last_us + _reach_us(each))
 
     def add_others(self, objects: Iterable[Contribution]) -> None:
         self.others += (each for each in objects if each.label in KIND_OF)
+        self.forget(self.others[:-MAX_OTHERS])
         del self.others[:-MAX_OTHERS]
 
-    def objects_near(self, at_us: int, *, unless_tracked: bool) -> tuple[Contribution, ...]:
+    def objects_near(
+        self, at_us: int, *, unless_tracked: bool, stored: Sequence[Contribution] = ()
+    ) -> tuple[Contribution, ...]:
         """Each event near a time, with the boxes of its two nearest contributions."""
         by_event: dict[str, list[Contribution]] = {}
         own = [each for _, found in self.recent if found for each in found.objects]
-        for each in (*self.others, *own):
-            if _distance_us(each, at_us) <= (LOST_STILL_US if each.still else REJOIN_US):
+        held = {(e.event_id, e.first_us) for e in (*self.others, *own)} if stored else set()
+        loaded = [e for e in stored if e.label in KIND_OF and (e.event_id, e.first_us) not in held]
+        for each in (*loaded, *self.others, *own):
+            if _distance_us(each, at_us) <= _reach_us(each):
                 by_event.setdefault(each.event_id, []).append(each)
-        others, near = set(map(id, self.others)), []
+        others, near = set(map(id, (*loaded, *self.others))), []
         for parts in by_event.values():
             nearest, *more = sorted(parts, key=lambda each: _distance_us(each, at_us))
             if not unless_tracked or id(nearest) in others or nearest.first_us > at_us:
@@ -73,7 +85,21 @@ class DetectionStateStore:
     def __init__(self) -> None:
         self._cameras: dict[CameraKey, _CameraStates] = {}
 
-    def load(self, key: CameraKey, window_us: int, *, newest: bool = False) -> DetectionState:
+    def lacks(self, key: CameraKey, window_us: int) -> tuple[int, int] | None:
+        """The range of windows whose stored contributions `load` needs for a late window."""
+        states = self._cameras.get(key)
+        if states is None or window_us > states.incomplete_until_us:
+            return None
+        return window_us - LOST_STILL_US, window_us + LOST_STILL_US
+
+    def load(
+        self,
+        key: CameraKey,
+        window_us: int,
+        *,
+        newest: bool = False,
+        nearby: Sequence[Contribution] = (),
+    ) -> DetectionState:
         """Return the state from which the analysis of a window continues.
 
         No state can be later than the `newest` window of a camera, unless the clock was set back.
@@ -87,8 +113,11 @@ class DetectionStateStore:
             return DetectionState()
         tracker, findings = stored.nearest_before(window_us)
         if newest and stored.others:
+            stored.forget(e for e in stored.others if window_us - e.last_us > _KEEP_OTHERS_US)
             stored.others = [e for e in stored.others if window_us - e.last_us <= _KEEP_OTHERS_US]
-        is_in_order = stored.newest_us < window_us and not stored.others
+        known: tuple[Contribution, ...] = ()
+        if stored.newest_us >= window_us or stored.others or nearby:
+            known = stored.objects_near(window_us, unless_tracked=True, stored=nearby)
         return DetectionState(
             background=stored.background,
             sub_stream_area=stored.sub_stream_area,
@@ -96,7 +125,7 @@ class DetectionStateStore:
             residuals=stored.residuals,
             tracker=tracker,
             last_findings=findings,
-            known=() if is_in_order else stored.objects_near(window_us, unless_tracked=True),
+            known=known,
         )
 
     def objects_near(self, key: CameraKey, at_us: int) -> Sequence[Contribution]:
@@ -107,6 +136,11 @@ class DetectionStateStore:
     def add_objects(self, key: CameraKey, objects: Iterable[Contribution]) -> None:
         """Add stored contributions that come from no analysis of this store."""
         self._cameras.setdefault(key, _CameraStates(0)).add_others(objects)
+
+    def resume(self, key: CameraKey, objects: Sequence[Contribution]) -> None:
+        """Add the last contributions of an earlier analyst; the storage has its earlier ones."""
+        self.add_objects(key, objects)
+        self._cameras[key].forget(objects)
 
     def save(self, key: CameraKey, outcome: AnalysisOutcome) -> None:
         """Save the state after an analysis."""
@@ -133,12 +167,18 @@ class DetectionStateStore:
             )
         stored.starts_us.append(window_us)
         stored.recent.append((state.tracker, findings))
+        stored.forget(e for _, old in stored.recent[:-MAX_STATES] if old for e in old.objects)
         del stored.starts_us[:-MAX_STATES], stored.recent[:-MAX_STATES]
 
     def drop_partition(self, partition: int) -> None:
         """Remove the cameras of a partition."""
         for key in [key for key in self._cameras if key.is_in(partition)]:
             del self._cameras[key]
+
+
+def _reach_us(known: Contribution) -> int:
+    """How long before and after a contribution its object can be found again."""
+    return LOST_STILL_US if known.still else REJOIN_US
 
 
 def _distance_us(known: Contribution, at_us: int) -> int:

@@ -46,6 +46,7 @@ from kilocam.core.types.device_reports import DeviceReport, DeviceReports
 from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.database import DatabaseError, TenantDatabase
 from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
+from kilocam.events.backfill.skipped_windows import load_objects
 from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules
 from kilocam.installation.archive_footage import ArchiveFootage
 from kilocam.installation.archives import is_plain, open_archive, recorder_sockets
@@ -136,6 +137,11 @@ class LiveResultStorage(WindowWriter):
         """Store the objects of a strong look, and pass them on like all others."""
         await super().add_objects(window, objects)
         self._on_saved(window, objects)
+
+    async def load_objects(self, key: CameraKey, from_us: int, to_us: int) -> list[Contribution]:
+        """The stored detections of the windows in a range."""
+        async with self._database.for_tenant(key.tenant) as transaction:
+            return await load_objects(transaction, key, from_us, to_us)
 
 
 async def main(child: RoleProcess) -> None:
@@ -263,6 +269,7 @@ class _AnalystProcess:
                 scheduler=scheduler,
                 labels=by_camera.labels_of,
                 needs_pictures=health.needs_pictures,
+                load_objects=storage.load_objects,
             ),
             clock=self._clock,
             learnt=await asyncio.to_thread(load_machine_thresholds, self._installation),

@@ -3,6 +3,7 @@ from dataclasses import replace
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, DetectionState, WindowFindings
 from kilocam.analysis.detection.state_store import MAX_STATES, DetectionStateStore
 from kilocam.core import CameraKey, Window
+from kilocam.core.types.analysis_results import Contribution, TimedBox
 
 GATE = CameraKey("default", "gate")
 S = 1_000_000
@@ -69,3 +70,21 @@ def test_cameras_are_removed_with_their_partition() -> None:
     memories.save(GATE, _outcome(2))
     memories.drop_partition(GATE.partition)
     assert memories.load(GATE, 4 * S) == DetectionState()
+
+
+def _person(second: int) -> Contribution:
+    box = TimedBox(at_us=second * S, box=(0.1, 0.1, 0.1, 0.1), score=0.9)
+    return Contribution(event_id="a", opens=False, label="person", still=False, boxes=(box,))
+
+
+def test_late_window_asks_for_the_events_that_have_left_memory() -> None:
+    memories, seen = DetectionStateStore(), _outcome(100)
+    findings = replace(seen.findings, objects=(_person(100),))
+    memories.save(GATE, replace(seen, state=replace(seen.state, last_findings=findings)))
+    assert memories.lacks(GATE, 102 * S) is None
+    for second in range(110, 400, 10):
+        memories.save(GATE, _outcome(second))
+    assert memories.lacks(GATE, 200 * S) is None
+    assert memories.lacks(GATE, 102 * S) == (42 * S, 162 * S)
+    (known,) = memories.load(GATE, 102 * S, nearby=[_person(50), _person(100)]).known
+    assert (known.event_id, known.first_us) == ("a", 100 * S)
