@@ -20,6 +20,7 @@ from kilocam.api.https.certificates import (
     read_chain,
 )
 from kilocam.core import ConfigError
+from kilocam.core.failures import task_failure
 from kilocam.core.files import write_atomic
 from kilocam.core.settings.http import HttpSettings, split_address
 
@@ -77,6 +78,7 @@ class HttpsListener:
                 if self.problem != str(error):
                     _log.warning("HTTPS: %s", error)
                 self.problem = str(error)
+            task_failure("serving HTTPS").update(self.problem)
 
     async def choose(self, listen: str) -> None:
         """Listen there from now on; empty: nowhere. Raises ConfigError if that does not work."""

@@ -106,8 +106,10 @@ class RegionFollower:
     async def _follow(self, tenant: str, region: str) -> None:
         reading = f"tenant {tenant}, region {region}: reading"
         await asyncio.gather(
-            _repeat(f"{reading} events", partial(self.read_news, tenant, region), _NEWS_S),
-            _repeat(f"{reading} faults", partial(self.read_faults, tenant, region), _FAULTS_S),
+            _repeat(f"{reading} events", partial(self.read_news, tenant, region), _NEWS_S, tenant),
+            _repeat(
+                f"{reading} faults", partial(self.read_faults, tenant, region), _FAULTS_S, tenant
+            ),
             self._service.run_sender(tenant, region),
         )
 
@@ -230,5 +232,8 @@ def _is_valid(found: Occurrence, site: LinkedSite) -> bool:
     )
 
 
-async def _repeat(name: str, step: Callable[[], Awaitable[None]], every_s: float) -> None:
-    await RetryDelay(_log, name, first_s=1, longest_s=5).repeat(step, every_s=every_s)
+async def _repeat(
+    name: str, step: Callable[[], Awaitable[None]], every_s: float, tenant: str = ""
+) -> None:
+    retry = RetryDelay(_log, name, first_s=1, longest_s=5, tenant=tenant)
+    await retry.repeat(step, every_s=every_s)
