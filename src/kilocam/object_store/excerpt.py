@@ -27,7 +27,7 @@ class RecordFollower:
     def __init__(self) -> None:
         self.end = 0
         """Offset after the last complete record that was found."""
-        self._sessions: dict[tuple[str, str, int], ScannedRecord] = {}
+        self._sessions: dict[tuple[str, str, int], list[ScannedRecord]] = {}
 
     def advance(self, fd: int, max_bytes: int) -> list[ScannedRecord]:
         """Find further records until they have `max_bytes`; empty without pieces and gaps."""
@@ -37,11 +37,12 @@ class RecordFollower:
             if not isinstance(found, ScannedRecord):
                 continue
             header, self.end = found.header, found.end
+            session_key = header.tenant, header.camera, header.session
             if header.kind == _SESSION:
-                self._sessions[header.tenant, header.camera, header.session] = found
+                self._sessions.setdefault(session_key, []).append(found)
             elif header.kind in (_PIECE, _GAP):
                 needed[found.offset] = found
-                if session := self._sessions.get((header.tenant, header.camera, header.session)):
+                for session in self._sessions.get(session_key, ()):
                     needed[session.offset] = session
             if self.end - start >= max_bytes:
                 break

@@ -179,6 +179,7 @@ static void add_session(Batch *b, PyObject *camera, PyObject *packed, const Head
     if (number && copy_header(&h, header)) {
         memcpy(h.bytes + SEQUENCE_AT, piece->bytes + SEQUENCE_AT, 8);
         add_record(b, camera, &h, payload);
+        add_record(b, camera, &h, payload); /* its copy */
         if (!PyErr_Occurred()) PyDict_SetItem(b->batch_sessions, camera, number);
     }
     Py_XDECREF(number);

@@ -9,14 +9,17 @@ import contextlib
 import json
 import logging
 import secrets
+import shlex
 import threading
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from kilocam.core.files import write_atomic
 from kilocam.record.errors import DiskMissing
 
 ID_FILE = "storage-id"
+HIDDEN_FILE = "hidden-footage.txt"
+"""Exists on a disk that was mounted over footage, until that footage is moved."""
 _log = logging.getLogger(__name__)
 
 
@@ -79,7 +82,11 @@ class DiskIdentities:
                     self._file,
                     error,
                 )
-        if before is not None and before["id"] != found:
+        if before is None or before["id"] == found:
+            return
+        if Path(before["mount"]) in Path(entry["mount"]).parents:
+            _note_hidden_footage(path, Path(before["mount"]))
+        else:
             _log.warning(
                 "storage path %s: the disk was replaced; earlier footage is not on it", path
             )
@@ -97,6 +104,27 @@ class DiskIdentities:
             return {str(path): {"id": entry["id"], "mount": entry["mount"]}
                     for path, entry in values.items()}  # fmt: skip
         return {}
+
+
+def _note_hidden_footage(path: Path, below: Path) -> None:
+    """Only root can look under a mount, so the note has the commands."""
+    source = shlex.quote(str(path.resolve().relative_to(below)))
+    (path / HIDDEN_FILE).write_text(
+        f"The disk was mounted over {path}, in which Kilocam had recorded. As root, run:\n"
+        f'view=$(mktemp -d) && mount --bind {shlex.quote(str(below))} "$view" &&\n'
+        f'find "$view"/{source} -maxdepth 1 -name "*.kcw*" '
+        f"-exec mv -t {shlex.quote(str(path))} {{}} + &&\n"
+        f'umount "$view" && rm {shlex.quote(str(path / HIDDEN_FILE))}\n'
+    )
+
+
+def hidden_footage_problem(paths: Iterable[Path]) -> str:
+    """A text for operators if a mount hides earlier footage; may hang with a disk."""
+    for path in paths:
+        with contextlib.suppress(OSError):
+            (path / HIDDEN_FILE).stat()
+            return f"a mount hides earlier footage; run the commands in {path / HIDDEN_FILE}"
+    return ""
 
 
 def read_id(path: Path) -> str | None:

@@ -88,8 +88,6 @@ def test_changed_byte_damages_only_its_record(file: Path, tmp_path: Path, patter
         archive = Archive([tmp_path])
         for key, made in before.items():
             of_key = hit.header.key == key
-            if of_key and hit.kind == "session":
-                continue  # no other file has a copy of the session, so its pieces cannot be read
             lost = hit.header.wall_us if of_key and hit.kind == "piece" else 0
             expected = [one for one in made if one.wall_us != lost]
             assert whole(stored(archive, key)) == expected, at

@@ -342,7 +342,7 @@ async def test_connection_is_reused_until_the_recorder_restarts(
         loop = asyncio.get_running_loop()
         first = await loop.run_in_executor(thread, ask)
         assert first is not None
-        assert len(first.files[0].entries) == 4
+        assert len(first.files[0].entries) == 5
         assert _connections(recorder) == 1
         assert await loop.run_in_executor(thread, ask) == first
         assert _connections(recorder) == 1

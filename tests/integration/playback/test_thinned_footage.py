@@ -1,12 +1,16 @@
 """Footage that retention has thinned still plays."""
 
+import re
 import shutil
 import subprocess
 import sys
+from dataclasses import replace
+from itertools import pairwise
 from pathlib import Path
 
 import av
 import pytest
+from bench.harness import footage as harness
 from bench.harness.event_times import FakeEventTimes
 from bench.harness.footage import GATE, T0, FootageSpec, open_log
 from tests.fakes.encoded_footage import encode, record
@@ -112,6 +116,28 @@ def test_events_play_between_stills(plain: PlayableLog, tmp_path: Path) -> None:
     assert [(s.start_us, s.end_us) for s in timeline.key_frames_only] == [
         (at(0), at(8)), (at(13.5), at(23)),
     ]  # fmt: skip
+
+
+@pytest.mark.parametrize("config", ["29880800", "e9880800", "118856e580"], ids=["v1", "v2", "sync"])
+def test_he_aac_continues_between_stills(tmp_path: Path, monkeypatch, config: str) -> None:
+    """Frames of AAC-LC are valid HE-AAC whose upper band is empty."""
+    describe = harness.session_of
+
+    def with_he_aac(*arguments):
+        session = describe(*arguments)
+        video, sound = session.tracks
+        sound = replace(sound, fmtp=re.sub("config=.*", f"config={config}", sound.fmtp))
+        return replace(session, tracks=(video, sound))
+
+    monkeypatch.setattr(harness, "session_of", with_he_aac)
+    source = store_playable_log(tmp_path / "source", FootageSpec(seconds=24, sound=True))
+    log = thinned(source, tmp_path / "log", BOTH)
+    (group,) = groups_of(segments_of(log))
+    with av.open(str(write_group(log, group, tmp_path / "a.mp4"))) as container:
+        frames = list(container.decode(audio=0))
+    assert {frame.sample_rate for frame in frames} == {96_000}
+    assert 23.5 < sum(frame.samples for frame in frames) / 96_000 < 24.5
+    assert max(after.time - before.time for before, after in pairwise(frames)) < 0.04
 
 
 def test_converter_without_kilocam_reads_thinned_files(plain: PlayableLog, tmp_path: Path) -> None:

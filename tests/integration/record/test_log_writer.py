@@ -91,7 +91,7 @@ def test_each_file_is_readable_alone(tmp_path: Path, open_log: OpenLog) -> None:
     writer.close()
     for file in log_files([tmp_path / "log"]):
         kinds = [line.kind for line in list_records(file)]
-        assert kinds[:3] == ["file", "session", "piece"]
+        assert kinds[:4] == ["file", "session", "session", "piece"]
         assert kinds[-2:] == ["index", "footer"]
 
 

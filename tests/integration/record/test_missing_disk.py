@@ -2,6 +2,7 @@
 
 import ctypes
 import os
+import subprocess
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
@@ -22,6 +23,7 @@ from tests.integration.record.test_disk_failures import (
 
 from kilocam.core import GapCause
 from kilocam.record import DiskIdentities, LogOptions, LogWriter, log_files, prepare_paths
+from kilocam.record.disk_identity import HIDDEN_FILE, hidden_footage_problem
 from kilocam.record.errors import DiskMissing
 from kilocam.record.file_names import prepare_path
 
@@ -161,8 +163,27 @@ def test_hidden_footage_is_moved_to_the_disk(
     eventually(lambda: bool(disks(writer)[0]) or (nas / "log-version").exists())
     record(writer, made[8:])
     eventually(lambda: stored(nas) == made)
+    eventually(lambda: not hidden_footage_problem([nas]))
     mounts.unmount(nas)
     assert log_files([nas]) == []
+
+
+def test_footage_hidden_before_the_start_is_named_with_commands_that_move_it(
+    tmp_path: Path, mounts: TemporaryMounts, start: Callable[..., LogWriter]
+) -> None:
+    mounts.mount(tmp_path / "system")
+    nas, made = tmp_path / "system" / "my nas", stretch()
+    first = start(nas)
+    record(opened(first), made)
+    first.close()
+    assert not hidden_footage_problem([nas])
+    mounts.mount(nas)
+    start(nas)
+    assert HIDDEN_FILE in hidden_footage_problem([nas])
+    commands = (nas / HIDDEN_FILE).read_text().partition("\n")[2]
+    subprocess.run(["sh", "-c", commands], check=True, env=os.environ | {"TMPDIR": str(tmp_path)})
+    assert stored(nas) == made
+    assert not hidden_footage_problem([nas])
 
 
 def test_disk_of_another_installation_is_refused(tmp_path: Path) -> None:

@@ -43,7 +43,7 @@ def damages(file: Path) -> list[Damage]:
 def test_verify_reports_an_intact_file(file: Path) -> None:
     size = file.stat().st_size
     assert list(verify_files([file])) == [
-        FileOk(file=file, records=25, wanted=20, bytes=size, sealed=True)
+        FileOk(file=file, records=27, wanted=20, bytes=size, sealed=True)
     ]
 
 

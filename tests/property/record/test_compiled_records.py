@@ -106,4 +106,4 @@ def test_usual_pieces_need_no_python_code(tmp_path: Path) -> None:
     ):
         file.append([buffered(record)] * 3)
     file.close()
-    assert (add.call_count, index.call_count, file.index.count(GATE)) == (0, 0, 4)
+    assert (add.call_count, index.call_count, file.index.count(GATE)) == (0, 0, 5)

@@ -13,6 +13,7 @@ from typing import Protocol
 from kilocam.core import CameraKey, Gap, GapCause, Piece, PieceFlag, Track
 from kilocam.core.types.retention_rule import FootageParts
 from kilocam.record.encryption import RecordCipher
+from kilocam.record.errors import FormatError
 from kilocam.record.format import (
     HeaderTemplate,
     RecordKind,
@@ -20,6 +21,7 @@ from kilocam.record.format import (
     gap_payload,
     pack_piece,
     pack_record,
+    payload_matches,
     session_of,
 )
 from kilocam.record.gop_tracker import MAX_GOP_US
@@ -69,23 +71,34 @@ class CameraRecords:
 
         Raises:
             FootageLocked: the key of the camera's tenant is missing.
-            FormatError: a session record is damaged.
+            FormatError: all records of a session are damaged.
         """
+        errors: dict[int, FormatError] = {}
         for entry in self.entries:
-            if entry.kind != RecordKind.SESSION:
-                continue
-            header, record = read_raw_record(self._fd, entry.offset, entry.length, self._file)
-            if header.key_id:
-                self._encrypted.add(entry.session)
-            header, record = self._cipher.decrypt(header, record)
-            self._templates[entry.session] = HeaderTemplate(self._key, header.epoch, entry.session)
-            tracks = session_of(record[header.header_length :]).tracks
-            self._sound_channels[entry.session] = {
-                track.rtp_channel for track in tracks if track.media == "audio"
-            }
-            video = next((track for track in tracks if track.media == "video"), None)
-            if video is not None and video.clock_rate > 0:
-                self._videos[entry.session] = video
+            if entry.kind == RecordKind.SESSION and entry.session not in self._templates:
+                try:
+                    self._read_session(entry)
+                except FormatError as error:
+                    errors[entry.session] = error
+        for number in errors.keys() - self._templates.keys():
+            raise errors[number]
+
+    def _read_session(self, entry: IndexEntry) -> None:
+        header, record = read_raw_record(self._fd, entry.offset, entry.length, self._file)
+        if header.key_id:
+            self._encrypted.add(entry.session)
+        header, record = self._cipher.decrypt(header, record)
+        payload = record[header.header_length :]
+        if not payload_matches(header, payload):
+            raise FormatError("the record of a session was changed", self._file, entry.offset)
+        tracks = session_of(payload).tracks
+        self._templates[entry.session] = HeaderTemplate(self._key, header.epoch, entry.session)
+        self._sound_channels[entry.session] = {
+            track.rtp_channel for track in tracks if track.media == "audio"
+        }
+        video = next((track for track in tracks if track.media == "video"), None)
+        if video is not None and video.clock_rate > 0:
+            self._videos[entry.session] = video
 
     def video(self, entry: IndexEntry) -> Track | None:
         """The video track of a piece's session."""

@@ -130,7 +130,7 @@ class RecordReader:
     def session_record(
         self, camera_file: CameraEntries, number: int
     ) -> tuple[CameraSession, bytes] | None:
-        """A session and its record, from this file (I5) or, if damaged, from a neighbouring one."""
+        """A session and its record, from this file (I5) or, if damaged there, from a neighbour."""
 
         def read_any_copy() -> tuple[CameraSession, bytes] | None:
             return self._read_session(camera_file, number) or next(

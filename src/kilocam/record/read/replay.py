@@ -2,7 +2,6 @@
 
 import contextlib
 import heapq
-import logging
 import os
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -12,19 +11,22 @@ from pathlib import Path
 from kilocam.core import CameraKey, CameraSession, GopRef, Piece
 from kilocam.record.encryption import NO_KEYS, RecordCipher
 from kilocam.record.errors import FootageLocked, FormatError
-from kilocam.record.file_names import FileName, list_names
+from kilocam.record.file_names import VERSION_FILE, FileName, list_names
 from kilocam.record.format import RecordKind, payload_matches, piece_of, session_of
 from kilocam.record.gop_tracker import MAX_GOP_US, GopTracker, LogPosition
 from kilocam.record.scan import ScannedRecord, scan
 from kilocam.record.sealed_file import SealedFile
 
-_log = logging.getLogger(__name__)
 _StoredPiece = tuple[int, CameraSession, Piece, int, bool]
 """Sequence number, session, piece without payload, payload size, whether the file is sealed."""
 
 
 def replay(
-    paths: Sequence[Path], position: LogPosition, cipher: RecordCipher = NO_KEYS
+    paths: Sequence[Path],
+    position: LogPosition,
+    cipher: RecordCipher = NO_KEYS,
+    *,
+    unreadable: set[Path] | None = None,
 ) -> Iterator[tuple[GopRef, LogPosition]]:
     """Yield the windows of stored footage after a position; only headers are read.
 
@@ -32,14 +34,18 @@ def replay(
     Windows in sealed files are marked as durable. Each window comes once and without its onset,
     because analysis reads the next window of stored footage anyway.
 
+    Paths that are not mounted, or cannot be read completely, are added to `unreadable`. They do
+    not hold up the others.
+
     Raises:
         OSError: no path can be listed.
     """
+    failed = set() if unreadable is None else unreadable
     start_sequence = max(0, position.sequence - MAX_GOP_US)
     trackers: dict[CameraKey, GopTracker] = {}
     streams = [
-        _pieces_of_group(group, start_sequence, cipher)
-        for group in _file_groups(paths, position.recorder)
+        _pieces_of_group(group, start_sequence, cipher, failed)
+        for group in _file_groups(paths, position.recorder, failed)
     ]
     previous = 0
     for sequence, session, piece, size, durable in heapq.merge(*streams, key=itemgetter(0)):
@@ -53,19 +59,22 @@ def replay(
             yield replace(ref, durable=durable), found_at
 
 
-def _file_groups(paths: Sequence[Path], recorder: str) -> list[list[tuple[Path, FileName]]]:
+def _file_groups(
+    paths: Sequence[Path], recorder: str, failed: set[Path]
+) -> list[list[tuple[Path, FileName]]]:
     """Files of a recorder, grouped by path and retention, in order."""
     groups: dict[tuple[Path, int], list[tuple[Path, FileName]]] = {}
-    failed: list[OSError] = []
+    unlisted = 0
     for path in paths:
         try:
             names = list_names(path)
-        except OSError as error:
-            # The windows on the other disks must still be announced.
-            failed.append(error)
-            if len(failed) == len(paths):
+            if not names and not (path / VERSION_FILE).exists():  # an empty mount point
+                failed.add(path)
+        except OSError:
+            failed.add(path)
+            unlisted += 1
+            if unlisted == len(paths):
                 raise
-            _log.warning("storage path %s: its windows are not analysed: %s", path, error)
             continue
         for name in names:
             if name.recorder == recorder:
@@ -74,7 +83,7 @@ def _file_groups(paths: Sequence[Path], recorder: str) -> list[list[tuple[Path, 
 
 
 def _pieces_of_group(
-    group: list[tuple[Path, FileName]], after: int, cipher: RecordCipher
+    group: list[tuple[Path, FileName]], after: int, cipher: RecordCipher, failed: set[Path]
 ) -> Iterator[_StoredPiece]:
     """Pieces of a group of files from a sequence number on; the numbers never decrease."""
     first = len(group)
@@ -82,9 +91,12 @@ def _pieces_of_group(
         first -= 1
     highest = after
     for file, name in group[first:]:
-        for stored in _pieces(file, name, after, cipher):
-            highest = max(highest, stored[0])
-            yield (highest, *stored[1:])
+        try:
+            for stored in _pieces(file, name, after, cipher):
+                highest = max(highest, stored[0])
+                yield (highest, *stored[1:])
+        except OSError:
+            failed.add(file.parent)
 
 
 def _reaches(file: Path, name: FileName, after: int) -> bool:
@@ -97,6 +109,8 @@ def _reaches(file: Path, name: FileName, after: int) -> bool:
         return False
     except FormatError:
         return True  # its records may still be readable
+    except OSError:
+        return name.last_us >= after  # sequence numbers are usually wall times (I9)
 
 
 def _pieces(file: Path, name: FileName, after: int, cipher: RecordCipher) -> Iterator[_StoredPiece]:

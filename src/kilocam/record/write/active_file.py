@@ -206,17 +206,21 @@ class ActiveFile:
         sequence: int,
         offset: int,
     ) -> int:
-        """Add the session record before the camera's first piece in this file (I5)."""
+        """Add the session record before the camera's first piece in this file (I5).
+
+        It is written twice, because no piece can be played without it.
+        """
         header, payload = packed.header(sequence), packed.payload
         if self._encrypt is not None:
             header, payload = self._encrypt(header, payload)
         length = len(header) + len(payload)
         number = packed.session.session
-        batch.buffers += (header, payload)
-        entry = (offset, sequence, packed.session.started_us, 0, 0, number, length, 0, _SESSION)
-        batch.entries.append((camera, entry))
+        for at in (offset, offset + length):
+            batch.buffers += (header, payload)
+            entry = (at, sequence, packed.session.started_us, 0, 0, number, length, 0, _SESSION)
+            batch.entries.append((camera, entry))
         batch.sessions[camera] = number
-        return offset + length
+        return offset + 2 * length
 
     def _write(self, batch: WriteBatch) -> None:
         try:

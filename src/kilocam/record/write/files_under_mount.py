@@ -4,6 +4,7 @@ A disk may be mounted over a directory that is being written to. `OpenDirectory`
 keeps the hidden directory accessible. `move_files_under_mount` moves its files to the new disk.
 """
 
+import contextlib
 import logging
 import os
 import shutil
@@ -12,7 +13,7 @@ from pathlib import Path
 
 from kilocam.core import Clock
 from kilocam.record.disk import Disk
-from kilocam.record.disk_identity import read_id
+from kilocam.record.disk_identity import HIDDEN_FILE, read_id
 from kilocam.record.errors import FormatError
 from kilocam.record.file_names import FileName, list_names
 from kilocam.record.write.recovery import MOVING_FILE, RecoveryResult, recover_file
@@ -76,6 +77,9 @@ def move_files_under_mount(
                     path, len(_files_under_mount(hidden, path)),
                 )  # fmt: skip
                 return
+        if read_id(hidden.path) not in {None, read_id(path)}:
+            with contextlib.suppress(OSError):
+                (path / HIDDEN_FILE).unlink()
         if moved:
             _log.warning(
                 "storage path %s: %d files hidden by the mount were moved to the disk", path, moved

@@ -12,6 +12,7 @@ import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 
 from kilocam.core import CameraKey, KilocamError, RetryDelay, now_us
 from kilocam.core.background import in_background
@@ -24,6 +25,8 @@ from kilocam.ingest import CameraStatus
 from kilocam.installation.assignment_file import AssignedCamera
 from kilocam.installation.installation import Installation
 from kilocam.record import LogWriter, StorageUsage
+from kilocam.record.disk_identity import hidden_footage_problem
+from kilocam.record.disk_timeout import start_in_thread
 from kilocam.retention.report_builder import StorageReporter, ThinningStatus, read_thinning_status
 from kilocam.retention.rule_file import MachineRules, RetentionRuleFile
 from kilocam.retention.storage_reports import StorageReport
@@ -131,10 +134,17 @@ class RecorderRetention:
         ]
         if self._name == self._installation.recorder_names[0]:
             steps.append(("thinning footage", self._run_process, _FOLLOW_EVERY_S))
+            steps.append(("looking for hidden footage", self._report_hidden, _REPORT_EVERY_S))
         async with asyncio.TaskGroup() as group:
             for name, step, every_s in steps:
                 retry = RetryDelay(_log, name, first_s=1, longest_s=60)
                 group.create_task(retry.repeat(step, every_s=every_s))
+
+    async def _report_hidden(self) -> None:
+        # Not a thread of the loop: a disk that hangs would keep the process from ending.
+        find = partial(hidden_footage_problem, self._installation.footage)
+        problem = await asyncio.shield(asyncio.wrap_future(start_in_thread(find, "log-path")))
+        LastingFailure("footage_hidden", "disks").update(problem)
 
     async def _follow_rules(self) -> None:
         async with self._following:

@@ -14,6 +14,7 @@ import logging
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol
 
@@ -50,6 +51,7 @@ _SETTLE_S = 0.5
 _WARN_AFTER_S = 5.0
 _SEND_S = 10.0
 _FLUSH_S = 10.0
+_RETRY_DISKS_S = 30.0
 
 _BySubject = Mapping[str, tuple[GopRef, ...]]
 
@@ -64,6 +66,15 @@ class RecorderLog(Protocol):
     def flush(self, timeout_s: float = ...) -> bool:
         """Wait until all accepted footage can be read; returns False after a timeout."""
         ...
+
+
+@dataclass(frozen=True, slots=True)
+class _UnreadWindows:
+    """Disks that could not be read for the windows between two sequence numbers."""
+
+    paths: frozenset[Path]
+    after: int
+    upto: int
 
 
 class WindowPublisher:
@@ -100,6 +111,8 @@ class WindowPublisher:
         self._is_collecting = False
         self._missing_upto: int | None = None
         """Windows between the watermark and this sequence number were not collected."""
+        self._unread: _UnreadWindows | None = None
+        self._retry_disks_s = 0.0
         self._is_repeating = False
         """The queue has failed, and messages are being sent again."""
         self._problem = ""
@@ -232,11 +245,28 @@ class WindowPublisher:
             self._start_collecting(log)
         if self._missing_upto is not None:
             await self._bus.wait_connected(_SEND_S)
-            await self._replay(log, self._missing_upto)
+            await self._replay(log, self._mark.sequence, self._missing_upto)
             self._missing_upto = None
+        if self._unread is not None and time.monotonic() >= self._retry_disks_s:
+            self._retry_disks_s = time.monotonic() + _RETRY_DISKS_S
+            await self._retry_disks(log, self._unread)
 
-    async def _replay(self, log: RecorderLog, upto: int) -> None:
-        """Publish the windows between the watermark and `upto`.
+    async def _retry_disks(self, log: RecorderLog, unread: _UnreadWindows) -> None:
+        """Publish the windows again once one of the disks can be read, unless they are too old."""
+        oldest = now_us() - MAX_WINDOW_AGE_US
+        if unread.upto < oldest:
+            self._unread = None
+            return
+        position = LogPosition(recorder=self._recorder, sequence=max(unread.after, oldest))
+        failed = await asyncio.to_thread(_unreadable, unread.paths, position, self._cipher)
+        if failed != unread.paths:
+            # All disks are read, because the two streams of a camera may be on different ones.
+            await self._replay(log, unread.after, unread.upto, is_retry=True)
+
+    async def _replay(
+        self, log: RecorderLog, after: int, upto: int, *, is_retry: bool = False
+    ) -> None:
+        """Publish the windows between two sequence numbers.
 
         Several threads write accepted footage a moment later. The watermark must not pass footage
         that cannot be read yet.
@@ -244,9 +274,10 @@ class WindowPublisher:
         if not await asyncio.to_thread(log.flush, _FLUSH_S):
             raise BusUnavailable("the disk does not respond")
         # Sequence numbers are wall times in microseconds, or greater (I9).
-        start = max(self._mark.sequence, now_us() - MAX_WINDOW_AGE_US)
+        start = max(after, now_us() - MAX_WINDOW_AGE_US)
         position = LogPosition(recorder=self._recorder, sequence=start - _SELECTOR_LEAD_US)
-        found = _selected(replay(self._paths, position, self._cipher), start)
+        failed: set[Path] = set()
+        found = _selected(replay(self._paths, position, self._cipher, unreadable=failed), start)
         wanted = itertools.takewhile(lambda item: item[1].sequence <= upto, found)
         while batch := await asyncio.to_thread(lambda: list(itertools.islice(wanted, _BATCH))):
             oldest_us = now_us() - MAX_WINDOW_AGE_US
@@ -254,9 +285,22 @@ class WindowPublisher:
             await self._send(together)
             trace_published(together.values(), replayed=True)
             self.announced += sum(map(len, together.values()))
+            self._note_unread(failed, start, upto)
             self._mark = max(self._mark, batch[-1][1])
             await self._save()
+        if is_retry:
+            self._unread = None
+        self._note_unread(failed, start, upto)
         self._mark = max(self._mark, LogPosition(recorder=self._recorder, sequence=upto))
+
+    def _note_unread(self, paths: set[Path], after: int, upto: int) -> None:
+        if not paths:
+            return
+        known = self._unread or _UnreadWindows(frozenset(), after, upto)
+        for path in paths - known.paths:
+            _log.warning("storage path %s: its footage is analysed when it can be read", path)
+        after, upto = min(known.after, after), max(known.upto, upto)
+        self._unread = _UnreadWindows(known.paths | paths, after, upto)
 
     async def _send(self, together: _BySubject) -> None:
         sending = [
@@ -290,8 +334,10 @@ class WindowPublisher:
         return LogPosition(recorder=self._recorder, sequence=sequence)
 
     async def _save(self) -> None:
-        if self._mark != self._saved:
-            mark = self._mark
+        mark = self._mark
+        if self._unread is not None:  # the next process must read them, too
+            mark = min(mark, LogPosition(recorder=self._recorder, sequence=self._unread.after))
+        if mark != self._saved:
             try:
                 await asyncio.to_thread(self._write, mark)
                 self._saved, self._save_error = mark, ""
@@ -310,6 +356,17 @@ def _pause_s(windows: float, collected_s: float) -> float:
     if windows < collected_s * _FEW_WINDOWS_PER_S:
         return _SHORT_PAUSE_S
     return _LONG_PAUSE_S if windows > collected_s * _MANY_WINDOWS_PER_S else _PAUSE_S
+
+
+def _unreadable(paths: Iterable[Path], position: LogPosition, cipher: RecordCipher) -> set[Path]:
+    """The paths whose windows after a position cannot all be read."""
+    failed: set[Path] = set()
+    for path in paths:
+        with suppress(OSError):  # the path is in `failed`
+            for _ in replay([path], position, cipher, unreadable=failed):
+                if path in failed:
+                    break
+    return failed
 
 
 def _selected(

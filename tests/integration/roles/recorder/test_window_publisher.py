@@ -12,7 +12,7 @@ from tests.fakes.pieces import GATE, piece, session
 from kilocam.bus import WINDOWS_STREAM, Bus
 from kilocam.core import CameraKey, GopRef, GopRefs, now_us
 from kilocam.installation.message_schemas import SCHEMAS, gops_message_id
-from kilocam.record import LogStatus, LogWriter
+from kilocam.record import LogStatus, LogWriter, log_files
 from kilocam.roles.recorder import window_publisher
 from kilocam.roles.recorder.window_publisher import RecorderLog, WindowPublisher
 
@@ -135,6 +135,42 @@ async def test_windows_stored_during_replay_are_published(tmp_path: Path, server
                     recording.feed._fall_behind("the test says so")
             found = await announced(bus, len(recording.windows))
             assert sorted(set(found)) == recording.windows
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("fault", ["not mounted", "no listing", "bad file"])
+@pytest.mark.parametrize("restarts", [False, True])
+async def test_windows_of_an_unreadable_disk_are_published_when_it_is_back(
+    tmp_path: Path, server: Server, monkeypatch: pytest.MonkeyPatch, fault: str, restarts: bool
+) -> None:
+    monkeypatch.setattr(window_publisher, "_RETRY_DISKS_S", 1e9 if restarts else 0.1)
+    await asyncio.to_thread(server.start)
+    async with Bus(server.target, SCHEMAS, name=RECORDER) as bus:
+        other = Recording(tmp_path / "other", bus)
+        other.at -= 10_500_000
+        other.window()
+        other.writer.close()
+        [disk] = other.paths
+        broken = log_files([disk])[0] if fault == "bad file" else disk
+        away = broken.rename(tmp_path / "away")
+        if fault != "not mounted":
+            broken.symlink_to(broken)
+        recording = Recording(tmp_path, bus)
+        recording.paths.append(disk)
+        recording.window()
+        async with recording.fed(), asyncio.timeout(60):
+            assert await announced(bus, 1) == recording.windows
+            while recording.feed.behind:
+                await asyncio.sleep(0.05)
+            broken.unlink(missing_ok=True)
+            away.rename(broken)
+            if not restarts:
+                assert other.windows[0] in await announced(bus, 2)
+                return
+        recording = Recording(tmp_path, bus)
+        recording.paths.append(disk)
+        async with recording.fed():
+            assert other.windows[0] in await announced(bus, 2)
 
 
 class HeldUpLog:

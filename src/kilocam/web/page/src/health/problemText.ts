@@ -42,6 +42,7 @@ const KINDS: Record<string, Words> = {
   bad_video: [t("Faulty video"), CHECK_CAMERA],
   moved: [t("Camera moved"), t("Turn it back, or check its masks and zones.")],
   out_of_focus: [t("Out of focus"), t("Clean its lens, or focus it.")],
+  footage_hidden: [t("A mount hides older footage"), t("The details tell how to get it back.")],
   short_of_space: [t("Too little disk space"), t("Footage will be deleted earlier than planned."), STORAGE],
   not_copied: [t("Footage is not copied"), t("Check the object store and the network to it."), STORAGE],
   not_analysed: [t("Footage is not analysed"), t("Events and messages are missing."), "#/system"],
