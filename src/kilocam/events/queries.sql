@@ -120,14 +120,14 @@ from made order by id;
 -- Deletes events that are about to be rebuilt; they began since a time, or at any time.
 delete from event
 where tenant = $1 and id = any($2::text[]::uuid[]) and start >= coalesce($3, '-infinity'::timestamptz)
-returning {{event_content}}, arrived;
+returning {{event_content}}, arrived, former_classes;
 
 -- name: rebuild_events
 -- Rebuilds events from their contributions: label, attributes and stillness from the last one, the
--- picture and the text from the best one, zones from rule hits. Captions and the arrival are passed
--- in. All contributions are after a time, or at any time.
+-- picture and the text from the best one, zones from rule hits. Captions, the arrival and earlier
+-- classes are passed in. All contributions are after a time, or at any time.
 insert into event (tenant, id, start, ends, camera, class, still, score, box, best, {{attributes}},
-  text, description, described_by, words, zones, arrived)
+  text, description, described_by, words, zones, arrived, former_classes)
 select tenant, event, min(first), max(last), camera, (array_agg(label order by start desc))[1],
   (array_agg(still order by start desc))[1], max(score),
   (array_agg(box order by quality desc, score desc, best))[1],
@@ -139,14 +139,16 @@ select tenant, event, min(first), max(last), camera, (array_agg(label order by s
   array(select distinct h.rule from rule_hit h
     where h.tenant = $1 and h.event = contribution.event and h.kind = 'zone'
       and h.at >= coalesce($6, '-infinity'::timestamptz) order by h.rule),
-  coalesce(arrived, pg_current_xact_id()::text::bigint + changes_ahead())
+  coalesce(arrived, pg_current_xact_id()::text::bigint + changes_ahead()),
+  array_remove(array(select jsonb_array_elements_text($8::jsonb -> contribution.event::text)),
+    (array_agg(label order by start desc))[1])
 from contribution
   left join unnest($3::text[]::uuid[], $4::text[], $5::text[], $7::bigint[])
     as told (id, said, by, arrived) on id = event
 where tenant = $1 and event = any($2::text[]::uuid[])
   and start >= coalesce($6, '-infinity'::timestamptz)
 group by tenant, event, camera, said, by, arrived
-returning {{event_content}}, arrived;
+returning {{event_content}}, arrived, former_classes;
 
 -- name: add_to_outbox
 -- Adds messages to the outbox, which the control process publishes.
@@ -261,9 +263,22 @@ order by changed, id limit $4;
 
 -- name: withdraw
 -- Records that published events were withdrawn.
-insert into withdrawal (tenant, id, start, camera, class)
-select $1, each.* from unnest($2::text[]::uuid[], $3::timestamptz[], $4::text[], $5::text[]) each
-on conflict (tenant, id, start) do update set changed = excluded.changed, class = excluded.class;
+insert into withdrawal (tenant, id, start, camera, class, former_classes)
+select $1, each.*, array(select jsonb_array_elements_text($6::jsonb -> each.id::text))
+from unnest($2::text[]::uuid[], $3::timestamptz[], $4::text[], $5::text[]) each (id)
+on conflict (tenant, id, start) do update set changed = excluded.changed, class = excluded.class,
+  former_classes = array(select distinct unnest(withdrawal.former_classes || excluded.former_classes));
+
+-- name: former_classes
+-- For events and withdrawn ones since a time: one of some classes that they have had.
+select id::text as id, min(former) as label from (
+  select id, former_classes from event
+  where tenant = $1 and id = any($2::text[]::uuid[]) and start >= $3 and former_classes && $4::text[]
+  union all
+  select id, former_classes from withdrawal
+  where tenant = $1 and id = any($2::text[]::uuid[]) and start >= $3 and former_classes && $4::text[]
+) found cross join unnest(former_classes) former
+where former = any($4::text[]) group by id;
 
 -- name: withdrawals
 -- Events withdrawn after a cursor and before a transaction, in the order of changes.

@@ -1,5 +1,6 @@
 """The changes that outputs send: events, and alerts of saved searches."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.core import format_time
@@ -16,6 +17,7 @@ from kilocam.events.public_event import event_out
 from kilocam.outputs.interfaces import BEGINNING, OutgoingBatch, OutgoingEvent
 
 _PAGE = 500
+_MAX_WITHDRAWN = 2000
 
 
 async def _without_plates(_tenant: str) -> None:
@@ -33,6 +35,9 @@ class EventChangeSource:
         self._plates = plates
         self._tenant = tenant
         self._labels = set(stored_labels(classes))
+        self._withdrawn: dict[str, tuple[str, ...]] = {}
+        """For the cursors before and after the last batch: the events that were withdrawn up to
+        there because of their class. Each of their later changes would withdraw them again."""
 
     async def now_at(self) -> str:
         """The cursor after the last change."""
@@ -41,20 +46,46 @@ class EventChangeSource:
     async def read(self, after: str, limit: int) -> OutgoingBatch:
         """Read at most `limit` changes after a cursor; those of unwanted classes are left out."""
         cursor = ChangeCursor.before(0) if after == BEGINNING else ChangeCursor.parse(after)
+        withdrawn = dict.fromkeys(self._withdrawn.get(after, ()))
         items: list[OutgoingEvent] = []
         left, more = limit, True
         while left and more:
             asked = min(left, _PAGE)
             found = await self._events.changes_and_withdrawals(self._tenant, cursor, limit=asked)
-            wanted = [each for each in found if not self._labels or each.label in self._labels]
+            wanted = await self._wanted(found, withdrawn)
             events = [each for each in wanted if isinstance(each, Event)]
             known = await load_for_events(self._plates, self._tenant, events)
             shown = (disclose_plate(e, known) if isinstance(e, Event) else e for e in wanted)
             items += [_outgoing(self._tenant, each) for each in shown if each]
             cursor = found[-1].changed if found else cursor
             left, more = left - len(found), len(found) == asked
-        unmoved = left == limit
-        return OutgoingBatch(items=tuple(items), after=after if unmoved else str(cursor), more=more)
+        end = after if left == limit else str(cursor)
+        self._withdrawn = {
+            after: self._withdrawn.get(after, ()),
+            end: (*withdrawn,)[-_MAX_WITHDRAWN:],
+        }
+        return OutgoingBatch(items=tuple(items), after=end, more=more)
+
+    async def _wanted(
+        self, found: Sequence[Event | WithdrawnEvent], withdrawn: dict[str, None]
+    ) -> Sequence[Event | WithdrawnEvent]:
+        """The changes of wanted classes. An event that has left them is withdrawn, once."""
+        if not self._labels:
+            return found
+        others = [each for each in found if each.label not in self._labels]
+        former = await self._events.former_labels(self._tenant, others, self._labels)
+        wanted: list[Event | WithdrawnEvent] = []
+        for each in found:
+            if each.label in self._labels:
+                wanted.append(each)
+                withdrawn.pop(each.id, None)
+            elif each.id in former and each.id not in withdrawn:
+                withdrawn[each.id] = None
+                wanted.append(WithdrawnEvent(
+                    id=each.id, camera=each.camera, label=former[each.id], start_us=each.start_us,
+                    changed=each.changed,
+                ))  # fmt: skip
+        return wanted
 
 
 class AlertSource:

@@ -343,6 +343,17 @@ class EventQueries(EventSearch):
         found: list[Event | WithdrawnEvent] = [*events.values(), *withdrawn]
         return tuple(sorted(found, key=lambda each: each.changed)[:limit])
 
+    async def former_labels(
+        self, tenant: str, events: Sequence[Event | WithdrawnEvent], labels: Collection[str]
+    ) -> dict[str, str]:
+        """By id, for those of the events that once had one of `labels`: that label."""
+        if not events:
+            return {}
+        ids, since_us = [each.id for each in events], min(each.start_us for each in events)
+        async with self._for(tenant) as transaction:
+            rows = await transaction.fetch(_SQL["former_classes"], tenant, ids, since_us, [*labels])
+        return {row["id"]: row["label"] for row in rows}
+
     def _with_cyclist_filter(
         self, tenant: str, wanted: EventFilter, access_filter: AccessFilter[Event] | None
     ) -> AccessFilter[Event] | None:

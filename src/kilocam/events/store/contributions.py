@@ -131,7 +131,7 @@ async def _rebuild_events(
     captions = ([row[name] for row in before] for name in ("id", "description", "described_by"))
     arrivals = [row["arrived"] for row in before]
     after = await transaction.fetch(
-        _SQL["rebuild_events"], tenant, events, *captions, since_us, arrivals
+        _SQL["rebuild_events"], tenant, events, *captions, since_us, arrivals, _classes(before)
     )
     left = {row["id"] for row in after}
     if gone := [row for row in before if row["id"] not in left]:
@@ -145,8 +145,13 @@ async def _withdraw(transaction: Transaction, tenant: str, gone: Sequence[Row]) 
     await transaction.execute(_SQL["drop_picture_checks"], tenant, ids, earliest_row_us(ids))
     await transaction.execute(
         _SQL["withdraw"], tenant, ids,
-        *([row[name] for row in gone] for name in ("start_us", "camera", "label")),
+        *([row[name] for row in gone] for name in ("start_us", "camera", "label")), _classes(gone),
     )  # fmt: skip
+
+
+def _classes(events: Sequence[Row]) -> dict[str, list[str]]:
+    """By id: all classes that an event has had."""
+    return {row["id"]: [*row["former_classes"], row["label"]] for row in events}
 
 
 async def publish_changes(
