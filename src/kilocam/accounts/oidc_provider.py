@@ -13,6 +13,8 @@ from kilocam.core.settings import OidcSettings
 Json = dict[str, Any]
 _TIMEOUT_S = 15
 _MAX_ANSWER_BYTES = 1 << 20
+_UNCOMPRESSED = {"Accept-Encoding": "identity"}
+"""A decompressor keeps all that follows its data, so the limit would not hold."""
 _ALGORITHMS = ["RS256", "RS384", "RS512", "PS256", "ES256", "ES384", "ES512", "EdDSA"]
 _ENDPOINTS = ("issuer", "authorization_endpoint", "token_endpoint", "jwks_uri")
 _RETRY = "try again later, or ask an administrator to check the settings in [oidc]"
@@ -132,10 +134,10 @@ async def _request(method: str, url: str, *, secret: str = "", **options: Any) -
     try:
         async with (
             asyncio.timeout(_TIMEOUT_S),
-            httpx2.AsyncClient(timeout=_TIMEOUT_S) as client,
+            httpx2.AsyncClient(timeout=_TIMEOUT_S, headers=_UNCOMPRESSED) as client,
             client.stream(method, url, **options) as answer,
         ):
-            async for chunk in answer.aiter_bytes():
+            async for chunk in answer.aiter_raw():
                 body += chunk
                 if len(body) > _MAX_ANSWER_BYTES:
                     raise ProviderFailed("sent too long an answer")

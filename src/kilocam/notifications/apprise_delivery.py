@@ -7,16 +7,20 @@ tenant's rule allows, and tells the result by its exit status. It imports only `
 import json
 import logging
 import os
+import resource
 import signal
 import sys
 from typing import Any
 
+from kilocam.core.network.answer_limits import limited_answers
 from kilocam.core.network.network_rule import NetworkRule
 
 TIMEOUT_S = 60
 """Time for a whole message."""
 EXIT_CLOSED = 3
 """The exit status after an attempt to reach an address that is not open."""
+MAX_MEMORY_BYTES = 256 << 20
+"""Of the program. It also holds for services that are not HTTP, such as mail and MQTT."""
 _MAX_WAIT_S = 50.0
 _KEPT_VARIABLES = ("PATH", "LANG", "TZ", "TMPDIR", "SSL_CERT_", "REQUESTS_CA_", "CURL_CA_")
 
@@ -40,7 +44,9 @@ def deliver(url: str, title: str, body: str, picture_file: str) -> bool:
         if not 0 < (getattr(service, name) or 0) <= _MAX_WAIT_S:
             setattr(service, name, _MAX_WAIT_S)
     attachment = picture_file if picture_file and service.attachment_support else None
-    return bool(apprise.Apprise(service).notify(body, title, body_format="text", attach=attachment))
+    with limited_answers(TIMEOUT_S):
+        sent = apprise.Apprise(service).notify(body, title, body_format="text", attach=attachment)
+    return bool(sent)
 
 
 def _send_within_rule() -> int:
@@ -61,6 +67,7 @@ def _send_within_rule() -> int:
                 rule.check(host)
 
     load_apprise()
+    resource.setrlimit(resource.RLIMIT_DATA, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
     sys.addaudithook(judge)
     return 0 if deliver(**order) else EXIT_CLOSED if refused else 1
 

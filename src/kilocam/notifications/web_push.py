@@ -146,6 +146,7 @@ class PushSender:
             return f"the push service is busy: it takes the next message in {wait_s:.0f} s"
         try:
             url, headers, body = self.prepare(device, message)
+            headers["accept-encoding"] = "identity"  # the limit counts bytes as they arrive
             async with (
                 asyncio.timeout(_TIMEOUT_S),
                 await asyncio.to_thread(httpx2.AsyncClient, timeout=_TIMEOUT_S) as client,
@@ -156,7 +157,7 @@ class PushSender:
                 if answer.is_success:
                     return ""
                 self._pause(device, answer.headers.get("retry-after", ""))
-                reason = await _read_reason(answer.aiter_bytes(), url)
+                reason = await _read_reason(answer.aiter_raw(), url)
                 return _describe_refusal(answer.status_code, reason)
         except InvalidField as error:
             return str(error)
