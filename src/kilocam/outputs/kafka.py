@@ -24,13 +24,20 @@ from kilocam.outputs.errors import OutputRefused, OutputUnavailable
 from kilocam.outputs.interfaces import SCHEMA, VERSION, OutgoingEvent
 
 DELIVERY_S = 30.0
+MAX_ANSWER_BYTES = 16_000_000
+"""The list of all topics of a large cluster has some MB."""
 _POLL_S = 0.1
 _PROBE_S = 10.0
 _HEADERS: list[tuple[str, str | bytes | None]] = [
     ("schema", SCHEMA), ("version", str(VERSION)), ("content-type", "application/json"),
 ]  # fmt: skip
 _PERMANENT_ERRORS = frozenset(
-    (KafkaError.MSG_SIZE_TOO_LARGE, KafkaError.INVALID_MSG, KafkaError.INVALID_RECORD)
+    (
+        KafkaError.MSG_SIZE_TOO_LARGE,
+        KafkaError.RECORD_LIST_TOO_LARGE,
+        KafkaError.INVALID_MSG,
+        KafkaError.INVALID_RECORD,
+    )
 )
 
 
@@ -51,6 +58,7 @@ class KafkaOutput:
             "enable.idempotence": True,  # which demands acks=all and keeps order over retries
             "acks": "all",
             "delivery.timeout.ms": int(delivery_s * 1000),
+            "receive.message.max.bytes": MAX_ANSWER_BYTES,
             "linger.ms": 5,
             "compression.type": "lz4",
             "log_level": 2,  # we log connection failures ourselves, once
@@ -62,7 +70,7 @@ class KafkaOutput:
         if stream.user:
             self._config |= {
                 "security.protocol": "sasl_ssl",
-                "sasl.mechanism": "PLAIN",
+                "sasl.mechanism": stream.sasl_mechanism or "PLAIN",
                 "sasl.username": stream.user,
                 "sasl.password": stream.secret,
             }

@@ -2,10 +2,14 @@
 
 import asyncio
 import json
+import struct
+from contextlib import suppress
 
 import pytest
 from tests.fakes.kafka import brokers
+from tests.fakes.listening import listening
 from tests.fakes.memory_output import outgoing
+from tests.fakes.smtp_server import make_tls_contexts
 from tests.integration.outputs.conftest import OutputsFixture, caught_up, running, until
 
 from kilocam.core.settings import StreamSettings
@@ -74,3 +78,34 @@ async def test_kafka_delivery_stops_with_the_process() -> None:
         await asyncio.sleep(0.2)
     with pytest.raises(OutputUnavailable):
         await asyncio.wait_for(delivering, 10)
+
+
+@pytest.mark.parametrize("mechanism", ["", "SCRAM-SHA-256", "SCRAM-SHA-512"])
+async def test_login_asks_for_the_chosen_mechanism(mechanism, tmp_path, monkeypatch) -> None:
+    tls, _ = make_tls_contexts(tmp_path)
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "server.pem"))
+    asked = []
+
+    async def broker(reader, writer):
+        """Offers SaslHandshake (key 17), and notes its mechanism."""
+        with suppress(asyncio.IncompleteReadError, OSError):
+            while True:
+                request = await reader.readexactly(int.from_bytes(await reader.readexactly(4)))
+                key, version = struct.unpack_from(">hh", request)
+                if key == 17:
+                    asked.append(request)
+                    return
+                keys = struct.pack(">i9h", 3, 17, 0, 1, 18, 0, 0, 36, 0, 0)
+                answer = request[4:8] + struct.pack(">h", 35 if version else 0) + keys
+                writer.write(len(answer).to_bytes(4) + answer)
+
+    async with listening(broker, ssl=tls) as port:
+        settings = StreamSettings(
+            name="bus", kind="kafka", url=f"kafkas://localhost:{port}/t", user="u", secret="s",
+            sasl_mechanism=mechanism,
+        )  # fmt: skip
+        async with KafkaOutput(settings) as receiver:
+            delivering = asyncio.create_task(receiver.deliver([outgoing(1)], ""))
+            await until(lambda: bool(asked))
+            delivering.cancel()
+    assert asked[0].endswith((mechanism or "PLAIN").encode())

@@ -190,3 +190,15 @@ async def test_tls_checks_the_name_at_a_checked_address(kind, scheme, tmp_path, 
         await connect("localhost")
         with pytest.raises(OutputUnavailable, match="mismatch"):
             await connect("other.localhost")
+
+
+async def test_kafka_output_keeps_its_sasl_mechanism(parts):
+    admin = parts[0].admin()
+    bus = {"name": "bus", "kind": "kafka", "url": "kafkas://127.0.0.1:1/t", "secret": SECRET}
+    bus |= {"user": "u", "sasl_mechanism": "SCRAM-SHA-512"}
+    assert (
+        refused_field(await admin.post(PATH, json=bus | {"sasl_mechanism": "x"}))
+        == "sasl_mechanism"
+    )
+    ok(await admin.post(PATH, json=bus))
+    assert ok(await admin.get(PATH))["items"][0]["sasl_mechanism"] == "SCRAM-SHA-512"

@@ -59,3 +59,12 @@ def test_missing_package_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(_NEEDS, "kafka", ("no_such_module", "confluent-kafka"))
     with pytest.raises(ConfigError, match="pip install confluent-kafka"):
         check_outputs([stream("kafka", "kafka://a:9092/t")])
+
+
+def test_sasl_mechanism_needs_kafka_and_a_user() -> None:
+    login = {"user": "u", "secret": SECRET, "sasl_mechanism": "scram-sha-512"}
+    assert stream("kafka", "kafkas://a:1/t", **login).sasl_mechanism == "SCRAM-SHA-512"
+    with pytest.raises(ValueError, match="does not belong"):
+        stream("mqtt", "mqtts://a", **login)
+    with pytest.raises(ValueError, match="user is missing"):
+        stream("kafka", "kafkas://a:1/t", sasl_mechanism="PLAIN")

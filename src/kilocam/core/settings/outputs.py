@@ -3,6 +3,7 @@
 from typing import Annotated, Literal, Self
 
 from pydantic import (
+    BeforeValidator,
     Field,
     model_validator,
 )
@@ -10,12 +11,16 @@ from pydantic import (
 from kilocam.core.settings.fields import DurationUs, ProxyUrl, Section, checked_id
 
 _OUTPUT_KEYS: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
-    "kafka": (("url",), ("user", "secret")),
+    "kafka": (("url",), ("user", "secret", "sasl_mechanism")),
     "webhook": (("url", "secret"), ("alerts", "proxy")),
     "mqtt": (("url",), ("user", "secret", "pictures", "switches")),
     "parquet": (("path",), ("every",)),
 }
 """Required and optional keys for each kind of output."""
+SaslMechanism = Annotated[
+    Literal["", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"],
+    BeforeValidator(lambda name: name.upper() if isinstance(name, str) else name),
+]
 
 
 class StreamSettings(Section):
@@ -47,6 +52,8 @@ class StreamSettings(Section):
     """Login at the receiver. Only for `kafka` and `mqtt`."""
     secret: Annotated[str, Field(repr=False)] = ""
     """Password of `user`. For `webhook` the key that signs requests, at least 16 characters."""
+    sasl_mechanism: SaslMechanism = ""
+    """How `user` logs in. Only for `kafka`. Default: `PLAIN`."""
     since: Literal["", "all", "now"] = ""
     """Where a new output begins: with `all` stored events, or with new ones from `now` on.
     Default: `all` for `kafka` and `parquet`, else `now`."""
@@ -59,21 +66,13 @@ class StreamSettings(Section):
         for key in needed:
             if not getattr(self, key):
                 raise ValueError(f"{key} is missing; an output of kind {self.kind!r} needs it")
-        for key in (
-            "url",
-            "path",
-            "user",
-            "secret",
-            "every",
-            "alerts",
-            "pictures",
-            "switches",
-            "proxy",
-        ):
+        for key in [each for pair in _OUTPUT_KEYS.values() for keys in pair for each in keys]:
             if getattr(self, key) and key not in (*needed, *known):
                 raise ValueError(f"{key} does not belong to kind {self.kind!r}; leave it out")
         if "user" in known and bool(self.user) != bool(self.secret):
             raise ValueError("user and secret belong together: write both or neither")
+        if self.sasl_mechanism and not self.user:
+            raise ValueError("user is missing; sasl_mechanism needs it")
         return self
 
     @property

@@ -16,6 +16,7 @@ from kilocam.core import ConfigError, format_duration
 from kilocam.core.data_dir import DataDir
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.settings import StreamSettings
+from kilocam.core.settings.outputs import SaslMechanism
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US, SECOND_US
 from kilocam.fleet import AddressCipher, Fleet, InvalidField, Keyring, Role
@@ -46,6 +47,7 @@ class SetOutput(OneOutput):
     secret: Annotated[
         str, Field(max_length=2000, description="Empty in a change without `url`: it stays.")
     ] = ""
+    sasl_mechanism: Annotated[SaslMechanism, Field(description="For `kafka`. Empty: `PLAIN`.")] = ""
     classes: _Classes = Field(default_factory=list)
     alerts: Annotated[bool, Field(description="Send only alerts; for `webhook`.")] = False
     pictures: Annotated[bool, Field(description="Publish pictures; for `mqtt`.")] = False
@@ -63,6 +65,7 @@ class OutputOut(ApiModel):
     kind: Annotated[_Kind | None, Field(description="`null`: unknown on this machine.")] = None
     target: Annotated[str, Field(description="The receiver; of a webhook only the host.")] = ""
     user: str = ""
+    sasl_mechanism: SaslMechanism = ""
     classes: _Classes = Field(default_factory=list)
     alerts: bool = False
     pictures: bool = False
@@ -229,6 +232,7 @@ def _with_settings(item: OutputOut, stream: StreamSettings | None) -> OutputOut:
         return item
     every = format_duration(stream.every) if stream.every else None
     shown = stream.model_dump(
-        mode="json", include={"kind", "user", "classes", "alerts", "pictures", "switches"}
+        mode="json",
+        include={"kind", "user", "sasl_mechanism", "classes", "alerts", "pictures", "switches"},
     )
     return item.model_copy(update={**shown, "target": shown_target(stream), "every": every})

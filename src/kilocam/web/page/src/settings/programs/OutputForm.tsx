@@ -19,11 +19,13 @@ export const KINDS: Record<string, { title: string; example?: string }> = {
   parquet: { title: "Parquet" },
 };
 const CLASSES = ["person", "vehicle", "animal"];
+const SASL_MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"].map((each): Option => [each === "PLAIN" ? "" : each, each]);
 
 const valuesOf = ({ text, all }: Values) => ({
   url: text("url").trim(),
   user: text("user"),
   secret: text("secret"),
+  sasl_mechanism: (text("user") && text("sasl_mechanism")) as Sent["sasl_mechanism"],
   classes: all("classes"),
   alerts: !!text("alerts"),
   pictures: !!text("pictures"),
@@ -108,6 +110,7 @@ function ReceiverFields({ kind, output }: { kind: string; output?: OutputOut }) 
         placeholder={output && t("Unchanged")}
         hint={isHook ? t("16 characters or more. It signs each request.") : undefined}
       />
+      {kind === "kafka" && <Field name="sasl_mechanism" label="SASL" options={SASL_MECHANISMS} initial={output?.sasl_mechanism} />}
     </>
   );
 }
