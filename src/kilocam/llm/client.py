@@ -32,6 +32,7 @@ from kilocam.llm.dialect import (
 )
 from kilocam.llm.endpoint import Endpoint
 from kilocam.llm.errors import LlmError, LlmFailure
+from kilocam.llm.health import EndpointHealth
 from kilocam.llm.requests import PictureQuestion, build_picture_request, build_text_request
 from kilocam.llm.yes_no import ANSWER_TOKENS, TOP_TOKENS, parse_yes_no
 
@@ -71,6 +72,7 @@ class LanguageModel:
     Args:
         endpoint: address, model and key.
         limit_s: seconds for one request, from the first byte to the last.
+        use: what it is asked for, in Health.
         patience_s: for so long, a request waits for a busy endpoint and is repeated.
         clock: for `Retry-After`.
     """
@@ -80,6 +82,7 @@ class LanguageModel:
         endpoint: Endpoint,
         *,
         limit_s: float = 60.0,
+        use: str = "",
         patience_s: float = 0.0,
         clock: Clock | None = None,
     ) -> None:
@@ -88,6 +91,7 @@ class LanguageModel:
         self._clock = clock or SystemClock()
         self._client: httpx2.AsyncClient | None = None
         self._dialect = RequestDialect()
+        self._health = EndpointHealth(endpoint.label, use, self._clock)
         self._patience_us = round(patience_s * 1e6)
         self._not_before_us = 0
         """No request is sent before the time that the endpoint has asked for."""
@@ -116,6 +120,7 @@ class LanguageModel:
 
     async def __aexit__(self, *_: object) -> None:
         """Close the connections."""
+        self._health.clear()
         if self._client is not None:
             await self._client.aclose()
 
@@ -126,7 +131,8 @@ class LanguageModel:
             LlmError: there is no usable answer.
         """
         request = build_picture_request(self.endpoint.model, question)
-        return self._text(await self._complete(request))
+        with self._health.watching():
+            return self._text(await self._complete(request))
 
     async def ask_yes_no(self, jpeg: bytes, text: str) -> float | None:
         """Ask about a picture; returns the probability of "yes", or None for another answer.
@@ -136,8 +142,9 @@ class LanguageModel:
         """
         question = PictureQuestion(text=text, jpeg=jpeg, most_tokens=ANSWER_TOKENS)
         request = build_picture_request(self.endpoint.model, question)
-        completion = await self._complete_with_logprobs(request)
-        return parse_yes_no(self._text(completion), completion.logprobs)
+        with self._health.watching():
+            completion = await self._complete_with_logprobs(request)
+            return parse_yes_no(self._text(completion), completion.logprobs)
 
     async def complete(self, instructions: str, text: str, max_tokens: int) -> str:
         """Apply instructions to a text and return the answer.
@@ -146,7 +153,8 @@ class LanguageModel:
             LlmError: there is no usable answer.
         """
         request = build_text_request(self.endpoint.model, instructions, text, max_tokens)
-        return self._text(await self._complete(request))
+        with self._health.watching():
+            return self._text(await self._complete(request))
 
     def _text(self, completion: _Completion) -> str:
         content = completion.content
@@ -201,6 +209,7 @@ class LanguageModel:
                 wait_us = error.wait_us or (next(waits_us, 0) if is_busy else 0)
                 if not wait_us or now_us + wait_us > until_us:
                     raise
+                self._health.report(error)  # the caller may give up while it waits
             await asyncio.sleep(wait_us / 1e6)
 
     async def _call(self, request: Mapping[str, object]) -> _Completion:

@@ -13,6 +13,7 @@ from contextlib import suppress
 from datetime import date, datetime, timedelta, tzinfo
 
 from kilocam.core import Clock, RetryDelay, SystemClock
+from kilocam.core.failures import LastingFailure
 from kilocam.core.names import NamedCamera
 from kilocam.core.settings import MailSettings
 from kilocam.events import DayNotStored, Digest, DigestService
@@ -22,6 +23,7 @@ from kilocam.fleet.linked_sites import LinkedSite
 from kilocam.notifications.smtp import MailUnconfirmed, SmtpMailer
 
 _log = logging.getLogger(__name__)
+_DAY_S = 86_400.0
 _CHECK_EVERY_S = 20.0
 
 
@@ -66,6 +68,9 @@ class DigestMailer:
         self._done: date | None = None
         self._trying: date | None = None
         self._retry = RetryDelay(_log, "sending the digest", first_s=60.0, longest_s=3600.0)
+        self._incomplete = LastingFailure(
+            "task_failing", "outputs", "delivering the digest", after_s=0, clock=self._clock
+        )
         self._next_us = 0
         self.problem = ""
 
@@ -140,8 +145,13 @@ class DigestMailer:
             _log.warning(
                 "the digest of %s may not have arrived and is not sent again: %s", day, error
             )
+            self._incomplete.report(f"it may not have arrived: {error}", valid_s=_DAY_S)
             return
         self._accepted = day
         _log.info("the digest of %s was sent", day)
         if refused:
             _log.warning("the mail server refuses the digest for %s", ", ".join(refused))
+            text = f"the mail server refuses {', '.join(refused)}; correct mail.to"
+            self._incomplete.report(text, valid_s=_DAY_S)
+        else:
+            self._incomplete.clear()

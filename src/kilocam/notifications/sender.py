@@ -8,6 +8,7 @@ from functools import partial
 
 from kilocam.accounts import UserDirectory
 from kilocam.core import KilocamError
+from kilocam.core.failures import LastingFailure
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.retry import backoff
 from kilocam.core.types.plates import PLATE_LABELS
@@ -24,6 +25,8 @@ from kilocam.notifications.web_push import GONE, PushDevice, PushSender
 _AT_ONCE = 8
 _MAX_ATTEMPTS = 12
 """They take about an hour."""
+_FAILURE_VALID_S = 3600.0
+"""A rule may have nothing more to send, or be removed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -65,6 +68,7 @@ class NotificationSender:
             user = self.users.principal(tenant, rule.user)
             if user and user.sees(notification.camera):
                 sent = await self.send(user, rule, notification)
+                _report_to_health(tenant, rule, sent.problem)
                 if sent.problem:
                     waits_s += map(self.push.wait_s, await self.devices(user))
         again = sent.problem not in ("", GONE) and sent.attempts < _MAX_ATTEMPTS
@@ -134,3 +138,12 @@ class NotificationSender:
             except AddressClosed as error:
                 return f"{name}: {error}"
         return f"{name} did not take the message: check its address in the rule"
+
+
+def _report_to_health(tenant: str, rule: NotificationRule, problem: str) -> None:
+    subject = f"alert {rule.name}"
+    failure = LastingFailure("task_failing", "outputs", subject, tenant=tenant)
+    if problem in ("", GONE):
+        failure.clear()
+    else:
+        failure.report(problem, valid_s=_FAILURE_VALID_S)

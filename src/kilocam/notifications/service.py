@@ -115,7 +115,7 @@ class NotificationService:
                 async with asyncio.timeout(every_s):
                     await news.wait()
 
-        retry = RetryDelay(_log, f"tenant {tenant}: {name}", first_s=1, longest_s=10)
+        retry = RetryDelay(_log, f"tenant {tenant}: {name}", first_s=1, longest_s=10, tenant=tenant)
         try:
             await retry.repeat(step_and_pause, every_s=0)
         finally:

@@ -20,6 +20,7 @@ from tests.fakes.llm_server import (
     says,
 )
 
+from kilocam.core.failures import current_failures
 from kilocam.llm import Endpoint, LlmError, LlmFailure, PictureQuestion
 from kilocam.llm.client import LanguageModel
 
@@ -357,3 +358,40 @@ async def test_no_request_is_sent_before_retry_after(server: ModelServer) -> Non
         assert len(server.asked) == 1
         clock.advance(30_000_000)
         assert await model.ask_yes_no(b"", "A hat?") == 1
+
+
+def in_health() -> list[str]:
+    return [each.detail for each in current_failures() if each.kind == "endpoint_failing"]
+
+
+@pytest.mark.parametrize("status", [402, 429, 500])
+async def test_failing_endpoint_is_in_health_until_it_answers(
+    server: ModelServer, status: int
+) -> None:
+    async with LanguageModel(Endpoint(base_url=server.base_url, model="m")) as model:
+        for use in (
+            lambda: model.ask(QUESTION),
+            lambda: model.ask_yes_no(b"", "A hat?"),
+            lambda: model.complete("", "", 50),
+        ):
+            server.will(refuses("no credit", status))
+            with pytest.raises(LlmError):
+                await use()
+            [detail] = in_health()
+            assert "no credit" in detail
+            server.will(says("Yes"))
+            await use()
+            assert in_health() == []
+
+
+async def test_endpoint_that_outlasts_its_caller_is_in_health(server: ModelServer) -> None:
+    server.will(keeps_silent)
+    endpoint, clock = Endpoint(base_url=server.base_url, model="m"), FakeClock(0)
+    async with LanguageModel(endpoint, clock=clock) as model:
+        asking = asyncio.create_task(model.ask(QUESTION))
+        await asyncio.sleep(0)
+        clock.advance(20_000_000)
+        asking.cancel()
+        await asyncio.wait([asking])
+        assert "no answer in 20 s" in in_health()[0]
+    assert in_health() == []

@@ -24,6 +24,7 @@ from tests.integration.events.camera_days import (
 )
 from typing_extensions import override
 
+from kilocam.core.failures import current_failures
 from kilocam.core.names import NamedCamera
 from kilocam.core.settings import MailSettings
 from kilocam.database import TenantDatabase
@@ -267,3 +268,12 @@ async def test_cancelled_delivery_closes_the_connection() -> None:
         with pytest.raises(asyncio.CancelledError):
             await sending
         await server.left.wait()
+
+
+async def test_refused_recipient_is_in_health_for_a_day(database: TenantDatabase) -> None:
+    clock = FakeClock(site_time_us(7, day=NEXT))
+    async with running_smtp_server(SmtpServer(refuses={"RCPT TO:<GUARD": "550 no"})) as server:
+        await daily(database, server, clock).turn()
+    assert [each for each in current_failures() if "guard@" in each.detail]
+    clock.advance(86_400 * S)
+    assert not [each for each in current_failures() if "guard@" in each.detail]

@@ -3,6 +3,7 @@
 import base64
 import json
 from dataclasses import replace
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
@@ -12,6 +13,7 @@ from tests.fakes.whole_api import GATE, T0, YARD, S, ok, refused_field
 
 from kilocam.accounts import user_id
 from kilocam.core import format_time, now_us
+from kilocam.core.failures import LastingFailure, current_failures
 from kilocam.notifications import HealthMonitor
 
 pytestmark = pytest.mark.asyncio
@@ -180,3 +182,17 @@ async def test_late_event_has_its_own_message_and_the_inbox_goes_with_its_user(a
     assert await inbox(api, ann, "camera") == [("gate",), ("yard",)]
     ok(await api.admin().delete(f"/v1/users/{user_id('Ann')}"))
     assert await inbox(api, await api.user("Ann", role="viewer")) == []
+
+
+async def test_receiver_that_fails_is_in_health_until_it_works(api, receiver, monkeypatch):
+    at_once = partial(LastingFailure, after_s=0)
+    monkeypatch.setattr("kilocam.notifications.sender.LastingFailure", at_once)
+    ann = await api.user("Ann", role="admin")
+    ok(await put_rule(ann, "porch", services=[receiver.chat]))
+    await api.see()
+    for status, tenants in ((503, ["default"]), (200, [])):
+        receiver.status["/chat"] = status
+        async with api.stores.database.for_tenant("default") as transaction:
+            await transaction.execute("update notification set due = now() where due is not null")
+        await inbox(api, ann)
+        assert [each.tenant for each in current_failures() if "porch" in each.subject] == tenants

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 
 from kilocam.core import KilocamError
 from kilocam.core.cache import Cache
+from kilocam.core.failures import LastingFailure
 from kilocam.core.languages import translate
 from kilocam.core.units import MINUTE_US
 from kilocam.database import TenantDatabase
@@ -35,6 +36,7 @@ from kilocam.llm import LlmError
 
 _log = logging.getLogger(__name__)
 _POLL_S = 0.5
+_FAILURE_VALID_S = 600.0
 _FOOTAGE_ATTEMPTS = 5
 """The main stream may be stored a moment later than the sub stream in which an object was found."""
 _UNSCORED = PictureScore(is_good=False, rank=-math.inf, is_hopeless=False)
@@ -241,6 +243,9 @@ def _noting_failure(problems: list[str]) -> Iterator[None]:
         yield
     except KilocamError as error:
         _log.warning("pictures cannot be checked: %s", error)
+        if not isinstance(error, LlmError):  # an endpoint reports itself
+            failure = LastingFailure("task_failing", "models", "checking pictures")
+            failure.report(f"{error}; run kilocam doctor", valid_s=_FAILURE_VALID_S)
         problems.append(
             translate("the model gave no usable answer ({reason})", reason=error.trouble)
             if isinstance(error, LlmError)

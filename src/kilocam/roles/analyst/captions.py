@@ -36,7 +36,7 @@ async def caption_service(
     if endpoint.is_unencrypted:
         _log.warning("pictures are sent to %s without encryption; use https", endpoint.label)
     workers = CropPool(worker_command(models_directory(), "cut"), _OPTIONS)
-    async with LanguageModel(endpoint) as model:
+    async with LanguageModel(endpoint, use="captions") as model:
         try:
             yield CaptionService(
                 footage=footage,

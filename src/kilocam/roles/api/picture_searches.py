@@ -10,7 +10,7 @@ from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.core import SystemClock
 from kilocam.events import HybridSearch, SimilarityIndex
-from kilocam.events.alerts.checker import MAX_CHECK_S
+from kilocam.events.alerts.check_queue import MAX_CHECK_S
 from kilocam.events.embeddings.description_search import DescriptionSearch
 from kilocam.events.embeddings.nearest_vectors import NearestVectors
 from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
@@ -79,7 +79,7 @@ async def _open_vision_model(
 
         endpoint = llm_endpoint(settings)
         _log.info("pictures for questions and alerts are sent to %s", endpoint.label)
-        chat = LanguageModel(endpoint, patience_s=MAX_CHECK_S - _ANSWER_S)
+        chat = LanguageModel(endpoint, use="picture checks", patience_s=MAX_CHECK_S - _ANSWER_S)
         return EndpointVisionModel(await stack.enter_async_context(chat), settings)
     if not is_first:
         return SharedVisionModel(models_directory(), data.vision_socket)

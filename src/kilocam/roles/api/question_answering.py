@@ -26,6 +26,6 @@ async def question_service(settings: LlmSettings, site: SiteSettings) -> AsyncIt
     if endpoint.is_unencrypted:
         sent = "questions and pictures" if settings.looks else "questions"
         _log.warning("%s are sent to %s unencrypted; use https", sent, endpoint.label)
-    async with LanguageModel(endpoint, patience_s=MODEL_TIMEOUT_S / 2) as chat:
+    async with LanguageModel(endpoint, use="questions", patience_s=MODEL_TIMEOUT_S / 2) as chat:
         model = PlanModel(chat=chat, name=settings.model, max_tokens=settings.tokens_per_question)
         yield AskService(model, zone=site.zone, language=site.language)
