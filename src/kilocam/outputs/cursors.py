@@ -68,6 +68,7 @@ class OutputCursorStore:
 
     def __init__(self, database: TenantDatabase, tenant: str, stream: str) -> None:
         self._database = database
+        self.tenant = tenant
         self._key = (tenant, stream)
 
     async def now(self) -> OutputCursor | None:

@@ -59,6 +59,8 @@ class CursorStore(Protocol):
 class Delivery:
     """Delivers one output; run by one task.
 
+    With `has_stored_state`, Health learns of failures from an `OutputStateWriter`.
+
     Attributes:
         delivered: acknowledged events since the start of this process.
         letters: dead letters since the output began.
@@ -81,6 +83,7 @@ class Delivery:
         rng: random.Random,
         sleep: Callable[[float], Awaitable[None]] = asyncio.sleep,
         hangs_s: float | None = DELIVER_TIMEOUT_S,
+        has_stored_state: bool = False,
     ) -> None:
         self.name = name
         self.delivered = 0
@@ -104,6 +107,7 @@ class Delivery:
             first_s=FIRST_RETRY_S,
             longest_s=LONGEST_RETRY_S,
             rng=rng,
+            is_reported=not has_stored_state,
         )
         self._tries = 0
         """Attempts to deliver the next message alone."""

@@ -10,10 +10,8 @@ import json
 import logging
 import secrets
 import ssl
-import sys
-from collections.abc import AsyncIterator, Iterable, Sequence
-from contextlib import AsyncExitStack, asynccontextmanager, suppress
-from functools import partial
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager, suppress
 from typing import Any, Self
 from urllib.parse import urlsplit
 
@@ -21,16 +19,20 @@ import aiomqtt
 from typing_extensions import override
 
 from kilocam.core import Clock
+from kilocam.core.failures import LastingFailure
 from kilocam.core.settings import StreamSettings
-from kilocam.outputs.errors import OutputUnavailable
+from kilocam.core.units import HOUR_US
+from kilocam.outputs.errors import OutputRefused, OutputUnavailable
 from kilocam.outputs.home_assistant.bridge import HomeBridge
 from kilocam.outputs.home_assistant.entities import CONFIG_TOPICS
 from kilocam.outputs.home_assistant.interfaces import Home
 from kilocam.outputs.interfaces import OpenAddress, OutgoingEvent
+from kilocam.outputs.mqtt_connection import ConnectionLost, MqttConnection
+from kilocam.outputs.mqtt_limits import BrokerSizeLimit, IncomingLimit
 
 ACKNOWLEDGED_S = 20.0
-_MAX_INCOMING = 100_000
-"""Further messages are dropped. The retained entities of all cameras arrive at once."""
+_PROBLEM_VALID_S = 30.0
+"""Each turn reports it again, so it ends with its cause or with the output."""
 _PORTS = {"mqtt": 1883, "mqtts": 8883}
 _log = logging.getLogger(__name__)
 
@@ -63,6 +65,7 @@ class MqttOutput:
         home: the tenant, for Home Assistant. None: only events are published.
         acknowledged_s: time limit for the broker's answers.
         open_address: keeps the connection within a tenant's networks.
+        is_second: it sends beside the running output, so it has another client id and no status.
     """
 
     max_batch = 100
@@ -76,6 +79,7 @@ class MqttOutput:
         *,
         acknowledged_s: float = ACKNOWLEDGED_S,
         open_address: OpenAddress | None = None,
+        is_second: bool = False,
     ) -> None:
         parts = urlsplit(stream.url)
         self._stream = stream
@@ -86,8 +90,20 @@ class MqttOutput:
         self._shown = f"MQTT broker at {parts.netloc}"
         self._status = f"kilocam/{stream.tenant}/{stream.name}/status"
         self._acknowledged_s = acknowledged_s
-        self._connection = AsyncExitStack()
-        self._client: aiomqtt.Client | None = None
+        self._clock = clock
+        self._is_second = is_second
+        self._incomplete = LastingFailure(
+            "task_failing", "outputs", f"Home Assistant at output {stream.name}",
+            tenant=stream.tenant, after_s=0, clock=clock,
+        )  # fmt: skip
+        self._connection: MqttConnection | None = None
+        self._incoming = IncomingLimit(clock)
+        self._overrun = ""
+        """The last limit that the broker has broken."""
+        self._commands_paused_until_us: int | None = None
+        self._sizes = BrokerSizeLimit(clock)
+        self._retaining: list[int] = []
+        """Sizes of the retained messages that this connection has not had acknowledged."""
         self._tasks: list[asyncio.Task[None]] = []
         """They last as long as the connection."""
         self._bridge = HomeBridge(stream, home, clock, self._status) if home else None
@@ -104,18 +120,38 @@ class MqttOutput:
         await self._end_tasks()
         try:
             async with asyncio.timeout(2):
-                if self._client is not None:
-                    await self._client.publish(self._status, "offline", qos=1, retain=True)
+                if self._connection is not None and not self._is_second:
+                    await self._connection.publish(self._status, b"offline", retain=True)
                     if self._bridge and self._bridge.pictures:
                         await self._bridge.pictures.remove_all()
         except (aiomqtt.MqttError, TimeoutError):
             pass  # the broker publishes our last will
         await self._leave()
 
+    @property
+    def problem(self) -> str:
+        """What is left out although events are delivered; empty if all works."""
+        problems = []
+        if (max_bytes := self._sizes.max_bytes) is not None:
+            problems.append(
+                f"pictures and entities of over {max_bytes} bytes are left out, because it closes "
+                "the connection at large messages: raise its limit"
+            )
+        if self._overrun:
+            is_deaf = self._stream.switches and self._commands_paused_until_us is not None
+            lost = "switches do not work" if is_deaf else "entities of earlier runs are not removed"
+            problems.append(f"{lost}, because {self._overrun}")
+        return f"{self._shown}: {'; '.join(problems)}" if problems else ""
+
     async def probe(self) -> str:
         """Log in under another id: a broker disconnects the running client with the same one."""
-        async with self._acknowledged(), await self._new_client(f"-{secrets.token_hex(2)}"):
-            return f"{self._shown} accepts this client"
+        connection = await self._new_connection(is_second=True)
+        try:
+            async with self._acknowledged():
+                await connection.open()
+        finally:
+            await connection.close()
+        return f"{self._shown} accepts this client"
 
     async def idle(self) -> None:
         """Stay connected, or Home Assistant shows all sensors as unavailable."""
@@ -124,16 +160,48 @@ class MqttOutput:
     async def deliver(self, items: Sequence[OutgoingEvent], after: str) -> None:
         """Return once the broker has acknowledged all."""
         del after
-        async with self._acknowledged():
-            client = await self._connected()
-            await self._publish(client, [
-                (f"kilocam/{each.tenant}/{each.camera}/event", json.dumps(dict(each.body)), False)
-                for each in items
-            ])  # fmt: skip
+        await self._deliver_events(items)
         if self._bridge:
+            if problem := self.problem:
+                self._incomplete.report(problem, valid_s=_PROBLEM_VALID_S)
             changes = await self._bridge.update(items)
             async with self._acknowledged():
-                await self._publish(client, [(topic, text, True) for topic, text in changes])
+                await asyncio.gather(*(self._retain(t, text.encode()) for t, text in changes))
+
+    async def _deliver_events(self, items: Sequence[OutgoingEvent]) -> None:
+        async with self._acknowledged():
+            connection = await self._connected()
+            with suppress(ConnectionLost):
+                # Sent in this order; the acknowledgements are waited for together.
+                await asyncio.gather(*(
+                    connection.publish(
+                        f"kilocam/{each.tenant}/{each.camera}/event",
+                        json.dumps(dict(each.body)).encode(), retain=False,
+                    )
+                    for each in items
+                ))  # fmt: skip
+                return
+        is_alone = not self._retaining
+        async with self._acknowledged():
+            await self._connected()  # a broker that is down has refused nothing
+        if not is_alone:
+            raise OutputUnavailable(f"{self._shown} has closed the connection")
+        raise OutputRefused(
+            f"{self._shown} closes the connection at this message: check its limit for the size "
+            "of messages, and the rights of the user"
+        )
+
+    async def _retain(self, topic: str, payload: bytes) -> None:
+        """Publish a retained message; in place of one that is too large, remove the old one."""
+        assert self._connection is not None
+        max_bytes = self._sizes.max_bytes
+        if max_bytes is not None and len(payload) > max_bytes:
+            payload = b""
+        retaining = self._retaining
+        retaining.append(len(payload))
+        await self._connection.publish(topic, payload, retain=True)
+        retaining.remove(len(payload))
+        self._sizes.note_taken(len(payload))
 
     @asynccontextmanager
     async def _acknowledged(self) -> AsyncIterator[None]:
@@ -141,89 +209,87 @@ class MqttOutput:
         try:
             async with asyncio.timeout(self._acknowledged_s):
                 yield
-        except TimeoutError:
+        except (TimeoutError, aiomqtt.MqttError) as error:
+            overrun = self._connection.overrun if self._connection else ""
             await self._leave()
+            if cause := overrun or str(error)[:200]:
+                raise OutputUnavailable(f"{self._shown}: {cause}") from None
             raise OutputUnavailable(
                 f"{self._shown} did not acknowledge within {self._acknowledged_s:g} s"
             ) from None
-        except aiomqtt.MqttError as error:
-            await self._leave()
-            raise OutputUnavailable(f"{self._shown}: {str(error)[:200]}") from None
 
-    async def _publish(
-        self, client: aiomqtt.Client, messages: Iterable[tuple[str, str, bool]]
-    ) -> None:
-        """Publish messages (topic, payload, retain) and wait until all are acknowledged."""
-        # Sent in this order; the acknowledgements are waited for together.
-        await asyncio.gather(*(
-            client.publish(topic, payload, qos=1, retain=retain)
-            for topic, payload, retain in messages
-        ))  # fmt: skip
-
-    async def _new_client(
-        self, suffix: str = "", will: aiomqtt.Will | None = None
-    ) -> aiomqtt.Client:
-        return aiomqtt.Client(
+    async def _new_connection(self, *, is_second: bool) -> MqttConnection:
+        suffix = f"-{secrets.token_hex(2)}" if is_second else ""
+        client = aiomqtt.Client(
             await self._open_address(self._host) if self._open_address else self._host,
             self._port,
             username=self._stream.user or None,
             password=self._stream.secret or None,
             identifier=f"kilocam-{self._stream.tenant}-{self._stream.name}{suffix}",
             tls_context=self._tls,
-            will=will,
-            max_queued_incoming_messages=_MAX_INCOMING,
+            will=None if is_second else aiomqtt.Will(self._status, "offline", 1, retain=True),
         )
+        return MqttConnection(client, self._incoming)
 
-    async def _connected(self) -> aiomqtt.Client:
-        if any(task.done() for task in self._tasks):
+    async def _connected(self) -> MqttConnection:
+        has_ended = self._connection is not None and self._connection.has_ended
+        if has_ended or any(task.done() for task in self._tasks):
             await self._leave()
-        if self._client is None:
-            client = await self._new_client(
-                will=aiomqtt.Will(self._status, "offline", 1, retain=True)
-            )
-            # A whole batch is sent at once; the library would log a warning each time.
-            client.pending_calls_threshold = sys.maxsize
-            await self._connection.enter_async_context(client)
-            self._client = client
-            self._tasks.append(asyncio.create_task(self._listen(client)))
+        until_us = self._commands_paused_until_us
+        if until_us is not None and self._clock.monotonic_us() >= until_us:
+            await self._leave()
+            self._commands_paused_until_us = None
+        if self._connection is None:
+            connection = self._connection = await self._new_connection(is_second=self._is_second)
+            await connection.open()
+            self._tasks.append(asyncio.create_task(self._listen(connection)))
             if self._bridge:
-                await self._connect_bridge(client, self._bridge)
-            await client.publish(self._status, "online", qos=1, retain=True)
-        return self._client
+                await self._subscribe(connection, self._bridge)
+            if not self._is_second:
+                await connection.publish(self._status, b"online", retain=True)
+            if self._bridge and self._bridge.pictures:
+                self._tasks.append(asyncio.create_task(self._bridge.pictures.run()))
+        return self._connection
 
-    async def _connect_bridge(self, client: aiomqtt.Client, bridge: HomeBridge) -> None:
-        bridge.connect(partial(client.publish, qos=1, retain=True))
-        if self._subscribes:
+    async def _subscribe(self, connection: MqttConnection, bridge: HomeBridge) -> None:
+        bridge.connect(self._retain)
+        if self._subscribes and not self._overrun:
             self._subscribes = False
-            await client.subscribe(CONFIG_TOPICS, qos=1)
+            await connection.subscribe(CONFIG_TOPICS)
             self._subscribes = True
-        for topic in bridge.command_topics:
-            await client.subscribe(topic, qos=1)
-        if bridge.pictures:
-            self._tasks.append(asyncio.create_task(bridge.pictures.run()))
+        if self._commands_paused_until_us is None:
+            for topic in bridge.command_topics:
+                await connection.subscribe(topic)
 
     async def _end_tasks(self) -> None:
         tasks, self._tasks = self._tasks, []
         for task in tasks:
             task.cancel()
         for result in await asyncio.gather(*tasks, return_exceptions=True):
-            if isinstance(result, Exception):
+            if isinstance(result, Exception) and not isinstance(result, ConnectionLost):
                 _log.warning("%s: the connection ends: %r", self._shown, result)
 
     async def _leave(self) -> None:
-        connection, self._connection = self._connection, AsyncExitStack()
-        self._client = None
         await self._end_tasks()
-        try:
-            async with asyncio.timeout(2):
-                await connection.aclose()
-        except (aiomqtt.MqttError, TimeoutError):
-            pass  # the connection is closed already
+        connection, self._connection = self._connection, None
+        retaining, self._retaining = self._retaining, []
+        if connection is None:
+            return
+        if connection.overrun:
+            self._note_overrun(connection.overrun)
+        elif connection.has_ended and any(retaining):
+            self._sizes.note_lost(max(retaining))
+        await connection.close()
 
-    async def _listen(self, client: aiomqtt.Client) -> None:
-        """Read retained entities and commands until the connection ends."""
-        with suppress(aiomqtt.MqttError):
-            async for message in client.messages:
-                if self._bridge and isinstance(message.payload, bytes):
-                    topic = str(message.topic)
-                    await self._bridge.receive(topic, message.payload, is_retained=message.retain)
+    def _note_overrun(self, overrun: str) -> None:
+        """Give up the entities first, then the commands: a retained message would come again."""
+        _log.warning("%s was disconnected: %s", self._shown, overrun)
+        if self._overrun:
+            self._commands_paused_until_us = self._clock.monotonic_us() + HOUR_US
+        self._overrun = overrun
+
+    async def _listen(self, connection: MqttConnection) -> None:
+        """Read retained entities and commands."""
+        async for topic, payload, is_retained in connection.messages():
+            if self._bridge:
+                await self._bridge.receive(topic, payload, is_retained=is_retained)

@@ -47,10 +47,12 @@ def create_output(
     clock: Clock,
     home: Home | None = None,
     open_address: OpenAddress | None = None,
+    *,
+    is_second: bool = False,
 ) -> ConfiguredOutput:
     """Create an output whose settings passed `check_outputs`.
 
-    `home` is for `mqtt`. `open_address` is for `RESTRICTABLE_KINDS`.
+    `home` and `is_second` are for `mqtt`. `open_address` is for `RESTRICTABLE_KINDS`.
     """
     match stream.kind:
         case "kafka":
@@ -64,7 +66,7 @@ def create_output(
         case "mqtt":
             from kilocam.outputs.mqtt import MqttOutput
 
-            return MqttOutput(stream, clock, home, open_address=open_address)
+            return MqttOutput(stream, clock, home, open_address=open_address, is_second=is_second)
         case "parquet":
             from kilocam.outputs.parquet import ParquetOutput
 

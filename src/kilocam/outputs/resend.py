@@ -10,7 +10,7 @@ from kilocam.outputs.errors import OutputRefused
 from kilocam.outputs.interfaces import BEGINNING, OutgoingEvent, Output
 
 RESEND_KIND = "resend_dead_letters"
-REFUSING_KINDS = ("webhook", "kafka")
+REFUSING_KINDS = ("webhook", "kafka", "mqtt")
 """Only these make dead letters, and take a second sender beside the running one."""
 _SQL = load_queries("kilocam.outputs")
 _STEP_LETTERS = 50

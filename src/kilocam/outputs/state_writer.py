@@ -22,7 +22,8 @@ class OutputStateWriter:
     async def run(self) -> None:
         """Follow the delivery until cancelled."""
         operation = f"output {self._delivery.name}: storing its state"
-        await RetryDelay(_log, operation, first_s=1, longest_s=10).repeat(self.write, every_s=1)
+        retry = RetryDelay(_log, operation, first_s=1, longest_s=10, tenant=self._store.tenant)
+        await retry.repeat(self.write, every_s=1)
 
     async def write(self) -> None:
         """Store a changed state at once, and an unchanged one as a sign of life."""

@@ -106,7 +106,9 @@ class OutputRunner:
             await asyncio.wait([task], timeout=_FOLLOW_S)
         for tenant, output in wanted - self._tasks.keys():
             # A missing key or package stops only this output.
-            retry = RetryDelay(_log, f"output {tenant}/{output.id}", first_s=1, longest_s=60)
+            retry = RetryDelay(
+                _log, f"output {tenant}/{output.id}", first_s=1, longest_s=60, tenant=tenant
+            )
             sending = retry.repeat(partial(self._send_stored, tenant, output), every_s=_FOLLOW_S)
             self._tasks[tenant, output] = group.create_task(sending)
 
@@ -119,15 +121,17 @@ class OutputRunner:
         check_outputs([stream])
         return stream
 
-    def _output(self, stream: StreamSettings, stored: StoredOutput | None) -> Output:
+    def _output(
+        self, stream: StreamSettings, stored: StoredOutput | None, *, is_second: bool = False
+    ) -> Output:
         tenant = stream.tenant
         guard = partial(self._open_address, tenant) if stored and stored.restricted else None
         home = None
-        if stream.kind == "mqtt":
+        if stream.kind == "mqtt" and not is_second:
             from kilocam.installation.tenant_home import TenantHome
 
             home = TenantHome(self._installation, self._database, self._audit_log, stream)
-        return create_output(stream, self._clock, home, guard)
+        return create_output(stream, self._clock, home, guard, is_second=is_second)
 
     async def _second_output(self, tenant: str, cursor: str) -> Output:
         """A further connection to the receiver of an output, with its present settings."""
@@ -139,7 +143,7 @@ class OutputRunner:
             raise OutputUnavailable("the output is not in the settings: add its [[stream]] again")
         if stream.kind not in REFUSING_KINDS:
             raise OperationFailed(f"output {stream.name!r} has another kind now: change it back")
-        return self._output(stream, stored)
+        return self._output(stream, stored, is_second=True)
 
     async def _send(self, stream: StreamSettings, stored: StoredOutput | None = None) -> None:
         tenant, clock = stream.tenant, self._clock
@@ -153,6 +157,7 @@ class OutputRunner:
             begins=stream.begins,
             clock=clock,
             rng=random.Random(),  # noqa: S311 - jitter for retries
+            has_stored_state=True,
         )
         self.outputs.append(output)
         try:

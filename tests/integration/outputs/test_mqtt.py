@@ -259,8 +259,8 @@ async def test_killed_process_is_shown_as_offline(broker: Broker) -> None:
         receiver = MqttOutput(broker.stream(), clock)
         await receiver.idle()
         await until(lambda: heard != [])
-        client = receiver._client
-        assert client is not None
+        assert receiver._connection is not None
+        client = receiver._connection._client
         # As when the process is killed: the connection ends without a word.
         connection = client._client.socket()
         assert isinstance(connection, socket.socket)

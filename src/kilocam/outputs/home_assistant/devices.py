@@ -1,6 +1,6 @@
 """Compares the entities that a tenant has with those that the broker has. Does no I/O."""
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping
 
 from kilocam.core.settings import StreamSettings
@@ -24,8 +24,12 @@ from kilocam.outputs.home_assistant.interfaces import HomeCamera, HomeState
 
 MAX_CLASS_SENSORS = 50
 """Of one camera: other programs can report any number of classes."""
+_MAX_CONFIG_BYTES = 16_384
+"""Larger discovery messages are those of other programs, and are not parsed."""
 MAX_MESSAGES = 500
 """Of one turn, roughly. So events do not wait until a thousand cameras are announced."""
+MAX_TAKEN_OVER = 30_000
+"""Entities of earlier runs that wait to be compared; a broker can make up any number."""
 
 
 class HomeDevices:
@@ -40,6 +44,8 @@ class HomeDevices:
         """By camera and topic: what the broker has. None: unknown, or a picture."""
         self._compared: dict[str, object] = {}
         """By camera: what its retained messages were made of."""
+        self._taken_over = Counter[str]()
+        self._taken_over_count = 0
 
     def reset(self) -> None:
         """Publish everything again, since a restarted broker may have lost it."""
@@ -49,8 +55,12 @@ class HomeDevices:
 
     def note_retained(self, topic: str, payload: bytes) -> None:
         """Take over an entity of an earlier run, to update or remove it."""
+        if self._taken_over_count >= MAX_TAKEN_OVER or len(payload) > _MAX_CONFIG_BYTES:
+            return
         if found := parse_config(self._stream.tenant, topic, payload):
             camera, entity = found
+            self._taken_over[camera] += 1
+            self._taken_over_count += 1
             for each in (topic, HomeDevice(self._stream.tenant, camera).topic(entity)):
                 self._retained[camera].setdefault(each)
             self._add_class_sensor(camera, entity.path)
@@ -67,6 +77,7 @@ class HomeDevices:
             if self._compared.get(id_) == inputs:
                 continue
             wanted, before = dict(self._messages(id_, state, paths)), self._retained.pop(id_, {})
+            self._taken_over_count -= self._taken_over.pop(id_, 0)
             changes += [(topic, "") for topic in before if topic not in wanted]
             changes += [(t, text) for t, text in wanted.items() if text and text != before.get(t)]
             if wanted:

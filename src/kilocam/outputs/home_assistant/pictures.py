@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
 
 from kilocam.core import KilocamError
+from kilocam.core.failures import LastingFailure
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.outputs.home_assistant.interfaces import EventMoments, Home, HomeCamera
 from kilocam.outputs.interfaces import OutgoingEvent
@@ -16,6 +17,7 @@ PAUSE_S = 2.0
 MAX_TRIES = 10
 """Footage may come after its event, such as that of a site."""
 _POLL_S = 0.2
+_FAILURE_VALID_S = 600.0
 _log = logging.getLogger(__name__)
 
 
@@ -80,6 +82,9 @@ class LastPictures:
         except Exception as error:  # noqa: BLE001 - one camera must not end the task of all
             level = logging.DEBUG if isinstance(error, KilocamError) else logging.WARNING
             _log.log(level, "camera %s: no picture for Home Assistant: %s", id_, error)
+            if level == logging.WARNING:
+                failure = LastingFailure("task_failing", "outputs", "pictures for Home Assistant")
+                failure.report(f"{type(error).__name__}; see the log", valid_s=_FAILURE_VALID_S)
             picture.tries = picture.tries or tries - 1
             # The broker's picture is of another event, or lacks a new mask.
             event, jpeg = None, b""
