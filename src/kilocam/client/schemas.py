@@ -1711,6 +1711,7 @@ class OutputOut(TypedDict):
     kind: NotRequired[Literal["webhook", "mqtt", "kafka", "parquet"] | None]
     target: NotRequired[str]
     user: NotRequired[str]
+    sasl_mechanism: NotRequired[Literal["", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]]
     classes: NotRequired[list[str]]
     alerts: NotRequired[bool]
     pictures: NotRequired[bool]

@@ -179,7 +179,7 @@ export type RouteOut = { silent_regions?: Array<string>; items: Array<SightingOu
 export type DefaultRetentionOut = { rule: RetentionDurations; max_bytes: number; in_settings: Array<string>; machines_with_limit: Array<string>; may_change: boolean; };
 export type DefaultLossOut = { cameras: number; deleted_s: number; thinned_s: number; about_bytes: number; is_upper_bound: boolean; text: string; over_limit_bytes: number; };
 export type MutedCameraList = { items: Array<string>; next_cursor?: null; };
-export type OutputOut = { name: string; in_settings: boolean; status: StreamOut | null; kind?: "webhook" | "mqtt" | "kafka" | "parquet" | null; target?: string; user?: string; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; every?: string | null; };
+export type OutputOut = { name: string; in_settings: boolean; status: StreamOut | null; kind?: "webhook" | "mqtt" | "kafka" | "parquet" | null; target?: string; user?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; every?: string | null; };
 export type OutputList = { items: Array<OutputOut>; next_cursor?: null; kinds: Array<string>; };
 export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
 export type CameraStreamsOut = { items: Array<CameraStreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; restream_urls?: Array<string>; };
@@ -358,8 +358,8 @@ export type Operations = {
   mute_camera: [{ id: string; }, null];
   unmute_camera: [{ id: string; }, null];
   list_outputs: [{ }, OutputList];
-  add_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
-  change_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
+  add_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
+  change_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
   remove_output: [{ name: string; }, null];
   get_streams: [{ id: string; }, CameraStreamsOut];
   get_timezone: [{ }, TimeZoneOut];
