@@ -20,13 +20,21 @@ from kilocam.core.types.plates import (
 _SMALL_LETTER = re.compile("[abdefghmnqrt]")
 """Plates have capitals. OCR confuses the case of the other letters."""
 _LETTERING = re.compile(
-    r"www|[@/&%+!?]|\.(?:com|net|org)\b|\d\.\d ?[a-z]+$|^24 ?(?:h|std)|\b(?:tel|fax)[.:]|\bcall\b",
+    r"www[.a-z]|[@/&%+!?]|\.(?:com|net|org)\b|(?<!\d)\d\.\d ?[a-z]+$|^24 ?(?:h|std)\D*$"
+    r"|\b(?:tel|fax)[.:]|\bcall\b",
     re.IGNORECASE,
 )
-_WORD = re.compile(r"[A-Z]{6}|\b[A-Z]{5}\b")
+"""Each must be rare on plates: those of a Turkish province begin with 24 H."""
+_WORD = re.compile(r"[A-Z]{6}|\b[A-Z]{5}\b|\b(?:TAXI|UNIT|CREW|TEAM|LINE)(?![A-Z])")
 """A German plate that is read without its gaps begins with five letters."""
-_MODEL = re.compile(r"4 ?(?:MATIC|X4|WD)|(?:\b|\d)(?:TDI|TSI|TFSI|CDI|HDI|DCI|CRDI|TDCI)$")
-_TELEPHONE = re.compile(r"\d{3} \d{4}|\d{3} \d{3} \d{3,4}|0[\d ]{8,}|(?:\d ?){9,}")
+_MODEL = re.compile(
+    r"4 ?MATIC|(?:\b|(?<=\d{3}))4 ?(?:X4|WD)$|^4(?:X4|WD) [A-Z]"
+    r"|^(?!\d{4}|[A-Z]{2}\d\d ).*(?:\b|\d)(?:TDI|TSI|TFSI|CDI|HDI|DCI|CRDI|TDCI)$"
+)
+_TELEPHONE = re.compile(
+    r"\d{3,4} \d{4}|\d{3} \d{3} \d{3,4}|\d\d(?: \d\d){3}|0[\d ]{8,}|(?:\d ?){9,}"
+)
+_FLEET_NUMBER = re.compile(r"^[\d ]+$|[A-Z]{4}|^(?:BUS|CAB|CAR|VAN|LKW|DOT|TEL|N[OR])(?![A-Z])")
 _PARKED_US, _MOVING_US = 90_000_000, 6_000_000
 """A vehicle is expected this long where it was last seen; a parked one is reported every 30 s."""
 
@@ -38,6 +46,11 @@ def plausible_plate(text: str) -> str:
     if is_lettering or _WORD.search(plate) or _MODEL.search(plate) or _TELEPHONE.fullmatch(plate):
         return ""
     return plate if looks_like_plate(plate) else ""
+
+
+def could_be_fleet_number(plate: str) -> bool:
+    """Whether a plausible plate is also usual as lettering: only digits, or a word and a number."""
+    return bool(_FLEET_NUMBER.search(plate))
 
 
 class VehiclePlaces:

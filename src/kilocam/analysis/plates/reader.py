@@ -1,7 +1,8 @@
 """Reads the plate in one picture of a vehicle. Runs in the worker of OCR, with its model.
 
-Lines of text are found in a small copy of the vehicle. Only the tallest few are recognised, from
-the pixels of the whole picture: the characters of a plate are taller than those of its frame.
+Lines of text are found in a small copy of the vehicle. Only a few are recognised, from the pixels
+of the whole picture: first those that stand on a plate, and of these the tallest, because the
+characters of a plate are taller than those of its frame.
 """
 
 import math
@@ -14,9 +15,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis.ocr.engine import Corners, OcrEngine
-from kilocam.analysis.ocr.plate_lines import plausible_plate
+from kilocam.analysis.ocr.plate_lines import could_be_fleet_number, plausible_plate
 from kilocam.analysis.ocr.types import OcrOutcome, OcrTask
 from kilocam.analysis.pictures import Picture, PictureSource, box_slices, picture_at
+from kilocam.analysis.plates.ground import Ground, classify_ground
 from kilocam.analysis.plates.types import (
     MIN_VEHICLE_PIXELS,
     SURE_SCORE,
@@ -35,6 +37,8 @@ SEARCH_PIXELS = (288 * 224, 512 * 384)
 MAX_ZOOM = 2.0
 MAX_ROWS = 4
 """Rows of text that are recognised in one copy."""
+MAX_FOUND_ROWS = 16
+"""Rows whose ground is looked at."""
 MIN_SCORE = 0.7
 MAX_ROW_ASPECT = 8.0
 """Width by height; a longer row is a sentence or a web address."""
@@ -74,6 +78,15 @@ class _Row:
         down = (self.corners[3] - self.corners[0]) * taller
         shifts = [-along - down, along - down, along + down, down - along]
         return _Row((self.corners + shifts).astype(np.float32))
+
+    def joined_with(self, lower: "_Row") -> "_Row":
+        """The rectangle around it and a row below it."""
+        axes = self.corners[[1, 3]] - self.corners[0]
+        points = np.vstack([self.corners, lower.corners]) - self.corners[0]
+        shares = points @ axes.T / (axes**2).sum(axis=1)
+        (left, top), (right, bottom) = shares.min(axis=0), shares.max(axis=0)
+        corners = np.array([(left, top), (right, top), (right, bottom), (left, bottom)])
+        return _Row((self.corners[0] + corners @ axes).astype(np.float32))
 
     def is_as_tall_as(self, other: "_Row") -> bool:
         return min(self.height, other.height) > 0.7 * max(self.height, other.height)
@@ -140,11 +153,14 @@ class PlateReader:
             is_whole = left > _CUT_PIXELS and right < pixels.shape[1] - _CUT_PIXELS
             return is_whole and not any(overlaps(mask, box) for mask in masks)
 
+        doubtful = None
         for scale in _scales(pixels):
             found = [row for row in self._find_rows(pixels, scale) if is_readable(row)]
-            if reading := self._choose(pixels, found[:MAX_ROWS]):
+            reading = self._choose(pixels, found[:MAX_FOUND_ROWS])
+            if reading and reading.is_on_plate:
                 return reading
-        return None
+            doubtful = doubtful or reading
+        return doubtful
 
     def _find_rows(self, pixels: Pixels, scale: float) -> list[_Row]:
         """The rows that may belong to a plate, the tallest first."""
@@ -163,15 +179,17 @@ class PlateReader:
                 texts[number] = self._recognise(pixels, rows[number])
             return texts[number]
 
-        for number in range(len(rows)):
-            for numbers in (*_pairs(rows, number), (number,)):
-                parts = [text_of(each) for each in numbers]
-                score = min(each for _, each in parts)
-                lengths = [len(normalise_plate(text).replace(" ", "")) for text, _ in parts]
-                if score < MIN_SCORE or (len(parts) > 1 and max(lengths) > MAX_HALF_LENGTH):
-                    continue
-                if plate := plausible_plate(" ".join(text for text, _ in parts)):
-                    return PlateReading(plate=plate, score=score)
+        for numbers, ground in _rank_candidates(pixels, rows):
+            if len(texts) >= MAX_ROWS and not texts.keys() & {*numbers}:
+                continue
+            parts = [text_of(each) for each in numbers]
+            score = min(each for _, each in parts)
+            lengths = [len(normalise_plate(text).replace(" ", "")) for text, _ in parts]
+            if score < MIN_SCORE or (len(parts) > 1 and max(lengths) > MAX_HALF_LENGTH):
+                continue
+            plate = plausible_plate(" ".join(text for text, _ in parts))
+            if plate and not (ground is Ground.WHITE and could_be_fleet_number(plate)):
+                return PlateReading(plate=plate, score=score, is_on_plate=ground < Ground.PANEL)
         return None
 
     def _recognise(self, pixels: Pixels, row: _Row) -> tuple[str, float]:
@@ -200,6 +218,19 @@ def _join_rows(parts: Sequence[_Row]) -> list[_Row]:
             left, right = rows[before].corners, part.corners
             rows[before] = _Row(np.array([left[0], right[1], right[2], left[3]]))
     return rows
+
+
+def _rank_candidates(pixels: Pixels, rows: Sequence[_Row]) -> list[tuple[tuple[int, ...], Ground]]:
+    """The rows and pairs of rows that may stand on a plate, the surest first."""
+    grounds = [classify_ground(pixels, row.corners) for row in rows]
+    found: dict[tuple[int, ...], Ground] = {}
+    for number, ground in enumerate(grounds):
+        for upper, lower in (pair for pair in _pairs(rows, number) if pair not in found):
+            both = classify_ground(pixels, rows[upper].joined_with(rows[lower]).corners)
+            found[upper, lower] = min(both, grounds[upper], grounds[lower])
+        found[(number,)] = ground
+    likely = (each for each in found.items() if each[1] is not Ground.PAINT)
+    return sorted(likely, key=lambda each: each[1])
 
 
 def _pairs(rows: Sequence[_Row], number: int) -> Iterator[tuple[int, int]]:

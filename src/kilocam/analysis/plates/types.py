@@ -40,6 +40,8 @@ class PlateReading:
 
     plate: str
     score: float
+    is_on_plate: bool = True
+    """False: the edges of a plate were not seen around the text, so it may be lettering."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -67,6 +67,8 @@ class PlateVote:
         """Whether no further picture is wanted."""
         if len(self.readings) >= MAX_READS or len(self.misses) >= MAX_MISSES:
             return True
+        if not any(each.is_on_plate for each in self.readings):
+            return False  # the next picture may show the plate beside this lettering
         best, second, *_ = (*self._groups(), (), ())
         is_sure = sum(each.score >= SURE_SCORE for each in best) >= 2
         return len(best) - len(second) >= (2 if is_sure else 3)
@@ -81,11 +83,12 @@ class PlateVote:
         return clearest.plate
 
     def _groups(self) -> list[Sequence[PlateReading]]:
-        """Equal readings, those with the highest sum of scores first."""
+        """Equal readings, those with the highest sum of scores first. Plates beat lettering."""
         by_key = defaultdict(list)
         for each in self.readings:
             by_key[plate_key(each.plate)].append(each)
-        return sorted(by_key.values(), key=lambda group: -sum(each.score for each in group))
+        on_plates = [group for group in by_key.values() if any(e.is_on_plate for e in group)]
+        return sorted(on_plates or by_key.values(), key=lambda group: -sum(e.score for e in group))
 
     def _is_promising(self, box: TimedBox) -> bool:
         if len(self.misses) < FREE_MISSES or self.readings:
