@@ -79,6 +79,7 @@ from kilocam.client.schemas import (
     Plan,
     PlannedChange,
     PlanOut,
+    PlateImport,
     PlateListDetails,
     PlateLists,
     PresenceMode,
@@ -973,8 +974,17 @@ class ClientOperations:
 
     @operation("POST", "/v1/plate-lists/{id}/import")
     def import_plates(
-        self, *, id: str, name: str = ..., replace: bool = ..., body: bytes
-    ) -> PlateListDetails:
+        self,
+        *,
+        id: str,
+        name: str = ...,
+        replace: bool = ...,
+        dry_run: bool = ...,
+        columns: str = ...,
+        take: Literal["allowed", "blocked"] = ...,
+        date_order: Literal["dmy", "mdy", "ymd"] | None = ...,
+        body: bytes,
+    ) -> PlateImport:
         """Add the plates of a CSV file or a text to a list."""
 
     @operation("GET", "/v1/timeline")

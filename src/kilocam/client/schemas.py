@@ -1200,6 +1200,8 @@ class PlateLists(TypedDict):
 class ListedPlate(TypedDict):
     plate: str
     name: NotRequired[str]
+    valid_from: NotRequired[str]
+    valid_until: NotRequired[str]
 
 
 class PlateListDetails(TypedDict):
@@ -1207,6 +1209,32 @@ class PlateListDetails(TypedDict):
     name: str
     count: int
     entries: list[ListedPlate]
+    inactive_entries: NotRequired[list[ListedPlate]]
+
+
+class PlateColumn(TypedDict):
+    title: str
+    role: Literal[
+        "plate", "name", "allowed", "blocked", "from", "until", "period", "ignore", "unclear"
+    ]
+    examples: list[str]
+
+
+class LeftOutPlate(TypedDict):
+    line: int
+    plate: str
+    reason: Literal["allowed", "blocked", "expired", "no_plate"]
+
+
+class PlateImport(TypedDict):
+    id: str
+    name: str
+    count: int
+    entries: list[ListedPlate]
+    inactive_entries: NotRequired[list[ListedPlate]]
+    columns: NotRequired[list[PlateColumn]]
+    left_out: NotRequired[list[LeftOutPlate]]
+    problem: NotRequired[str]
 
 
 TimelineMarkOut = TypedDict(

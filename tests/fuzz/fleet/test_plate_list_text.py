@@ -4,10 +4,10 @@ import random
 from contextlib import suppress
 
 import pytest
+from tests.fakes.plate_lists import read_plate_list
 
 from kilocam.core.types.plates import KnownPlate, KnownPlates, is_near, near_keys
 from kilocam.fleet import InvalidField
-from kilocam.fleet.plates.list_text import read_plate_list
 
 TEXT = 'Cars\r\nHalter;Kennzeichen\r\n"Jörg; A";m-ab 12\r\n;;\r\nBo;K XY 77\r\n'
 
@@ -29,6 +29,34 @@ def test_damaged_lists_are_read_or_refused():
             data[at : at + chance.randrange(4)] = chance.randbytes(chance.randrange(4))
         with suppress(InvalidField):
             assert all(plate.isascii() for plate, _ in read_plate_list(bytes(data)))
+
+
+def test_any_cells_under_any_titles_are_read_or_refused():
+    titles = [
+        "Plate",
+        "Name",
+        "Until",
+        "From",
+        "Validity",
+        "Blocked",
+        "Group(0 black, 1 white)",
+        "",
+    ]
+    cells = [
+        "XX12 ABC", "XX34DEF", "", "0", "1", "x", '"', "blocked", "-", "²", "٣", "31.12.9999",
+        "0001-01-01", "9999-12-31 24:00 -23:59", "2031-01-01T00:00+99", "1/2/3", "1 1 " + "9" * 90,
+        "20310101-20300101", "2958465", "12:00", "1 May 31", "\0", '="', "a / b", "0000-00-00",
+    ]  # fmt: skip
+    chance, accepted = random.Random(3), 0
+    for _ in range(1500):
+        width = chance.randint(1, 3)
+        rows = [["Plate", *chance.choices(titles, k=width)]] * chance.randrange(2)
+        rows += [[chance.choice(cells[:2]), *chance.choices(cells, k=width)] for _ in range(2)]
+        with suppress(InvalidField):
+            found = read_plate_list("\n".join(map(";".join, rows)))
+            assert {plate for plate, _ in found} <= {"XX12 ABC", "XX34DEF"}
+            accepted += 1
+    assert accepted > 30
 
 
 def test_all_ways_to_find_near_plates_agree():

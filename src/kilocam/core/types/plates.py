@@ -11,7 +11,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Literal, Self
+from typing import Annotated, Literal, Self
+
+from pydantic import Field
 
 from kilocam.core.types.object_classes import OBJECT_GROUPS, VEHICLE
 
@@ -101,12 +103,17 @@ class KnownPlates:
     """The plates on all lists of a tenant."""
 
     entries: Sequence[KnownPlate] = ()
+    inactive_keys: Annotated[frozenset[str], Field(exclude=True)] = frozenset()
+    """Of plates outside their period: they are no misreading of a plate that is near them. Regions
+    do not get these, because release 0.3.0 refuses the field."""
 
     def find(self, plate: str) -> Sequence[KnownPlate]:
         """The entries of this plate; if it has none, those of plates that are near it."""
         key = plate_key(plate)
         if exact := self.by_key.get(key):
             return exact
+        if key in self.inactive_keys:
+            return []
         lengths = (len(key) - 1, len(key), len(key) + 1)
         halves = (half for length in lengths for half in _halves(key, length))
         others = {other for half in halves for other in self._by_half.get(half, ())}

@@ -169,7 +169,7 @@ async def build_application(
         ),
         *notifying.operations,
         EventAddressOperations(stores.fleet),
-        PlateListOperations(documents, stores.cameras.plates),
+        PlateListOperations(documents, stores.cameras.plates, stores.users.zone),
         servers,
         SiteListOperations(stores.site_links),
     )  # fmt: skip

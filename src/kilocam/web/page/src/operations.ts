@@ -128,8 +128,11 @@ export type LetterOut = { event_id: string; camera: string; at: string; why: str
 export type LetterList = { items: Array<LetterOut>; next_cursor?: null; };
 export type PlateListOut = { id: string; name: string; count: number; };
 export type PlateLists = { items: Array<PlateListOut>; next_cursor?: null; enabled: boolean; };
-export type ListedPlate = { plate: string; name?: string; };
-export type PlateListDetails = { id: string; name: string; count: number; entries: Array<ListedPlate>; };
+export type ListedPlate = { plate: string; name?: string; valid_from?: string; valid_until?: string; };
+export type PlateListDetails = { id: string; name: string; count: number; entries: Array<ListedPlate>; inactive_entries?: Array<ListedPlate>; };
+export type PlateColumn = { title: string; role: "plate" | "name" | "allowed" | "blocked" | "from" | "until" | "period" | "ignore" | "unclear"; examples: Array<string>; };
+export type LeftOutPlate = { line: number; plate: string; reason: "allowed" | "blocked" | "expired" | "no_plate"; };
+export type PlateImport = { id: string; name: string; count: number; entries: Array<ListedPlate>; inactive_entries?: Array<ListedPlate>; columns?: Array<PlateColumn>; left_out?: Array<LeftOutPlate>; problem?: string; };
 export type TimelineMarkOut = { camera: string; class: string; start: string; end: string; events: number; };
 export type TimelineOut = { silent_regions?: Array<string>; items: Array<TimelineMarkOut>; };
 export type AdjacentEventOut = { silent_regions?: Array<string>; event: EventOut | null; };
@@ -315,7 +318,7 @@ export type Operations = {
   get_plate_list: [{ id: string; }, PlateListDetails];
   put_plate_list: [{ id: string; name: string; entries?: Array<ListedPlate> | null; }, PlateListDetails];
   remove_plate_list: [{ id: string; }, null];
-  import_plates: [{ id: string; name?: string; replace?: boolean; body: Blob; }, PlateListDetails];
+  import_plates: [{ id: string; name?: string; replace?: boolean; dry_run?: boolean; columns?: string; take?: "allowed" | "blocked"; date_order?: "dmy" | "mdy" | "ymd" | null; body: Blob; }, PlateImport];
   get_timeline: [{ camera: string; class?: string; from: string; to: string; steps?: number; }, TimelineOut];
   get_adjacent_event: [{ camera: string; class?: string; from: string; direction?: "next" | "previous"; }, AdjacentEventOut];
   search_area: [{ id: string; from: string; to: string; part: string; limit?: number; }, AreaSearchOut];

@@ -4,12 +4,20 @@ import { api } from "../api";
 import { announce, attempt, closeDialog, openDialog } from "../ui/Dialog";
 import { Field, Form, Trouble, Values, newId } from "../ui/Form";
 import { ListedPlate, PlateListDetails } from "../operations";
+import { CheckedText, PlatePreview, PlateText, checkText } from "./PlatePreview";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 import "../events/plate.css";
 
-const asLine = ({ plate, name = "" }: ListedPlate): string =>
-  name ? `${plate}; ${/[;"]/.test(name) ? `"${name.replaceAll('"', '""')}"` : name}` : plate;
+const allEntries = (list: PlateListDetails): ListedPlate[] => [...list.entries, ...(list.inactive_entries ?? [])];
+const asCell = (text = ""): string => (/[;"]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
+
+/** A line for each plate; a header only if some have dates. */
+function asLines(entries: ListedPlate[]): string[] {
+  const rows = entries.map((each) => [each.plate, each.name, each.valid_from, each.valid_until]);
+  if (rows.some((cells) => cells[2] || cells[3])) rows.unshift([t("Plate"), t("Name"), t("From"), t("Until")]);
+  return rows.map((cells) => cells.map(asCell).join("; ").replace(/(; )+$/, ""));
+}
 
 export function PlateSettings() {
   const { data, trouble, reload } = useLoad(() => api("list_plate_lists", {}));
@@ -43,15 +51,31 @@ export function PlateSettings() {
 }
 
 function PlateListForm({ list, reload }: { list?: PlateListDetails; reload: () => void }) {
-  const restore = ({ id, name, entries }: PlateListDetails) => api("put_plate_list", { id, name, entries }).then(reload);
+  const restore = (old: PlateListDetails) =>
+    api("put_plate_list", { id: old.id, name: old.name, entries: allEntries(old) }).then(reload);
   const [id] = useState(list?.id ?? newId());
+  const [checked, setChecked] = useState<CheckedText[]>();
+  const [isChanged, setIsChanged] = useState(false);
+  const change = (value: string) => {
+    setIsChanged(isChanged || !!value);
+    setChecked(undefined);
+  };
+  const lines = asLines(list ? allEntries(list) : []);
   const save = async (values: Values) => {
-    const name = values.text("name");
-    // A spreadsheet pastes tabs between its cells.
-    const typed = new Blob([values.text("plates").replaceAll("\t", ";")], { type: "text/plain" });
-    let saved = await api("import_plates", { id, name, replace: true, body: typed });
-    const file = values.get("file") as File;
-    if (file.size) saved = await api("import_plates", { id, body: file }).finally(reload);
+    const [name, typed, file] = [values.text("name"), values.text("plates").trim(), values.get("file") as File];
+    const texts: PlateText[] = [];
+    if (typed && typed.split(/\r?\n/).join("\n") !== lines.join("\n")) {
+      // A spreadsheet pastes tabs between its cells.
+      const body = new Blob([values.text("plates").replaceAll("\t", ";")], { type: "text/plain" });
+      const columns = lines[0] && typed.startsWith(lines[0]) ? "plate,name" : "";
+      texts.push({ id, name, body, columns, replace: true });
+    }
+    if (file.size) texts.push({ id, name, body: file });
+    if (isChanged && !checked) return setChecked(await Promise.all(texts.map(checkText)));
+    const problem = checked?.find((each) => each.result.problem)?.result.problem;
+    if (problem) throw new Error(t("Correct the list first."));
+    let saved = await api("put_plate_list", { id, name, entries: typed ? null : [] });
+    for (const { text } of checked ?? []) saved = await api("import_plates", { ...text, name }).finally(reload);
     reload();
     closeDialog();
     announce(t("Plates: {0}", saved.count), list && (() => restore(list)));
@@ -64,7 +88,7 @@ function PlateListForm({ list, reload }: { list?: PlateListDetails; reload: () =
   return (
     <div class="plate-list">
       <Form
-        submit={t("Save")}
+        submit={isChanged && !checked ? t("Check the list") : t("Save")}
         onSubmit={save}
         beside={
           list && (
@@ -79,10 +103,24 @@ function PlateListForm({ list, reload }: { list?: PlateListDetails; reload: () =
           name="plates"
           label={t("Plates")}
           type="lines"
-          initial={list?.entries.map(asLine).join("\n")}
+          initial={lines.join("\n")}
+          onValue={change}
           hint={t("One in each line, such as “B AB 123; Anna”. You can paste rows of a spreadsheet.")}
         />
-        <Field name="file" label={t("Add the plates of a CSV file")} type="file" accept=".csv,.tsv,.txt" />
+        <Field
+          name="file"
+          label={t("Add the plates of a CSV file")}
+          type="file"
+          accept=".csv,.tsv,.txt"
+          onValue={change}
+        />
+        {checked?.map((each, n) => (
+          <PlatePreview
+            key={n}
+            checked={each}
+            onChecked={(next) => setChecked((all) => all?.map((old) => (old.text.body === next.text.body ? next : old)))}
+          />
+        ))}
       </Form>
     </div>
   );
