@@ -7,6 +7,8 @@ import pytest
 import yaml
 
 from kilocam.camera_setup.frigate.conversion import convert_settings
+from kilocam.camera_setup.frigate.known_plates import convert_known_plates
+from kilocam.camera_setup.frigate.settings_file import read_settings
 from kilocam.core import ConfigError
 from kilocam.core.types.geometry import contains
 from kilocam.core.units import DAY_US
@@ -99,3 +101,58 @@ def test_broken_file_is_refused_without_a_quotation(data):
     with pytest.raises(ConfigError) as raised:
         convert_settings(data, {})
     assert "hidden" not in str(raised.value)
+
+
+@pytest.mark.parametrize(
+    ("path", "keyword"),
+    [
+        ("rtsp://a:{YARD_SECRET}@cam.test/", "YARD_SECRET"),
+        ("rtsp://a:${yard.secret}@cam.test/", "yard.secret"),
+        ("rtsp://a:$FRIGATE_X@cam.test/", "FRIGATE_X"),
+        ("rtsp://{HOST}:554/{frigate_path}", "HOST, frigate_path"),
+        ("rtsp://a:{FRIGATE_NESTED}@cam.test/", "FRIGATE_NESTED"),
+        ("rtsp://{{host}}:554/", "inputs.0.path"),
+        ("rtsp://$HOST/", "inputs.0.path"),
+    ],
+)
+def test_placeholder_without_a_value_refuses_the_camera(path, keyword):
+    assert keyword in convert(top="environment_vars: {FRIGATE_NESTED: '${X}'}", path=path).problem
+
+
+def test_variables_of_any_name_and_defaults_are_filled():
+    camera = convert(top="environment_vars: {PIN: 12}", path="rtsp://${WHO:al}:${PIN}@cam.test/1")
+    assert camera.fields["url"] == "rtsp://al:12@cam.test/1"
+
+
+def test_zones_and_masks_beyond_the_picture_are_cut_at_its_border():
+    camera = convert(
+        "detect: {width: 640, height: 480}, zones: {path: {coordinates: '320,0,960,0,320,480'},"
+        "far: {coordinates: '700,0,900,0,900,99'}},"
+        "motion: {mask: ['0,0,900,0,900,48,0,48', '700,0,900,0,900,99']}"
+    )
+    assert {*camera.rules["path"]["polygon"]} == {(0.5, 0), (1, 0), (1, 0.5), (0.5, 1)}
+    assert camera.rules.keys() == {"path", "unmasked"}
+    assert all(each in str(camera.notes) for each in ("640x480", "zone far is left out"))
+
+
+def test_known_plates_are_spelled_out_or_named_as_left_out():
+    text = """
+    cameras: {a: {}}
+    lpr:
+      known_plates:
+        Van: 0123456
+        Al: ["[S5]XX-?1234", "^AB 12(3|4)$", "J*N-*234", "EMP-[0-9]{3}", "AB.123", "X"]
+        Bo: {a: b}
+    """
+    entries, notes = convert_known_plates(read_settings(text.encode()))
+    assert [(each["plate"], each["name"]) for each in entries] == [
+        ("0123456", "Van"), ("SXX 1234", "Al"), ("5XX 1234", "Al"), ("AB 123", "Al"),
+        ("AB 124", "Al"),
+    ]  # fmt: skip
+    assert [each.split()[0] for each in notes] == [
+        "J*N-*234",
+        "EMP-[0-9]{3}",
+        "AB.123",
+        "X",
+        "left",
+    ]

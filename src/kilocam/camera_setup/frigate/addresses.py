@@ -9,7 +9,12 @@ from kilocam.core import ConfigError, is_loopback
 from kilocam.core.types.camera_url import REMOTE_SCHEMES, url_scheme
 from kilocam.fleet import InvalidField, check_camera_url
 
-_PLACEHOLDER = re.compile(r"\{\{|\}\}|\{(FRIGATE_\w+)\}")
+_PLACEHOLDER = re.compile(
+    r"\{\{|\}\}|\$?\{ ?(?!(?:in|out)put\})(?P<name>[A-Za-z_][\w.-]*)(?::-?(?P<default>[^{}]*))? ?\}"
+    r"|\$(?P<bare>FRIGATE_\w+)"
+)
+"""Frigate's `{NAME}`, and `${NAME:default}` of go2rtc, which fills `{input}` and `{output}`."""
+_UNFILLED = re.compile(r"[{}<>$]|%7[BD]")
 _PASSWORD = re.compile(r"^(\w+://[\w-]+:)(\S+)@")
 _RESTREAM = re.compile(r"rtsp://(?:.*@)?([^/]+):(\d+)/([^?#]+)")
 _OPTIONS = re.compile(r"#[^@]*$")
@@ -20,11 +25,8 @@ class FrigateAddresses:
     """The addresses of one file. Methods raise `ConfigError`, and add to `notes`."""
 
     def __init__(self, top: Setting, environment: Mapping[str, str]) -> None:
-        own = top["environment_vars"].items()
-        self._variables = {
-            **environment,
-            **{name: each.text() for name, each in own.items() if name.startswith("FRIGATE_")},
-        }
+        self._own = top["environment_vars"].items()
+        self._environment = environment
         self._streams = top["go2rtc"]["streams"].items()
         self._port = top["go2rtc"]["rtsp"]["listen"].text().rpartition(":")[2] or "8554"
 
@@ -68,6 +70,8 @@ class FrigateAddresses:
             raise ConfigError(
                 f"{path} is not valid: write it as rtsp://user:password@host:554/path"
             ) from None
+        if _UNFILLED.search(urlsplit(url).netloc.rpartition("@")[2]):
+            raise ConfigError(f"{path} has a placeholder for its host: write the camera's address")
         if is_loopback(urlsplit(url).hostname or ""):
             notes.append("its stream comes from a program beside Frigate: check the address")
         if url_scheme(url) not in ("rtsp", "rtsps"):
@@ -87,7 +91,7 @@ class FrigateAddresses:
     def _source(self, stream: Setting, notes: list[str]) -> str:
         """The first source that Kilocam reads; further ones add sound or a back channel."""
         sources = [each.removeprefix("ffmpeg:") for each in stream.texts()]
-        known = [e for e in sources if e[:1] == "{" or url_scheme(e) in {*REMOTE_SCHEMES, "rtspx"}]
+        known = [e for e in sources if e[:1] in "{$" or url_scheme(e) in {*REMOTE_SCHEMES, "rtspx"}]
         source = self._fill(next(iter(known or sources), "")).removeprefix("ffmpeg:")
         if re.search("#(video=(?!copy)|rotate=|width=|height=|raw=)", source):
             notes.append(f"{stream} converts the picture, and Kilocam does not: check the zones")
@@ -109,9 +113,28 @@ class FrigateAddresses:
         return f"{scheme or 'http'}://{host}:{port:.0f}/onvif/device_service"
 
     def _fill(self, text: str) -> str:
-        if missing := sorted({*_PLACEHOLDER.findall(text)} - {"", *self._variables}):
-            raise ConfigError(f"{', '.join(missing)}: not set; export it, or use --env-file")
-        return _PLACEHOLDER.sub(lambda e: self._variables[e[1]] if e[1] else e[0][0], text)
+        missing = set[str]()
+
+        def replace(found: re.Match[str]) -> str:
+            if not (name := found["name"] or found["bare"]):
+                return found[0][0]
+            value = self._look_up(name, found["default"] if found[0][0] == "$" else None)
+            if value is None:
+                missing.add(name)
+            return value or ""
+
+        filled = _PLACEHOLDER.sub(replace, text)
+        if missing:
+            may_export = all(each.startswith("FRIGATE_") for each in missing)
+            advice = "export it, or use --env-file" if may_export else "set it with --env-file"
+            raise ConfigError(f"{', '.join(sorted(missing))}: not set; {advice}")
+        return filled
+
+    def _look_up(self, name: str, default: str | None) -> str | None:
+        """A value that is a placeholder itself is none."""
+        own = [self._own[name].text()] if name in self._own else []
+        values = (*own, self._environment.get(name), default)
+        return next((e for e in values if e is not None and not _PLACEHOLDER.fullmatch(e)), None)
 
 
 class _NoCameraStream(ConfigError):

@@ -23,6 +23,8 @@ Rules = dict[str, dict[str, object]]
 _Polygon = list[Point]
 _UNMASKED = "unmasked"
 _GRID = 1000
+_MAX_OVERHANG = 0.05
+"""Corners that are drawn this far outside the picture mean its border."""
 _MIN_WIDTH = 15
 """On the grid. Masks drawn by hand leave thinner strips at the border."""
 
@@ -62,7 +64,9 @@ def _zone_rules(name: str, zone: Setting, camera: Setting, notes: list[str]) -> 
     id_, classes = convert_id(name), convert_classes(zone["objects"], notes)
     if zone["objects"].texts() and not classes:
         raise ConfigError("Kilocam detects none of its objects")
-    polygon = _read_polygon(zone["coordinates"].text(), camera)
+    polygon = _read_polygon(zone["coordinates"].text(), camera, f"zone {name}", notes)
+    if not polygon:
+        raise ConfigError("it is outside the picture")
     if not _is_valid(polygon):
         outlines = _outlines(_draw([polygon]), min_width=3)
         if len(outlines) != 1:
@@ -82,9 +86,9 @@ def convert_masks(camera: Setting, classes: Sequence[str], notes: list[str]) -> 
     objects, rules = camera["objects"], Rules()
     labels = [label for each in classes for label in OBJECT_GROUPS[each]] or list(KIND_OF)
     try:
-        common = _read_masks(camera["motion"]["mask"], camera)
-        common += _read_masks(objects["mask"], camera)
-        own = {e: _read_masks(objects["filters"][e]["mask"], camera) for e in labels}
+        common = _read_masks(camera["motion"]["mask"], camera, notes)
+        common += _read_masks(objects["mask"], camera, notes)
+        own = {e: _read_masks(objects["filters"][e]["mask"], camera, notes) for e in labels}
         zones = {f"{_UNMASKED}-{e}": ([e], common + masks) for e, masks in own.items() if masks}
         others = [label for label, masks in own.items() if not masks]
         if others and (common or zones):
@@ -103,31 +107,58 @@ def convert_masks(camera: Setting, classes: Sequence[str], notes: list[str]) -> 
     return rules
 
 
-def _read_masks(masks: Setting, camera: Setting) -> list[_Polygon]:
+def _read_masks(masks: Setting, camera: Setting, notes: list[str]) -> list[_Polygon]:
     if isinstance(masks.effective.value, dict):  # since 0.18
         active = [each for each in masks.items().values() if each["enabled"].switch(default=True)]
-        return [_read_polygon(each["coordinates"].text(), camera) for each in active]
-    return [_read_polygon(each, camera) for each in masks.texts()]
+        texts = [each["coordinates"].text() for each in active]
+    else:
+        texts = masks.texts()
+    return [polygon for each in texts if (polygon := _read_polygon(each, camera, "a mask", notes))]
 
 
-def _read_polygon(text: str, camera: Setting) -> _Polygon:
-    """Coordinates are shares of the picture since 0.14, and were pixels of the detect stream."""
+def _read_polygon(text: str, camera: Setting, what: str, notes: list[str]) -> _Polygon:
+    """Coordinates are shares of the picture since 0.14, and were pixels of the detect stream.
+
+    The result is the part within the picture, and empty if there is none.
+    """
     try:
         points = np.array(text.split(","), dtype=float).reshape(-1, 2)
     except ValueError:
         points = np.empty((0, 2))
     if len(points) < 3 or not np.isfinite(points).all():
         raise ConfigError("write the coordinates as x,y of at least three corners")
+    advice = "check it"
     if points.max() >= 2:
         size = [camera[e].number() or camera["detect"][e].number() for e in ("width", "height")]
-        if not all(size) or (points / size).max() > 1.05:
+        if not all(size):
             raise ConfigError(
                 "the coordinates are pixels: set detect.width and detect.height to the size that "
                 "they were drawn for"
             )
-        points /= size
+        points /= np.maximum(size, 1)
+        advice = (
+            f"if it was not drawn for {size[0]:.0f}x{size[1]:.0f}, change detect.width and "
+            "detect.height"
+        )
+    if np.abs(points - 0.5).max() > 0.5 + _MAX_OVERHANG:
+        notes.append(f"{what} reaches beyond the picture, and is cut at its border: {advice}")
+        points = _cut_at_border(points.clip(-_GRID, _GRID))
     corners = [(x, y) for x, y in points.clip(0, 1).round(4).tolist()]
     return [each for at, each in enumerate(corners) if each != corners[at - 1]] or corners
+
+
+def _cut_at_border(points: NDArray[np.float64]) -> NDArray[np.float64]:
+    """By Sutherland and Hodgman. Moving the corners inside would turn the sloping edges."""
+    for axis, border, inwards in ((0, 0, 1), (0, 1, -1), (1, 0, 1), (1, 1, -1)):
+        kept = []
+        for before, point in zip(np.roll(points, 1, axis=0), points, strict=True):
+            was, now = ((each[axis] - border) * inwards for each in (before, point))
+            if was * now < 0:
+                kept.append(before + (point - before) * was / (was - now))
+            if now >= 0:
+                kept.append(point)
+        points = np.array(kept).reshape(-1, 2)
+    return points
 
 
 def _is_valid(polygon: _Polygon) -> bool:

@@ -52,6 +52,11 @@ def convert_settings(
             cameras.append(FrigateCamera(id=convert_id(name), problem=str(error)))
     top["cameras"].mark_used()
     top["version"].mark_used()
+    for name, each in top["environment_vars"].items().items():
+        if name.startswith("FRIGATE_"):
+            each.mark_used()
+    if isinstance(top["lpr"].value, dict):
+        top["lpr"]["known_plates"].mark_used()  # by `convert_known_plates`
     return cameras, _unused_keys(top)
 
 

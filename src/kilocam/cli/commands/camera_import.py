@@ -14,6 +14,7 @@ import click
 from kilocam.cli.api_client import ApiClient, ServerError, one_line
 from kilocam.cli.options import client_options
 from kilocam.core import ConfigError, format_duration, parse_duration, redact_camera_url
+from kilocam.core.types.plates import plate_key
 
 if TYPE_CHECKING:
     from kilocam.camera_setup.frigate.conversion import FrigateCamera
@@ -21,12 +22,13 @@ if TYPE_CHECKING:
 _FILE = click.Path(dir_okay=False, path_type=Path)
 _CAMERAS_KEY = re.compile(rb'^cameras:|"cameras"\s*:', re.MULTILINE)
 _VARIABLE = re.compile(
-    r"""^\s*(?:export\s+)?(FRIGATE_\w+) *= *(["']?)(.*?)\2(?: +#.*)? *$""", re.MULTILINE
+    r"""^\s*(?:export\s+)?([\w.-]+) *= *(["']?)(.*?)\2(?: +#.*)? *$""", re.MULTILINE
 )
 _MAX_BYTES = 4 << 20
 _CSV_S = 600.0
 _REFUSALS = (HTTPStatus.CONFLICT, HTTPStatus.UNPROCESSABLE_ENTITY)
 _RETENTION = "/v1/retention/rules"
+_PLATE_LISTS, _LIST_ID, _LIST_NAME = "/v1/plate-lists", "frigate", "Frigate"
 
 
 @click.command(name="import", epilog="\b\nExample:\n  kilocam camera import config.yml --dry-run")
@@ -48,15 +50,17 @@ def import_(
 ) -> None:  # fmt: skip
     """Add the cameras of FILE: Frigate's settings file (YAML or JSON), or a CSV list.
 
-    From Frigate come streams, groups, zones, masks and retention; the command lists what it leaves
-    out. You can repeat it. The exit status is 1 if a camera is refused.
+    From Frigate come streams, groups, zones, masks, retention and known plates; the command lists
+    what it leaves out. You can repeat it. The exit status is 1 if a camera is refused.
     """
     data = _read(file)
     importer = _Importer(client, tenant, dry_run=dry_run, may_shorten=shorten_retention)
     if file.suffix.lower() in (".yml", ".yaml", ".json") or _CAMERAS_KEY.search(data):
         lines = _read(env_file).decode("utf-8-sig", "replace").replace("\r", "") if env_file else ""
         variables = {name: value for name, _, value in _VARIABLE.findall(lines)}
-        importer.import_frigate(data, {**os.environ, **variables})
+        # As in Frigate. A file from elsewhere must not send other secrets to its addresses.
+        exported = {name: e for name, e in os.environ.items() if name.startswith("FRIGATE_")}
+        importer.import_frigate(data, exported | variables)
     else:
         importer.import_csv(data)
     counts = ", ".join(f"{count} {result}" for result, count in sorted(importer.results.items()))
@@ -134,7 +138,34 @@ class _Importer:
                 if error.status not in _REFUSALS:
                     raise
                 self._report(id_, "refused", str(error))
+        self._import_plates(data)
         _print_left_out(left_out)
+
+    def _import_plates(self, data: bytes) -> None:
+        """Add the known plates that the list lacks; its other entries stay."""
+        from kilocam.camera_setup.frigate.known_plates import convert_known_plates
+        from kilocam.camera_setup.frigate.settings_file import read_settings
+
+        entries, notes = convert_known_plates(read_settings(data))
+        if not entries and not notes:
+            return
+        path, name, present = f"{_PLATE_LISTS}/{_LIST_ID}", _LIST_NAME, []
+        if any(each["id"] == _LIST_ID for each in self._call("GET", _PLATE_LISTS)["items"]):
+            found = self._call("GET", path)
+            name, present = found["name"], found["entries"] + found.get("inactive_entries", [])
+        keys = {plate_key(each["plate"]) for each in present}
+        added = [each for each in entries if plate_key(each["plate"]) not in keys]
+        try:
+            if added and not self._dry_run:
+                self._call("PUT", path, body={"name": name, "entries": present + added})
+        except ServerError as error:
+            if error.status not in _REFUSALS:
+                raise
+            self._report("known plates", "refused", str(error))
+            return
+        click.echo(one_line(f"known plates: {len(added)} added to the list {name}"))
+        for line in (*(f"{each['plate']}: {each['name']}" for each in added), *notes):
+            click.echo(f"  {one_line(line)}")
 
     def _add(self, camera: "FrigateCamera", rules: Sequence[Any]) -> None:
         fields: Mapping[str, Any] = camera.fields

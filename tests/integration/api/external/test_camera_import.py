@@ -72,3 +72,24 @@ async def test_import_keeps_similar_cameras_apart_and_follows_groups(api, run, t
     (tmp_path / "config.json").write_text(json.dumps(settings))
     assert "1 added" in await run(tmp_path / "config.json")
     assert (await retention(api))["two"][0] == "90d"
+
+
+async def test_known_plates_are_added_to_a_list_whose_entries_stay(api, run, tmp_path, monkeypatch):
+    inputs = [{"path": "rtsp://a:{YARD_SECRET}@127.0.0.1:9/new", "roles": ["record"]}]
+    settings = {
+        "lpr": {"known_plates": {"Van": ["XXA123"], "Gardener": ["XXB456", "XX.*"]}},
+        "cameras": {"drive": {"ffmpeg": {"inputs": inputs}}},
+    }
+    file, variables, url = tmp_path / "config.json", tmp_path / ".env", "/v1/plate-lists/frigate"
+    file.write_text(json.dumps(settings))
+    variables.write_text("YARD_SECRET=hidden\n")
+    monkeypatch.setenv("YARD_SECRET", "of another program")
+    assert "YARD_SECRET: not set" in await run(file, "--dry-run", status=1)
+    assert (await api.admin().get(url)).status_code == 404
+    ok(await api.admin().put(url, json={"name": "Ours", "entries": [{"plate": "XXA123"}]}))
+    said = await run(file, "--env-file", variables)
+    assert "XX.* (Gardener) is left out" in said
+    assert "lpr" not in said
+    entries = ok(await api.admin().get(url))["entries"]
+    assert {each["plate"]: each["name"] for each in entries} == {"XXA123": "", "XXB456": "Gardener"}
+    assert "0 added to the list Ours" in await run(file, "--env-file", variables)
