@@ -33,7 +33,7 @@ def test_damaged_lists_are_read_or_refused():
 
 def test_any_cells_under_any_titles_are_read_or_refused():
     titles = [
-        "Plate",
+        "Notes",
         "Name",
         "Until",
         "From",

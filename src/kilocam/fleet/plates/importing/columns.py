@@ -7,7 +7,7 @@ from functools import cached_property
 from typing import Literal, get_args
 
 from kilocam.fleet.errors import InvalidField
-from kilocam.fleet.plates.importing.dates import has_date, is_date, split_period
+from kilocam.fleet.plates.importing.dates import has_date, is_date, may_be_date, split_period
 from kilocam.fleet.plates.importing.plate_cells import resembles_plate
 from kilocam.fleet.plates.importing.table import Table
 from kilocam.fleet.plates.importing.words import (
@@ -139,7 +139,7 @@ def _find_restriction(column: _Column, *, is_first: bool) -> ColumnRole | None:
     kind = column.kind
     if kind in ("from", "until"):
         return kind
-    if not column.cells:
+    if not column.cells or kind == "history":
         return "blocked" if kind == "blocked" else "ignore"
     if read_legend(column.title):
         return "allowed"
@@ -150,8 +150,8 @@ def _find_restriction(column: _Column, *, is_first: bool) -> ColumnRole | None:
     if kind in ("allowed", "blocked"):
         return kind
     if kind in ("name", "other") or (is_first and column.is_row_numbers):
-        is_flags = kind == "other" and column.has_only(_is_flag_word)
-        return "unclear" if is_flags or _blocks_some(column) else None
+        is_no_detail = kind == "other" and column.has_only(_is_flag_or_date)
+        return "unclear" if is_no_detail or _blocks_some(column) else None
     return _find_states(column)
 
 
@@ -164,7 +164,7 @@ def _find_states(column: _Column) -> ColumnRole | None:
             return "unclear"
         return "allowed" if True in states.values() else "blocked"
     is_codes = column.has_only(lambda each: read_flag(each) is not None or len(each) == 1)
-    has_states = column.kind == "category" and False in states.values()
+    has_states = column.kind == "category" and {*states.values()} != {None}
     is_doubtful = column.kind == "status" or is_codes or has_states or _blocks_some(column)
     return "unclear" if is_doubtful else None
 
@@ -179,8 +179,9 @@ def _is_period(cell: str) -> bool:
     return (parts := split_period(cell)) is not None and all(map(is_date, parts))
 
 
-def _is_flag_word(cell: str) -> bool:
-    return len(cell) > 1 and not cell.isdigit() and read_flag(cell) is not None
+def _is_flag_or_date(cell: str) -> bool:
+    """Under a title such as "Permit", only numbers are surely details."""
+    return len(cell) > 1 and not cell.isdigit() and (read_flag(cell) is not None or is_date(cell))
 
 
 def _may_be_states(column: _Column, *, has_header: bool, is_first_text: bool) -> bool:
@@ -191,7 +192,7 @@ def _may_be_states(column: _Column, *, has_header: bool, is_first_text: bool) ->
         return True
     if column.kind == "category":
         return False
-    if column.has(is_date):
+    if column.has(may_be_date):
         return True
     if len(column.values) > _MAX_STATES:
         return False
@@ -199,7 +200,9 @@ def _may_be_states(column: _Column, *, has_header: bool, is_first_text: bool) ->
         is_people = column.has_only(lambda each: each.istitle() and _PERSON.fullmatch(each))
         return not (is_people and len(column.values) == column.row_count > 1)
     is_repeated = len(column.values) < len(column.cells) or len(column.cells) < column.row_count
-    return not is_first_text and (is_repeated or column.has(str.islower))
+    if is_first_text:
+        return 1 < len(column.values) < len(column.cells) and column.has_only(str.islower)
+    return is_repeated or column.has(str.islower)
 
 
 def _is_country(columns: Sequence[_Column], number: int) -> bool:

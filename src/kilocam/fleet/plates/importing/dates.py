@@ -66,6 +66,14 @@ def is_date(cell: str) -> bool:
     return bool(_read_days(_TIME.sub("", cell)))
 
 
+def may_be_date(cell: str) -> bool:
+    """Whether a whole cell is a date, a month of a year, or a Unix time."""
+    month = re.fullmatch(r"(\w+)[ ./-]+20\d\d|20\d\d[./-](\d\d)", cell)
+    if month and _make_day("2000", fold(month[1] or month[2]), "1"):
+        return True
+    return is_date(cell) or bool(re.fullmatch(r"1\d{9}(\d{3})?", cell))
+
+
 def split_period(cell: str) -> tuple[str, str] | None:
     """The first and the last day of a cell such as `20250101-20251231`."""
     parts = _RANGE.split(cell)

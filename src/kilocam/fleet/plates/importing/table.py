@@ -62,8 +62,9 @@ def read_table(data: bytes) -> Table:
     if rows and is_total(rows[-1].cells[0]):
         rows.pop()
     start = _count_header_rows(rows[: _MAX_TITLE_LINES + 1])
-    titles = rows[start - 1].cells if start else ()
-    body = [row for row in rows[start:] if row.cells != titles]  # joined files repeat the header
+    header = rows[start - 1].cells if start else ()
+    body = [row for row in rows[start:] if row.cells != header]  # joined files repeat the header
+    titles = _join_brackets(header) if delimiter == "," else header
     if len(body) > MAX_PLATES:
         raise InvalidField("file", f"the list has more than {MAX_PLATES} rows: split it")
     if not is_unicode:
@@ -123,7 +124,10 @@ def _is_data(cells: Sequence[str]) -> bool:
 def _count_header_rows(rows: Sequence[Row]) -> int:
     """The rows up to the header: the last one before the plates that may be one."""
     first = next((n for n, row in enumerate(rows) if _is_data(row.cells)), None)
-    named = [n for n, row in enumerate(rows[:first]) if _names_plates(row.cells)]
+    # A number above the header, such as that of the site, is no plate.
+    texts = ([each for each in row.cells if not each.isdigit()] for row in rows)
+    end = next((n for n, cells in enumerate(texts) if _is_data(cells)), None)
+    named = [n for n, row in enumerate(rows[:end]) if _names_plates(row.cells)]
     if named:
         return 1 + max(named, key=lambda n: (sum(map(bool, rows[n].cells)), n))
     if first is None:
@@ -138,9 +142,21 @@ def _is_header(cells: Sequence[str], plate_columns: Sequence[int]) -> bool:
     above = [cells[n] for n in plate_columns if n < len(cells)]
     if not above or all(map(is_placeholder, above)) or any(map(resembles_plate, cells)):
         return False
-    is_word = any(each != each.upper() and not any(map(str.isdigit, each)) for each in above)
-    is_all_capitals = len(cells) > 1 and all(each.isupper() for each in cells)
-    return is_word or is_all_capitals or any(classify_title(each) != "unknown" for each in cells)
+    words = [each for each in above if not any(map(str.isdigit, each))]
+    if len(cells) > 1 and words and all(each.isupper() for each in cells):
+        return True
+    return any(each != each.upper() or classify_title(each) != "unknown" for each in words)
+
+
+def _join_brackets(cells: Sequence[str]) -> list[str]:
+    """The title `Group(0 black list, 1 white list)` may lack its quotation marks."""
+    titles: list[str] = []
+    for cell in cells:
+        if titles and titles[-1].count("(") > titles[-1].count(")") and ")" in cell:
+            titles[-1] += f", {cell}"
+        else:
+            titles.append(cell)
+    return titles
 
 
 def _find_width(titles: Sequence[str], rows: Sequence[Row], delimiter: str) -> int:

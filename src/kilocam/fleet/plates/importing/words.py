@@ -9,10 +9,10 @@ import unicodedata
 from typing import Literal
 
 TitleKind = Literal[
-    "plate", "name", "note", "other", "category", "status", "allowed", "blocked", "from", "until",
-    "period", "unknown",
+    "plate", "name", "note", "other", "history", "category", "status", "allowed", "blocked",
+    "from", "until", "period", "unknown",
 ]  # fmt: skip
-"""`other` never restricts a plate. `category` and `note` do if their cells say so."""
+"""`other` is for details, and `history` for dates that limit nothing."""
 
 _HINT = re.compile(r"[(\[].*")
 _CAMEL_CASE = re.compile(r"(?<=[a-z])(?=[A-Z])")
@@ -77,13 +77,16 @@ _NOTE = (
 )
 _OTHER = (
     "(card|permit|badge|tag|rfid|serial|row|employee|staff|user|member|phone|mobile|lfd|karten?"
-    "|personal|ausweis|flat|apt|apartment|unit|room|house|bay|space|spot|parking(space|bay)?)?"
+    "|personal|ausweis|flat|apt|apartment|unit|room|house|bay|space|spot|parking(space|bay|spot)?)?"
     "(no|nr|n|id|number|nummer|numero)?|index|pos|(tele)?(phone|fon)|tel|telefono|handy|e?mail"
     "|address|adresse|street|city|ort|zip|postcode|plz|department|dept|abteilung|wohnung|stellplatz"
     "|building|floor|(plate)?(country|region|province)|land|pays|pais|vin|year|baujahr"
     "|(vehicle|car|plate)?(make|brand|model|colou?r)|marke|modell|farbe|marque|modele|couleur"
-    "|marca|modelo|(date|time)?(created?|creation|added|modified|updated)(at|on|by|date|time)?"
-    "|(erstellt|angelegt|geandert)(am)?|dateofbirth|birthday|geburts(tag|datum)|序号|卡号"
+    "|marca|modelo|序号|卡号"
+)
+_HISTORY = (
+    "(date|time|last)?(created?|creation|added|modified|updated|seen)(at|on|by|date|time)?"
+    "|(erstellt|angelegt|geandert)(am)?|dateofbirth|birthday|geburts(tag|datum)"
 )
 _CATEGORY = (
     "(vehicle|car|plate)?(type|class)|group|category|role|vehicle|car|auto|fahrzeug|gruppe|typ|art"
@@ -105,7 +108,8 @@ _UNTIL = (
 _PERIOD = r"\b(validity|period|gultigkeit|zeitraum|validite|validez|vigencia|validita)\b|有效期"
 _TITLES: dict[TitleKind, re.Pattern[str]] = {
     "plate": re.compile(_PLATE), "name": re.compile(_NAME), "note": re.compile(_NOTE),
-    "other": re.compile(_OTHER), "category": re.compile(_CATEGORY),
+    "other": re.compile(_OTHER), "history": re.compile(_HISTORY),
+    "category": re.compile(_CATEGORY),
 }  # fmt: skip
 """For whole titles, without gaps and digits."""
 _TITLE_WORDS: dict[TitleKind, re.Pattern[str]] = {
