@@ -73,7 +73,8 @@ class LanguageModel:
         endpoint: address, model and key.
         limit_s: seconds for one request, from the first byte to the last.
         use: what it is asked for, in Health.
-        patience_s: for so long, a request waits for a busy endpoint and is repeated.
+        patience_s: for so long, a request waits for a busy endpoint and is repeated. Without it,
+            the caller has to wait as `LlmError.wait_us` says.
         clock: for `Retry-After`.
     """
 
@@ -202,7 +203,7 @@ class LanguageModel:
                 if error.trouble not in (LlmFailure.BUSY, LlmFailure.BROKEN):
                     raise
                 now_us = self._clock.monotonic_us()
-                if error.wait_us:
+                if error.wait_us and self._patience_us:
                     self._not_before_us = max(self._not_before_us, now_us + error.wait_us)
                     self._busy_text = str(error)
                 is_busy = error.trouble is LlmFailure.BUSY
