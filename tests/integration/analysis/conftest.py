@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 from av.video.frame import VideoFrame
+from bench.harness.requirements import require
 from tests.fakes.encoded_footage import Recording, encode, pictures_of, record
 
 from kilocam.analysis.detection.detector import SsdliteDetector
@@ -23,9 +24,8 @@ def detector() -> SsdliteDetector:
 @pytest.fixture(scope="session")
 def street() -> Path:
     """A campus with walkers and parked cars, 768x576, 10 pictures a second."""
-    file = cache_directory() / "footage" / "vtest.avi"
-    assert file.is_file(), "run kilocam setup"
-    return file
+    require("campus-film")
+    return cache_directory() / "footage" / "vtest.avi"
 
 
 @pytest.fixture(scope="session")

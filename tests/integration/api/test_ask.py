@@ -360,13 +360,13 @@ class Slow(AskService):
         self.go = asyncio.Event()
         self.ended = asyncio.Event()
 
-    async def ask(self, question: Question, data: OpenData, tell: ReportStep) -> Reply:
+    async def ask(self, question: Question, data: OpenData, tell: ReportStep, *more) -> Reply:
         self.begun.release()
         try:
             await self.go.wait()
         finally:
             self.ended.set()
-        return await super().ask(question, data, tell)
+        return await super().ask(question, data, tell, *more)
 
 
 @pytest.mark.parametrize("accept", ["application/json", "text/event-stream"])

@@ -49,6 +49,7 @@ async def test_tests_and_cameras_are_refused_at_closed_addresses(api):
     assert not camera.connections
 
 
+@pytest.mark.needs("gstreamer")
 async def test_a_test_follows_no_redirect_to_a_closed_address(api):
     async def redirect(reader, writer):
         await reader.read(4096)

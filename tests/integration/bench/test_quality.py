@@ -34,6 +34,7 @@ FPS, SIZE = 10, (320, 240)
 QUIET, MOVING = 20, 4
 
 
+@pytest.mark.needs("campus-film")
 def test_detector_and_tracker_reach_their_accuracy() -> None:
     known = [read_labels(LABELS / f"{name}.json") for name in FILMS]
     some = detection_sections(known, cache_directory(), models_directory())
@@ -50,6 +51,7 @@ def test_detector_and_tracker_reach_their_accuracy() -> None:
         assert all(figure.name in table([section]) for figure in section.figures)
 
 
+@pytest.mark.needs("campus-film")
 def test_tiles_find_more_small_people() -> None:
     known = read_labels(LABELS / "campus.json")
     first = replace(known.spans[0], pictures=known.spans[0].pictures[:7])
@@ -62,6 +64,7 @@ def test_tiles_find_more_small_people() -> None:
     assert whole[name].value + 0.2 < tiled[name].value
 
 
+@pytest.mark.needs("campus-film")
 def test_speech_recognition_reaches_its_accuracy() -> None:
     model = SpeechModelChoice(models_directory()).load()
     section = speech_section(model, cache_directory() / "footage", SENTENCES[1:2])
@@ -71,6 +74,7 @@ def test_speech_recognition_reaches_its_accuracy() -> None:
     assert values["no speech, noise: invented words"] == 0
 
 
+@pytest.mark.needs("campus-film")
 def test_ocr_reaches_its_accuracy() -> None:
     model = load_model(OCR_MODEL, models_directory())
     section = ocr_section(model, cache_directory(), SIGNS[:1])

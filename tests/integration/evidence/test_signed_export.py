@@ -28,6 +28,7 @@ def run(folder, command):
 
 
 @pytest.mark.asyncio
+@pytest.mark.needs("openssl")
 async def test_stranger_reads_the_report_and_notices_forgeries(api, tmp_path):
     case = await keep(api, name="<b>Süd/東</b>", event=await api.see())
     ann, outsider = await api.user("Ann", role="operator"), api.client()

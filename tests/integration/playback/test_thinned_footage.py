@@ -140,6 +140,7 @@ def test_he_aac_continues_between_stills(tmp_path: Path, monkeypatch, config: st
     assert max(after.time - before.time for before, after in pairwise(frames)) < 0.04
 
 
+@pytest.mark.needs("ffmpeg")
 def test_converter_without_kilocam_reads_thinned_files(plain: PlayableLog, tmp_path: Path) -> None:
     (file,) = log_files([thinned(plain, tmp_path / "log", BOTH).path])
     tool = Path(__file__).parents[3] / "tools" / "kcw2mp4.py"

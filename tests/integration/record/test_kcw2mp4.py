@@ -117,6 +117,7 @@ def probed(file: Path, stream: str) -> tuple[str, int]:
     return entry["codec_name"], int(entry["nb_read_frames"])
 
 
+@pytest.mark.needs("ffmpeg")
 def test_mp4_has_all_video_and_audio_frames(file: Path, tmp_path: Path) -> None:
     assert MEDIA.video is not None
     assert MEDIA.audio is not None
