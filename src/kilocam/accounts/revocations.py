@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from kilocam.core import Clock, SystemClock
+from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.files import write_atomic
 
 _VERSION = 1
@@ -68,13 +69,18 @@ class Revocations:
             self._write(self._file)
 
     def _write(self, file: Path) -> None:
+        failure = LastingFailure(TASK_FAILING, "disks", "storing ended sessions", after_s=0)
         try:
             write_atomic(file, json.dumps({"version": _VERSION, "until_us": self._until}))
         except OSError as error:
-            _log.error(
-                "%s: %s; ended sessions may open again after a restart: free disk space or correct "
-                "the permissions", file, error.strerror,
-            )  # fmt: skip
+            problem = (
+                f"{file}: {error.strerror}; ended sessions may open again after a restart: free "
+                "disk space or correct the permissions"
+            )
+            _log.error("%s", problem)
+            failure.report(f"{problem}, then sign out once")
+        else:
+            failure.clear()
 
 
 def _read(file: Path) -> dict[str, int]:

@@ -95,6 +95,7 @@ class DigestMailer:
         try:
             if await self._send(day, zone):
                 self._done, self.problem = day, ""
+                self._retry.succeeded()
         except Exception as error:  # noqa: BLE001 - edge of a task; other work must go on
             self._next_us = self._clock.monotonic_us() + int(self._retry.failed(error) * 1e6)
             self.problem = f"the digest of {day} is not sent: {self._retry.problem}"

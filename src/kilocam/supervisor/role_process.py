@@ -23,6 +23,7 @@ import uvloop
 
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.background import in_background
+from kilocam.core.failures import task_failure
 from kilocam.core.imports import import_program
 from kilocam.core.metrics import Metrics, MetricsPage
 from kilocam.supervisor.exec_wrapper import die_with_parent
@@ -157,6 +158,7 @@ class RoleProcess:
             self._cpu_load += _LOAD_WEIGHT * (used - self._cpu_load)
 
     async def _write_metrics(self) -> None:
+        failure = task_failure("writing metrics", "disks")
         try:
             text = self._page.text()
             await asyncio.to_thread(self._page.write, self.run_dir / "metrics", text)
@@ -165,6 +167,9 @@ class RoleProcess:
             if now - self._metrics_warned > _WARN_EVERY_S:  # on a full disk some writes succeed
                 self._metrics_warned = now
                 _log.warning("metrics cannot be written: %r", error)
+            failure.report(str(error) or type(error).__name__)
+        else:
+            failure.clear()
 
 
 def freeze_garbage_collector() -> None:

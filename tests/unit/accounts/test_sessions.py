@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 
 from kilocam.accounts.revocations import Revocations
 from kilocam.accounts.sessions import SessionManager
+from kilocam.core.failures import current_failures
 from kilocam.fleet import Keyring, Principal, Role, Unauthenticated
 
 ALICE = Principal(tenant="shop", role=Role.OPERATOR, subject="user/alice")
@@ -142,6 +143,10 @@ def test_sign_out_works_if_the_file_cannot_be_written(
     assert spent.add("a", clock.now_us + 10)
     assert "a" in spent
     assert "after a restart" in caplog.text
+    assert [each for each in current_failures() if "nowhere" in each.detail]
+    (tmp_path / "nowhere").mkdir()
+    spent.add("b", clock.now_us + 10)
+    assert not [each for each in current_failures() if "nowhere" in each.detail]
 
 
 def test_used_links_are_removed_when_they_expire(

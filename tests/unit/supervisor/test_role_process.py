@@ -7,7 +7,9 @@ import os
 from pathlib import Path
 
 import pytest
+from bench.harness.clock import FakeClock
 
+from kilocam.core import failures
 from kilocam.core.metrics import MetricsPage
 from kilocam.supervisor import role_process as children
 from kilocam.supervisor.role_process import RoleProcess
@@ -53,5 +55,26 @@ def test_a_full_disk_is_logged_once(
 
     asyncio.run(beat())
     assert caplog.text.count("No space left") == 1
+    for fd in (reading, writing):
+        os.close(fd)
+
+
+@pytest.mark.asyncio
+async def test_metrics_that_cannot_be_written_show_in_health(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    clock, (reading, writing) = FakeClock(0), os.pipe()
+    monkeypatch.setattr(failures, "_episodes", {})
+    monkeypatch.setattr(failures, "SystemClock", lambda: clock)
+    child = RoleProcess(start_message(tmp_path, writing))
+    (tmp_path / "metrics").touch()
+    for _ in range(2):
+        await child._write_metrics()
+        clock.advance(61_000_000)
+    assert [each.subject for each in failures.current_failures()] == ["writing metrics"]
+    (tmp_path / "metrics").unlink()
+    (tmp_path / "metrics").mkdir()
+    await child._write_metrics()
+    assert failures.current_failures() == []
     for fd in (reading, writing):
         os.close(fd)

@@ -16,6 +16,7 @@ from typing import NamedTuple
 
 from kilocam.core import Clock, KilocamError
 from kilocam.core.background import in_background
+from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import TenantDatabase
 from kilocam.events.embeddings.coded_vectors import Floats
@@ -38,6 +39,8 @@ COMMIT_US = 30_000_000
 """An embedding is visible at most this long after the time that is stored with it."""
 _UNUSED_US = HOUR_US
 """A copy that was not used for this time gives way to others."""
+_FAILURE_SHOWN_S = 3_600.0
+"""Only a search asks for a copy, so no further attempt may come."""
 
 
 class _Day(NamedTuple):
@@ -139,11 +142,18 @@ class NearestVectors:
             await self._wake.wait()
             self._wake.clear()
             while day := next(iter(self._wanted), None):
+                failure = LastingFailure(
+                    TASK_FAILING, "database", "copying embeddings for search",
+                    tenant=day.tenant, clock=self._clock,
+                )  # fmt: skip
                 try:
                     await self._copy(day)
                 except (KilocamError, OSError) as error:
                     _log.warning("embeddings cannot be copied, so search is slower: %s", error)
+                    failure.report(f"search is slower: {error}", valid_s=_FAILURE_SHOWN_S)
                     self._wanted = {e: None for e in self._wanted if e.tenant != day.tenant}
+                else:
+                    failure.clear()
                 self._wanted.pop(day, None)
 
     async def _copy(self, day: _Day) -> None:

@@ -13,18 +13,21 @@ Then it folds the windows of all such days, also those that came late (`window_f
 Today's tables have none of these indexes, so they cost the writers of new events nothing. Builds
 run concurrently with writers, one at a time, with a pause as long as the build after each.
 
-An index that a crash left half built is dropped and built again. Each tenant has a vector
-index of its own: in a shared graph a search for one tenant in a hundred found only 9 of 20 results.
+An index that a crash left half built is dropped and built again. A failed build shows in Health,
+and is repeated after some hours. Each tenant has a vector index of its own: in a shared graph a
+search for one tenant in a hundred found only 9 of 20 results.
 """
 
 import asyncio
 import logging
+import math
 import time
 from datetime import date, timedelta
 
 from blake3 import blake3
 
-from kilocam.core.units import HOUR_US
+from kilocam.core.failures import TASK_FAILING, LastingFailure
+from kilocam.core.units import HOUR_US, SECOND_US
 from kilocam.database import ControlDatabase, DatabaseError, SchemaLocation, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import day_of, day_start_us
@@ -51,6 +54,8 @@ _LOCK = 0x6B_63_76_78  # "kcvx"
 _MEMORY = "128MB"
 """For an index build; larger builds take longer."""
 _LONGEST_PAUSE_S = 60.0
+REBUILD_AFTER_US = 6 * HOUR_US
+"""A build that fails may have taken an hour, so it is not repeated at each run."""
 _DIMENSIONS_MOST = 4_000
 """The limit of pgvector for indexed halfvec columns."""
 
@@ -61,7 +66,10 @@ class PartitionMaintenance:
     def __init__(self, control: ControlDatabase, *, pausing: bool = True) -> None:
         self._control = control
         self._pausing = pausing
-        self._finished_days: set[tuple[SchemaLocation, object, date]] = set()
+        self._due_us: dict[tuple[SchemaLocation, object, date], float] = {}
+        """When each maintained day is due again; never, unless a build has failed."""
+        self._build_error = ""
+        """Of the day that is being maintained."""
 
     async def run(self, now_us: int, since_us: int) -> int:
         """Maintain the past days between two times; returns the number of new vector indexes.
@@ -79,13 +87,23 @@ class PartitionMaintenance:
                 await session.execute(_SQL["limit_memory"], _MEMORY)
                 moves = await session.fetchval(_SQL["moves_seen"])  # they add rows to past days
                 for day in _days_over(now_us, since_us):
-                    if (place, moves, day) not in self._finished_days:
+                    if now_us >= self._due_us.get((place, moves, day), 0):
+                        self._build_error = ""
                         made += await self._maintain_day(session, day)
-                        self._finished_days.add((place, moves, day))
+                        self._finish_day((place, moves, day), now_us)
                 await fold_closed_days(
                     self._control, place, session, first_open, pausing=self._pausing
                 )
         return made
+
+    def _finish_day(self, key: tuple[SchemaLocation, object, date], now_us: int) -> None:
+        failure = LastingFailure(TASK_FAILING, "database", f"indexing the day {key[2]}", after_s=0)
+        if self._build_error:
+            valid_s = 2 * REBUILD_AFTER_US / SECOND_US
+            failure.report(f"search is slower: {self._build_error}", valid_s=valid_s)
+        elif key in self._due_us:  # only its own failure: other schemas have the same day
+            failure.clear()
+        self._due_us[key] = now_us + REBUILD_AFTER_US if self._build_error else math.inf
 
     async def _maintain_day(self, session: Transaction, day: date) -> int:
         from_us, until_us = day_start_us(day), day_start_us(day + timedelta(days=1))
@@ -148,7 +166,7 @@ class PartitionMaintenance:
             # A failed build leaves an invalid index, which would only slow down writers.
             await session.execute(f"drop index concurrently if exists {name}")
             _log.warning("building the index %s failed, so search is slower: %s", name, error)
-            is_built = False
+            self._build_error, is_built = str(error), False
         else:
             is_built = True
         if self._pausing:

@@ -47,6 +47,7 @@ from kilocam.analysis.models.manifest import YOLOX_MODEL
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.bus import Bus, BusError
 from kilocam.core import Clock
+from kilocam.core.failures import task_failure
 from kilocam.core.metrics import counts_by_label
 from kilocam.core.settings import AnalysisSettings
 from kilocam.core.types.accelerators import with_accelerator
@@ -402,10 +403,14 @@ class DetectorSelection:
             likeness_problem=likeness_problem,
             speech_model=speech_model,
         )
+        failure = task_failure("writing the status of models", "disks")
         try:
             await asyncio.to_thread(write_model_status, self._status_file, status)
         except OSError as error:
             _log.warning("the model status cannot be written: %s", error)
+            failure.report(str(error))
+        else:
+            failure.clear()
 
     def _installed(self) -> tuple[list[ModelManifest | ModelError], ModelManifest | None, str]:
         speech = SpeechModelChoice(self._directory, self._settings.speech_model)

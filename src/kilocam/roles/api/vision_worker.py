@@ -24,12 +24,15 @@ from kilocam.analysis.errors import AnalysisError, WorkerStartError
 from kilocam.analysis.models.manifest import is_installed
 from kilocam.analysis.vision_language.types import VisionTask
 from kilocam.core.background import in_background
+from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.model_states import VISION_MODEL
 
 _log = logging.getLogger(__name__)
 IDLE_S = 300.0
 RETRY_S = 30.0
 """A model that did not start is not tried again for this long."""
+_FAILURE_SHOWN_S = 3_600.0
+"""Only a picture starts the worker, so no further attempt may come."""
 MAX_WAITING = 64
 """Pictures of each priority; more are refused."""
 _OPTIONS = PoolOptions(workers=1, start_s=120, task_s=120)
@@ -141,13 +144,17 @@ class LocalVisionModel(InstalledVisionModel):
         if time.monotonic() < retry_s:
             raise ModelError(problem)
         await self._unload()
+        failure = LastingFailure(TASK_FAILING, "models", f"starting {VISION_MODEL}", after_s=0)
         try:
             await self.pool.__aenter__()
         except (ModelError, WorkerStartError) as error:
             if str(error) != problem:
                 _log.warning("the vision-language model does not start: %s", error)
             self._failure = str(error), time.monotonic() + RETRY_S
+            if reference:  # a model that nobody has added is no fault
+                failure.report(str(error), valid_s=_FAILURE_SHOWN_S)
             raise
+        failure.clear()
         self._loaded = reference
 
     async def _unload(self) -> None:

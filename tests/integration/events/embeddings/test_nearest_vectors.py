@@ -12,7 +12,9 @@ from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import ObjectEmbedding
 from kilocam.core import CameraKey
-from kilocam.core.units import DAY_US, HOUR_US
+from kilocam.core.failures import current_failures
+from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US
+from kilocam.database import DatabaseError
 from kilocam.events import EventFilter, SimilarityIndex
 from kilocam.events.embeddings import nearest_vectors
 from kilocam.events.embeddings.nearest_vectors import NearestVectors
@@ -111,3 +113,19 @@ async def test_full_memory_is_given_up_only_by_unused_copies(copies: Copies, env
         limited.clock.advance(HOUR_US)
         assert await limited.find(model="other@1") == best(range(30))
         assert 0 < limited.nearest.size < copies.nearest.size
+
+
+async def test_copies_that_keep_failing_show_in_health(
+    copies: Copies, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def fail(*_: object) -> None:
+        raise DatabaseError("a page is damaged")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(nearest_vectors, "read_vectors", fail)
+        for _ in range(2):
+            await copies.find(model="other@1")
+            copies.clock.advance(MINUTE_US)
+    assert [e.tenant for e in current_failures() if "page is damaged" in e.detail] == ["default"]
+    await copies.find(model="other@1")
+    assert not [each for each in current_failures() if "page is damaged" in each.detail]

@@ -18,6 +18,7 @@ from tests.integration.events.conftest import EventsFixture
 
 from kilocam.analysis import EmbeddingOutcome, ObjectEmbedding, event_id
 from kilocam.core import CameraKey
+from kilocam.core.failures import current_failures
 from kilocam.events import EventFilter, PartitionMaintenance, SimilarEvent, SimilarityIndex
 from kilocam.events.partitions import day_of
 from kilocam.events.store import partition_maintenance
@@ -166,3 +167,20 @@ async def test_tables_of_a_past_day_are_vacuumed_once(env: EventsFixture) -> Non
     await env.windows.write(make_result(0, make_contribution(0, 0)))
     await close(env)
     assert await tidied() == {f"event_{TODAY:%Y%m%d}": 1}
+
+
+async def test_failed_build_shows_in_health_until_it_is_repeated(
+    env: EventsFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await env.windows.write(make_result(0, make_contribution(0, 0)))
+    monkeypatch.setattr(partition_maintenance, "MIN_INDEXED_EVENTS", 1)
+    maintenance = PartitionMaintenance(env.control, pausing=False)
+    failing = {"camera_class_index": "select 'select 1 / 0' where $1::text <> $2::text"}
+    with monkeypatch.context() as patch:
+        patch.setattr(partition_maintenance, "_SQL", {**partition_maintenance._SQL, **failing})
+        await maintenance.run(LATER_US, T0)
+    await maintenance.run(LATER_US + 600 * S, T0)
+    assert [each.area for each in current_failures() if "by zero" in each.detail] == ["database"]
+    await maintenance.run(LATER_US + partition_maintenance.REBUILD_AFTER_US, T0)
+    assert not [each for each in current_failures() if "by zero" in each.detail]
+    assert list((await indexes(env, "%_camera_class")).values()) == [True]

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 from av.video.frame import VideoFrame
+from bench.harness.clock import FakeClock
 from bench.harness.nats import Server
 from tests.fakes.candidates import install, install_current, lose_scores
 from tests.fakes.encoded_footage import T0, Recording, encode, pictures_of, record
@@ -41,7 +42,7 @@ from kilocam.analysis.models.manifest import YOLOX_MODEL
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.api.operations.models import ModelList
 from kilocam.bus import Bus, BusUnavailable
-from kilocam.core import CameraKey, SystemClock, Window
+from kilocam.core import CameraKey, SystemClock, Window, failures
 from kilocam.core.settings import AnalysisSettings
 from kilocam.roles.analyst import detector_selection
 from kilocam.roles.analyst.detector_selection import DetectorSelection
@@ -374,3 +375,19 @@ async def test_named_detector_stays_when_the_default_is_installed(
         install_yolox(tmp_path / "models")
         await stage.models.check_default()
         assert (stage.models.looking, stage.models.problem) == (current.reference, "")
+
+
+async def test_status_that_cannot_be_written_shows_in_health(
+    server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    clock, stage = FakeClock(T0), SelectionScenario(server, tmp_path, AnalysisSettings())
+    monkeypatch.setattr(failures, "_episodes", {})
+    monkeypatch.setattr(failures, "SystemClock", lambda: clock)
+    stage.status_file.mkdir()
+    for _ in range(2):
+        await stage.models._write_status("")
+        clock.advance(61_000_000)
+    assert [e.subject for e in failures.current_failures()] == ["writing the status of models"]
+    stage.status_file.rmdir()
+    await stage.models._write_status("")
+    assert failures.current_failures() == []

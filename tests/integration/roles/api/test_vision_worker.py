@@ -9,6 +9,7 @@ from tests.integration.api.test_several_servers import until
 
 from kilocam.analysis import ModelError, WorkerError
 from kilocam.analysis.model_catalogue.trial import known_picture
+from kilocam.core.failures import current_failures
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.events.picture_checks.questions import PictureConditions
 from kilocam.media import crop_object
@@ -63,7 +64,8 @@ async def test_model_is_loaded_in_advance_and_unloaded_when_idle(tmp_path):
         await until(has_stopped)
 
 
-async def test_damaged_model_is_not_started_for_each_picture(tmp_path):
+async def test_damaged_model_is_not_started_for_each_picture(tmp_path, monkeypatch):
+    monkeypatch.setattr("kilocam.core.failures._episodes", {})
     (tmp_path / f"{VISION_MODEL}.json").write_text("{")
     model = LocalVisionModel(tmp_path)
     async with model.serving():
@@ -71,3 +73,5 @@ async def test_damaged_model_is_not_started_for_each_picture(tmp_path):
             with pytest.raises(ModelError, match=f"models add {VISION_MODEL}"):
                 await model.ask(b"", ["A dog?"])
     assert model.pool.counts.started == 1
+    (failure,) = (each for each in current_failures() if VISION_MODEL in each.subject)
+    assert f"models add {VISION_MODEL}" in failure.detail
