@@ -14,7 +14,6 @@ import click
 from kilocam.cli.api_client import ApiClient, ServerError, one_line
 from kilocam.cli.options import client_options
 from kilocam.core import ConfigError, format_duration, parse_duration, redact_camera_url
-from kilocam.core.types.plates import plate_key
 
 if TYPE_CHECKING:
     from kilocam.camera_setup.frigate.conversion import FrigateCamera
@@ -145,6 +144,7 @@ class _Importer:
         """Add the known plates that the list lacks; its other entries stay."""
         from kilocam.camera_setup.frigate.known_plates import convert_known_plates
         from kilocam.camera_setup.frigate.settings_file import read_settings
+        from kilocam.core.types.plates import plate_key
 
         entries, notes = convert_known_plates(read_settings(data))
         if not entries and not notes:
