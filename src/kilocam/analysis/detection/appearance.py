@@ -11,10 +11,9 @@ import numpy as np
 from kilocam.analysis.detection.colours import Pixels
 from kilocam.analysis.pictures import box_slices
 from kilocam.core import Detection
+from kilocam.core.types.appearances import STRIPS
 from kilocam.core.types.geometry import Box, intersection
 
-STRIPS = 6
-"""An appearance is the mean colour of so many strips, from top to bottom."""
 EDGE_MARGIN = 0.01
 """An object closer to the picture's edge is cut off."""
 _ACROSS, _DOWN = 0.5, 0.84
@@ -36,23 +35,6 @@ def measure_appearance(pixels: Pixels, box: Box) -> bytes:
     edges = np.arange(STRIPS + 1) * rows // STRIPS
     sums = np.add.reduceat(part.sum(axis=1, dtype=np.int64), edges[:-1])
     return bytes((sums // (np.diff(edges)[:, np.newaxis] * columns)).astype(np.uint8))
-
-
-def appearance_distance(one: bytes, other: bytes) -> float:
-    """How much two appearances differ: about 0.35 for one person, and 0.75 for two.
-
-    It compares ratios, so it means the same in the dark. A hue counts more than brightness, which
-    shadows change.
-    """
-    total = 0.0
-    for at in range(0, 3 * STRIPS, 3):
-        red, green, blue = (_LEVELS[one[at + c]] - _LEVELS[other[at + c]] for c in range(3))
-        total += abs(red + green + blue) / 3 + 1.5 * (abs(red - green) + abs(blue - green))
-    return total / STRIPS
-
-
-_LEVELS = tuple(math.log(level + 40) for level in range(256))
-"""The offset keeps noise in black from counting as a large ratio."""
 
 
 def blend_appearances(known: bytes, new: bytes, share: float) -> bytes:

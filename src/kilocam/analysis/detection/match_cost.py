@@ -6,7 +6,7 @@ later window, so elapsed times can be negative.
 
 import math
 
-from kilocam.analysis.detection.appearance import appearance_distance, touches_edge
+from kilocam.analysis.detection.appearance import touches_edge
 from kilocam.analysis.detection.tracked_object import (
     LOST_US,
     MATCH_HORIZON_US,
@@ -15,6 +15,7 @@ from kilocam.analysis.detection.tracked_object import (
     middle_of,
 )
 from kilocam.core import Detection
+from kilocam.core.types.appearances import SAME_APPEARANCE, appearance_distance
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import THING_KINDS
 
@@ -33,8 +34,7 @@ VELOCITY_S = 3.0
 DEPTH_FACTOR = 2.0
 """A camera looks down at a slant, so a step away from it is shorter in the picture."""
 SIZE_JITTER, SIZE_DRIFT_PER_S, MAX_SIZE_COST = 0.15, 0.04, 4.0
-SAME_APPEARANCE, APPEARANCE_WEIGHT = 0.5, 6.0
-"""The distance of appearances that speaks neither for nor against a match, and its weight."""
+APPEARANCE_WEIGHT = 6.0
 MIN_APPEARANCE_COST, MAX_APPEARANCE_COST = -2.0, 4.0
 CUT_WEIGHT = 0.5
 """Size and appearance count less if the picture's edge cuts a box."""

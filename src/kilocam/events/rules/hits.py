@@ -3,7 +3,8 @@
 `apply_rules` runs in the transaction that changed events: 1. load the camera's rules; 2. delete the
 hits of these events; 3. evaluate the rules on their current positions; 4. update the events' zones;
 5. evaluate group rules again for the minutes that the window affects. Hits depend only on
-contributions and rules, so the order and number of writes do not matter.
+contributions and rules, so the order and number of writes do not matter. Events that show one
+object are evaluated together (`split_events.py`).
 """
 
 import asyncio
@@ -27,8 +28,9 @@ from kilocam.events.rules.group_rules import (
     find_group_hits,
     reach_us,
 )
+from kilocam.events.rules.split_events import find_chains
 from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
-from kilocam.events.rules.track_rules import RuleHit, find_hits, rule_labels, zones_by_name
+from kilocam.events.rules.track_rules import RuleHit, find_joined_hits, rule_labels, zones_by_name
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
 from kilocam.events.types import Event, ResultPage
 
@@ -55,7 +57,13 @@ async def apply_rules(
         return
     rules = await rules_of(transaction, tenant, camera)
     alone = [rule for rule in rules if rule.kind not in GROUP_RULE_KINDS]
-    await _apply_to_events(transaction, CameraKey(tenant, camera), alone, rules, touched)
+    if alone:  # most cameras have no rules
+        # The window may show that such an event is another object after all.
+        rows = await transaction.fetch(
+            _SQL["continuing_events"], tenant, camera, window.start_us, window.end_us
+        )
+        events = [*touched, *(row["id"] for row in rows)]
+        await _apply_to_events(transaction, CameraKey(tenant, camera), alone, rules, events)
     for rule in rules:
         if rule.kind in GROUP_RULE_KINDS:
             minutes = affected_minutes(rule, window.start_us, window.end_us)
@@ -141,7 +149,9 @@ class RuleHitStore:
                 rules = await self._rules_of(transaction, tenant, camera)
                 rows = await transaction.fetch(_SQL["first_sights_of"], tenant, list(own), starts)
             zones = [rule for rule in rules if rule.kind == "zone" and rule.name in names]
-            hits = await asyncio.to_thread(_track_hits, rows, zones, {})
+            hits = await asyncio.to_thread(
+                _track_hits, rows, [[id_] for id_ in sorted(own)], zones, {}
+            )
             for id_, visits in groupby(hits, lambda hit: str(hit.event)):
                 found.append(replace(own[id_], zones=tuple({hit.rule for hit in visits})))
         return found
@@ -241,15 +251,15 @@ async def _apply_to_events(
     events: Sequence[str],
 ) -> None:
     """Update the hits of events for some rules; hits of other and deleted rules stay."""
-    if not applied:  # most cameras have no rules
-        return
+    chains = await find_chains(transaction, key, events)
+    events = [event for chain in chains for event in chain]
     names, since_us = [rule.name for rule in applied], earliest_row_us(events)
     await transaction.execute(
         _SQL["drop_hits_of"], key.tenant, events, list(GROUP_RULE_KINDS), names, since_us
     )
     rows = await transaction.fetch(_SQL["sights_of"], key.tenant, events, since_us)
     # A track of an hour takes a tenth of a second, too long for the event loop.
-    hits = await asyncio.to_thread(_track_hits, rows, applied, zones_by_name(rules))
+    hits = await asyncio.to_thread(_track_hits, rows, chains, applied, zones_by_name(rules))
     await _put(transaction, key, hits)
     await transaction.execute(_SQL["put_zones"], key.tenant, events, since_us)
 
@@ -275,13 +285,19 @@ async def _apply_to_minutes(
 
 
 def _track_hits(
-    rows: Sequence[Row], applied: Sequence[Rule], zones: Mapping[str, Zone]
+    rows: Sequence[Row],
+    chains: Iterable[Sequence[str]],
+    applied: Sequence[Rule],
+    zones: Mapping[str, Zone],
 ) -> list[RuleHit]:
+    """The hits of objects; a chain has the events of one."""
+    tracks = {track.event: track for track in build_tracks(rows)}
     return [
         hit
-        for track in build_tracks(rows)
+        for chain in chains
+        if (parts := [tracks[event] for event in chain if event in tracks])
         for rule in applied
-        for hit in find_hits(track, rule, zones)
+        for hit in find_joined_hits(parts, rule, zones)
     ]
 
 

@@ -56,11 +56,12 @@ where tenant = $1 and camera = $2 and start < $4 and ends >= $3 and id > $5::tex
 order by id limit $6;
 
 -- name: hits
--- A page of a camera's rule hits, newest first, after the last one of the page before.
+-- A page of a camera's rule hits, newest first, after the last one of the page before. A negative
+-- ordinal is no hit, but the rest of a visit that an earlier event began.
 select rule, at as at_us, nullif(event, '00000000-0000-0000-0000-000000000000')::text as event,
   ordinal, kind, version, label, direction, value, uncertainty
 from rule_hit
-where tenant = $1 and camera = $2 and ($3::text is null or rule = $3)
+where tenant = $1 and camera = $2 and ($3::text is null or rule = $3) and ordinal >= 0
   and ($4::timestamptz is null or at >= $4) and ($5::timestamptz is null or at < $5)
   and ($6::timestamptz is null or (at, rule, event, ordinal) < ($6, $7::text, $8::text::uuid, $9::int))
 order by at desc, rule desc, event desc, ordinal desc limit $10;
@@ -69,6 +70,7 @@ order by at desc, rule desc, event desc, ordinal desc limit $10;
 -- Number of rule hits of a camera in [from, to), by direction and class.
 select rule, kind, direction, label, count(*) as hits from rule_hit
 where tenant = $1 and camera = $2 and ($3::text is null or rule = $3) and at >= $4 and at < $5
+  and ordinal >= 0
 group by rule, kind, direction, label order by rule, kind, direction, label;
 
 -- name: zone_visits
@@ -86,3 +88,50 @@ from unnest($2::text[]::uuid[], $3::timestamptz[]) wanted (id, start), lateral (
   order by start
 ) c
 order by wanted.id, c.start;
+
+-- name: adjacent_events
+-- Pairs of a camera's events in which one begins about when the other ends: up to $5 seconds later,
+-- $6 after a still object, or $7 earlier. One of each pair is among some that began since a time.
+with own as materialized (
+  select id, start, ends, still from event
+  where tenant = $1 and id = any($3::text[]::uuid[]) and start >= coalesce($4, '-infinity'::timestamptz)
+), pairs as (
+  select own.id as earlier, own.start as earlier_start, own.ends as earlier_ends, own.still,
+    other.id as later, other.start as later_start, other.ends as later_ends
+  from own join event other on other.tenant = $1 and other.camera = $2
+    and other.start between own.ends - $7::int * interval '1 second'
+      and own.ends + $6::int * interval '1 second'
+  union
+  select other.id, other.start, other.ends, other.still, own.id, own.start, own.ends
+  from own, lateral (
+    select distinct event from contribution
+    where tenant = $1 and camera = $2 and event <> own.id and sense in ('seen', 'sought')
+      and start between own.start - $6::int * interval '1 second' - interval '1 minute' and own.start
+      and last >= own.start - case when still then $6::int else $5::int end * interval '1 second'
+  ) near, lateral (
+    select id, start, ends, still from event
+    where tenant = $1 and id = near.event and start < own.start order by start desc limit 1
+  ) other)
+select earlier::text, earlier_ends as end_us, later::text, later_start as start_us from pairs
+where earlier_start < later_start and earlier_ends < later_ends
+  and later_start between earlier_ends - $7::int * interval '1 second'
+    and earlier_ends + case when still then $6::int else $5::int end * interval '1 second';
+
+-- name: sights_around
+-- The detections of some events within $5 seconds of a time for each, by window.
+select wanted.id::text as event, wanted.at as at_us, c.label, c.still, c.sights, c.appearance
+from unnest($3::text[]::uuid[], $4::timestamptz[]) wanted (id, at), lateral (
+  select start, label, still, sights, appearance from contribution
+  where tenant = $1 and camera = $2 and event = wanted.id and sense in ('seen', 'sought')
+    and start between wanted.at - $5::int * interval '1 second' - interval '1 minute'
+      and wanted.at + $5::int * interval '1 second'
+    and last >= wanted.at - $5::int * interval '1 second'
+  order by start
+) c
+order by c.start;
+
+-- name: continuing_events
+-- Events that took over a visit from another one within two minutes of a time range.
+select distinct event::text as id from rule_hit
+where tenant = $1 and camera = $2 and ordinal < 0
+  and at between $3::timestamptz - interval '2 minutes' and $4::timestamptz + interval '2 minutes';

@@ -4,6 +4,8 @@ Pure functions over all positions of an object, sorted by time. The result does 
 many parts the positions were stored in, or in which order.
 """
 
+from bisect import bisect_right
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
@@ -13,7 +15,7 @@ from statistics import median
 from kilocam.core.types.camera_rules import Line, Loitering, Rule, Speed, Zone
 from kilocam.core.types.geometry import Point, contains
 from kilocam.events.rules.line_crossing import line_crossings
-from kilocam.events.rules.tracks import ObjectTrack, TrackPoint
+from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
 from kilocam.events.search.query_parser import labels_of_class
 
 SPEED_SPAN_US = 4_000_000
@@ -27,6 +29,9 @@ FOOT_JITTER = 0.02
 _STUDENT_T_95 = (4.30, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23)
 """Student's t for 95 % and 2, 3, … degrees of freedom; the last value serves for all more."""
 KMH_PER_METRE_PER_SECOND = 3.6
+CONTINUED_VISIT = -1
+"""The ordinal of the rest of a visit that an earlier event of the object began. It gives its event
+the zone and the stay, but is neither counted nor listed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,6 +73,35 @@ def find_hits(track: ObjectTrack, rule: Rule, zones: Mapping[str, Zone]) -> list
         return []
     found = (hit for hit in _hits(track, rule, zones) if rule.schedule.holds(hit.at_us))
     return [replace(hit, ordinal=ordinal) for ordinal, hit in enumerate(found)]
+
+
+def find_joined_hits(
+    parts: Sequence[ObjectTrack], rule: Rule, zones: Mapping[str, Zone]
+) -> list[RuleHit]:
+    """The hits of an object that is several events; each goes to the event of its time."""
+    if len(parts) == 1:
+        return find_hits(parts[0], rule, zones)
+    event_at = {seen.at_us: part.event for part in parts for seen in part.points}
+    times, hits = sorted(event_at), []
+    whole = build_track("", parts[-1].label, (seen for part in parts for seen in part.points))
+    counts = Counter[str]()
+    for hit in find_hits(whole, rule, zones):
+        event = event_at[times[bisect_right(times, hit.at_us) - 1]]
+        hits.append(replace(hit, event=event, ordinal=counts[event]))
+        counts[event] += 1
+        if isinstance(rule.test, Zone):
+            hits += _continued_visits(hit, (part for part in parts if part.event != event))
+    return hits
+
+
+def _continued_visits(visit: RuleHit, others: Iterable[ObjectTrack]) -> Iterator[RuleHit]:
+    end_us = visit.at_us + round((visit.value or 0) * 1e6)
+    for part in others:
+        if times := [seen.at_us for seen in part.points if visit.at_us <= seen.at_us <= end_us]:
+            yield replace(
+                visit, event=part.event, at_us=times[0], ordinal=CONTINUED_VISIT,
+                value=(times[-1] - times[0]) / 1e6,
+            )  # fmt: skip
 
 
 def _hits(track: ObjectTrack, rule: Rule, zones: Mapping[str, Zone]) -> Iterator[RuleHit]:
