@@ -1,6 +1,7 @@
 """Downloads of `kilocam setup`, and their errors."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -38,7 +39,8 @@ def _run(cache: Path, **variables: str) -> subprocess.CompletedProcess[str]:
 
 def _messages(done: subprocess.CompletedProcess[str]) -> list[str]:
     """Without the signs of life, which a busy machine adds."""
-    return [line for line in done.stderr.splitlines() if not line.endswith(" s)")]
+    progress = re.compile(r"( s\)| % of [\d.]+ \w+)$")
+    return [line for line in done.stderr.splitlines() if not progress.search(line)]
 
 
 @pytest.fixture

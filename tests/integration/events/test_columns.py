@@ -15,7 +15,7 @@ from kilocam.events.public_event import SiteEventIn, event_out, site_event_body
 pytestmark = pytest.mark.asyncio
 
 RENAMED = {"class": "label", "start": "start_us", "ends": "end_us", "best": "best_us"}
-ONLY_IN_TABLE = {"tenant", "words", "document", "plate_key", "arrived"}
+ONLY_IN_TABLE = {"tenant", "words", "document", "plate_key", "arrived", "former_classes"}
 NOT_STORED = {"known_plates", "plate_match"}
 COLUMNS = """select attname from pg_attribute
 where attrelid = $1::text::regclass and attnum > 0 and not attisdropped"""
