@@ -16,6 +16,7 @@ from typing import Any, Self
 import httpx
 from bench.harness.ports import free_port
 from bench.harness.recorder_harness import wait_until
+from bench.harness.requirements import require
 from bench.harness.s3 import DIE_WITH_PARENT
 
 from kilocam.analysis import cache_directory
@@ -29,7 +30,7 @@ def installed_programs() -> Path:
     prefix = cache_directory() / "home-assistant"
     stamp = prefix / _LOCK.name
     if not stamp.exists() or stamp.read_text() != _LOCK.read_text():
-        assert shutil.which("micromamba"), "the test with Home Assistant needs micromamba"
+        require("micromamba")
         shutil.rmtree(prefix, ignore_errors=True)
         subprocess.run([
             "micromamba", "create", "--quiet", "--yes", "--prefix", prefix, "--override-channels",

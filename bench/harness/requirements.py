@@ -152,6 +152,7 @@ REQUIREMENTS = {
     "garage": _in_conda("garage", "garage", is_only_for_full=True),
     "minio": _in_conda("minio-server", "minio", is_only_for_full=True),
     "llama.cpp": _in_conda("llama.cpp=*=cpu*", "llama-server", is_only_for_full=True),
+    "micromamba": Requirement(programs=("micromamba",), command="the installer of its makers"),
     # `kilocam setup` writes this file last.
     "models": Requirement(
         probe=_is_cached("footage/index.json"), command="./test with a network connection"

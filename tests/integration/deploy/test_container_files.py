@@ -63,4 +63,4 @@ def test_compose_file_is_valid_and_fits_the_image(programs, volume, kind):
 @pytest.mark.timeout(900)
 def test_workflow_is_valid(programs):
     command = [programs / "actionlint", "-shellcheck", programs / "shellcheck"]
-    subprocess.run([*command, ROOT / ".github/workflows/image.yml"], check=True)
+    subprocess.run([*command, *(ROOT / ".github/workflows").iterdir()], check=True)

@@ -135,13 +135,13 @@ def hls(video_file: Path, folder: Path) -> Iterator[str]:
 
 @contextmanager
 def rtmp(video_file: Path, folder: Path) -> Iterator[str]:
-    require("nginx-rtmp")
     """With nginx, to which cameras send and from which players read."""
+    require("nginx-rtmp")
     port = free_port()
     (folder / "nginx.conf").write_text(
         f"load_module /usr/lib/nginx/modules/ngx_rtmp_module.so; daemon off; pid {folder}/pid; "
-        f"error_log {folder}/log; events {{}} "
-        f"rtmp {{ server {{ listen 127.0.0.1:{port}; application live {{ live on; }} }} }}"
+        f"error_log {folder}/log; events {{}} rtmp {{ access_log off; "
+        f"server {{ listen 127.0.0.1:{port}; application live {{ live on; }} }} }}"
     )
     url = f"rtmp://127.0.0.1:{port}/live/gate"
     nginx = ("nginx", "-p", str(folder), "-c", str(folder / "nginx.conf"), "-e", "stderr")
