@@ -257,6 +257,7 @@ class ResultWriter:
             objects=findings.objects,
             changed=findings.changed,
             stages=findings.stages,
+            pictures=findings.pictures,
         )
 
     async def _write(self, windows: Sequence[WindowResult], result: _PendingResult) -> None:

@@ -141,6 +141,11 @@ class Tracker:
         )
 
     @property
+    def is_empty(self) -> bool:
+        """Whether a new tracker would do as well."""
+        return not self.tracks
+
+    @property
     def moving(self) -> bool:
         """Whether an object in the current window may have moved by the next picture."""
         return any(t.sightings and not (t.still or t.has_left) for t in self.tracks)

@@ -16,31 +16,14 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 
-from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.motion_detection import (
-    HEIGHT,
-    WIDTH,
-    Background,
-    Grey,
-    Mask,
-    SceneChange,
-    absorb_change,
-    detect_motion,
-)
+from kilocam.analysis.detection.motion_detection import Background, Grey
 from kilocam.analysis.detection.object_tracker import Tracker
-from kilocam.analysis.detection.picture_detection import (
-    TINY_HEIGHT,
-    add_appearances,
-    add_closer,
-    closer_stage,
-    detect_closer,
-    detect_whole,
-)
+from kilocam.analysis.detection.picture_analysis import PictureAnalysis, PictureOptions
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks, sample_blocks
-from kilocam.analysis.detection.places import Scene
-from kilocam.analysis.detection.plugins import Detector, has_fixed_size
+from kilocam.analysis.detection.plugins import Detector
 from kilocam.analysis.detection.residual_check import Marks, ResidualCheck, ResidualState
-from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion, find_unexplained_motion
+from kilocam.analysis.detection.stage_counter import StageCounter, StageCounts
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.pictures import (
     TOLERANCE_US,
@@ -51,8 +34,9 @@ from kilocam.analysis.pictures import (
 )
 from kilocam.analysis.streams.measurement import StreamMeasurement
 from kilocam.analysis.types import has_supported_audio
-from kilocam.core import CameraKey, Detection, Window
+from kilocam.core import CameraKey, Window
 from kilocam.core.types.accelerators import DecoderDevices
+from kilocam.core.types.analysed_pictures import AnalysedPicture
 from kilocam.core.types.analysis_results import Contribution, StageCount
 from kilocam.core.types.geometry import Box
 
@@ -63,8 +47,6 @@ COARSE_SAMPLE_INTERVAL_US = 1_000_000
 DETECT_EVERY_US = 30_000_000
 """Interval of object detection without changes in the picture, if there is time for it."""
 
-StageCounts = dict[str, StageCount]
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WindowFindings:
@@ -74,6 +56,7 @@ class WindowFindings:
     objects: tuple[Contribution, ...]
     changed: Box | None
     stages: StageCounts
+    pictures: tuple[AnalysedPicture, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -233,14 +216,14 @@ class WindowAnalyser:
                     pictures = source(task.footage, task.window.start_us - TOLERANCE_US)
 
     def _next_picture(self, run: "_Analysis", pictures: Iterator[Picture]) -> Picture | None:
-        started_ns = self._stopwatch_ns()
+        started_ns = run.stages.now_ns()
         try:
             picture = next(pictures, None)
         except FootageError:
             if not run.done_with_key:
                 raise
             picture = None  # damaged after the key frame; earlier results are kept
-        run.count("decode", started_ns, seen=1, passed=int(picture is not None))
+        run.stages.count("decode", started_ns, passed=picture is not None)
         return picture
 
 
@@ -290,31 +273,36 @@ class _Analysis:
     ) -> None:
         self._residuals = residuals
         self._task = task
-        self._detector = detector
-        self._stopwatch_ns = stopwatch_ns
         self._previous = _previous_findings(task)
         self._area = task.sub_stream.alignment.area if task.sub_stream else None
         # Two streams differ at every edge, which would look like motion for a minute.
         is_same_stream = self._area == task.state.sub_stream_area
-        self._background = task.state.background if is_same_stream else None
         self._detected_us = task.state.detected_us if is_same_stream else 0
         self._residual = ResidualCheck(
             task.state.residuals if is_same_stream else None, self._residual_marks
         )
         self._changed: Box | None = None
         self._grey: Grey | None = None
-        self._unexplained: UnexplainedMotion | None = None
         self._blocks: PixelBlocks | None = None
         # The rest of the previous window continues the counts of its key frame.
-        self._stages: StageCounts = (
-            dict(self._previous.stages) if self._previous is not None else {}
-        )
-        self._spent: StageCounts = {}
+        self.stages = StageCounter(stopwatch_ns, self._previous.stages if self._previous else {})
         self.tracker: Tracker = (
             # The tracker was pickled by an earlier analysis and stored by the parent process.
             pickle.loads(task.state.tracker)  # noqa: S301
             if task.state.tracker
             else Tracker(task.key, _event_kind(task))
+        )
+        self._pictures = PictureAnalysis(
+            detector,
+            self.tracker,
+            task.state.background if is_same_stream else None,
+            self.stages,
+            PictureOptions(
+                detects_objects=task.detects_objects,
+                use_tiles=task.use_tiles,
+                labels=task.labels,
+                had_change=self._had_change,
+            ),
         )
         self.done_with_key = False
 
@@ -334,7 +322,9 @@ class _Analysis:
         """Whether object detection runs on a key frame even without a change."""
         is_due = self._task.detect_unchanged and at_us - self._detected_us >= DETECT_EVERY_US
         # Without a background, as after a restart, motion detection misses those who are in view.
-        is_blind = self._background is None and any(not e.still for e in self._task.state.known)
+        is_blind = self._pictures.background is None and any(
+            not each.still for each in self._task.state.known
+        )
         return is_due or is_blind or self._task.audit or self._task.is_backfill
 
     def is_settled_by_residual(self) -> bool:
@@ -349,50 +339,33 @@ class _Analysis:
         return self.done_with_key
 
     def analyse_rest(self, picture: Picture) -> None:
-        """Analyse a picture after the key frame; object detection runs without a change, too."""
-        if not self._task.detects_objects:
-            return
-        grey = picture.grey(WIDTH, HEIGHT)
-        change, _ = detect_motion(self._background, grey, picture.at_us)  # only key frames teach
-        # The larger input finds distant objects in key frames, and follows tiny ones in between.
-        closer = has_fixed_size(self._detector) or any(
-            track.box[3] < TINY_HEIGHT and not track.is_at_rest for track in self.tracker.tracks
-        )
-        self._detect(picture, "whole", change, Scene(lambda: grey, self._background), closer=closer)
+        """Analyse a picture after the key frame."""
+        self._pictures.analyse(picture, must_detect=self._task.audit)
 
     def analyse_key_frame(self, picture: Picture) -> None:
-        """Analyse the key frame; motion detection comes first."""
+        """Analyse the first picture of the window."""
         if self._previous is not None:
-            objects = self.tracker.findings()
-            self._previous = replace(self._previous, objects=objects, stages=self._stages)
-            self._stages = {}
+            self._previous = replace(
+                self._previous,
+                objects=self.tracker.findings(),
+                stages=self.stages.end_window(),
+                pictures=(*self._previous.pictures, *self._pictures.take_analysed()),
+            )
         self.tracker.begin_window(self._task.window.start_us)
-        usual = self._background
         self.tracker.adopt(self._task.state.known, picture.at_us)
-        must_detect = self._must_detect(picture.at_us)
-        change, grey = self._compare(picture)
-        if (change.changed or must_detect) and self._task.detects_objects:
-            scene = Scene(lambda: grey, usual)
-            found = self._detect(picture, "detector", change, scene, closer=True)
+        result = self._pictures.analyse(
+            picture, is_first=True, must_detect=self._must_detect(picture.at_us)
+        )
+        self._grey, self._changed = result.grey, result.changed
+        if result.has_detector_run:
             self._detected_us = max(self._detected_us, picture.at_us)
-            # A change that is new may be somebody whom the detector has missed.
-            if change.changed_cells is not None and change.changed and self._had_change:
-                self._learn_background(picture.at_us, change.changed_cells, found)
-        elif self.tracker.tracks:
-            self.tracker.update_unchanged(picture.at_us, Scene(lambda: grey, usual))
         if not self._task.is_complete:
-            has_object = change.changed and self.tracker.moving
-            self._residual.learn(picture, grey, changed=change.changed, has_object=has_object)
+            self._blocks, changed = sample_blocks(picture), result.changed is not None
+            has_object = changed and self.tracker.moving
+            self._residual.learn(picture, result.grey, changed=changed, has_object=has_object)
             if has_object and not self._had_change:
                 self._residual.audit()
         self.done_with_key = True
-
-    def count(self, stage: str, started_ns: int, *, seen: int, passed: int) -> None:
-        """Add to the counts of a stage."""
-        cost_us = (self._stopwatch_ns() - started_ns) // 1000
-        more = StageCount(seen=seen, passed=passed, cost_us=cost_us)
-        for stages in (self._stages, self._spent):  # a count that they share is pickled once
-            stages[stage] = stages[stage] + more if stage in stages else more
 
     def outcome(self) -> AnalysisOutcome:
         """Return the result; raises `FootageError` without a key frame."""
@@ -402,96 +375,45 @@ class _Analysis:
                 "decoded; the footage is missing, damaged or has an unknown codec"
             )
         if self._task.audit:
-            self._stages["audit"] = self._spent["audit"] = StageCount(
-                seen=1, passed=int(self.tracker.moved)
-            )
+            self.stages.add("audit", StageCount(seen=1, passed=int(self.tracker.moved)))
         findings = WindowFindings(
             window=self._task.window,
             objects=self.tracker.findings(),
             changed=self._changed,
-            stages=self._stages,
+            stages=self.stages.end_window(),
+            pictures=self._pictures.take_analysed(),
         )
         state = DetectionState(
-            background=self._background,
+            background=self._pictures.background,
             sub_stream_area=self._area,
             detected_us=self._detected_us,
             residuals=self._residual.state,
-            tracker=pickle.dumps(self.tracker) if self.tracker.tracks else b"",
+            tracker=b"" if self.tracker.is_empty else pickle.dumps(self.tracker),
             last_findings=findings,
         )
         return AnalysisOutcome(
             previous_findings=self._previous,
             findings=findings,
             state=state,
-            stages=self._spent,
+            stages=self.stages.spent,
             changed=self._changed is not None,
             has_moving_object=self.tracker.moving,
             grey=self._grey,
             blocks=self._blocks,
-            unexplained=self._unexplained,
+            unexplained=None if self._task.is_complete else self._pictures.unexplained,
             audible=has_supported_audio(self._task.footage[-1][0]),  # it had a picture
         )
 
-    def _compare(self, picture: Picture) -> tuple[SceneChange, Grey]:
-        started_ns = self._stopwatch_ns()
-        self._grey = grey = picture.grey(WIDTH, HEIGHT)
-        self._blocks = None if self._task.is_complete else sample_blocks(picture)
-        change, self._background = detect_motion(self._background, grey, picture.at_us)
-        self._changed = change.box if change.changed else None
-        self.count("difference", started_ns, seen=1, passed=int(change.changed))
-        return change, grey
-
     def _residual_marks(self, state: ResidualState) -> Marks | None:
-        started_ns = self._stopwatch_ns()
+        started_ns = self.stages.now_ns()
         residual = self._residuals(self._task.footage, self._task.window.start_us)
         if residual is None:
             return None
         marks = state.find_marks(residual)
-        self.count("residual", started_ns, seen=1, passed=int(marks.show_motion))
+        self.stages.count("residual", started_ns, passed=marks.show_motion)
         return marks
-
-    def _learn_background(self, at_us: int, differs: Mask, found: list[Detection]) -> None:
-        """Learn changes without an object as the new background."""
-        background = self._task.state.background
-        if background is not None and self._grey is not None:
-            objects = (each.box for each in found)
-            self._background = absorb_change(background, self._grey, at_us, differs, objects)
-
-    def _detect(
-        self, picture: Picture, stage: str, change: SceneChange, scene: Scene, *, closer: bool
-    ) -> list[Detection]:
-        """Run object detection on a picture, and with `closer` on its enlarged motion too."""
-        started_ns = self._stopwatch_ns()
-        changed = change.changed_cells if change.changed else None
-        found, pixels = detect_whole(self._detector, picture, changed)
-        if closer and changed is not None and self._task.use_tiles:
-            paused_ns = self._stopwatch_ns()
-            found = self._detect_closer(picture, changed, found)
-            started_ns += self._stopwatch_ns() - paused_ns
-        if stage == "detector" and changed is not None and not self._task.is_complete:
-            self._unexplained = find_unexplained_motion(changed, found, pixels, picture.at_us)
-        found, labels = add_appearances(found, pixels), self._task.labels
-        selected = found if labels is None else [each for each in found if each.label in labels]
-        self.tracker.update(selected, picture.at_us, picture.width / picture.height, scene)
-        self.count(stage, started_ns, seen=1, passed=int(_any_above_threshold(selected)))
-        return found  # objects of other labels are not background either
-
-    def _detect_closer(
-        self, picture: Picture, changed: Mask, found: list[Detection]
-    ) -> list[Detection]:
-        stage, started_ns = closer_stage(self._detector), self._stopwatch_ns()
-        closer: list[Detection] = []
-        for run in detect_closer(self._detector, picture, changed, found):
-            self.count(stage, started_ns, seen=1, passed=int(_any_above_threshold(run)))
-            closer += run
-            started_ns = self._stopwatch_ns()
-        return add_closer(self._detector, found, closer)
 
 
 def _event_kind(task: AnalysisTask) -> str:
     """Kind in the event ids of a backfill, which differs between sets of labels."""
     return f"again {','.join(sorted(task.labels or ()))}" if task.is_backfill else ""
-
-
-def _any_above_threshold(found: list[Detection]) -> bool:
-    return any(each.score >= THRESHOLD for each in found)

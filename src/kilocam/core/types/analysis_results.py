@@ -12,6 +12,7 @@ from enum import Enum, StrEnum, auto
 from kilocam.core.errors import KilocamError
 from kilocam.core.ids import CameraKey
 from kilocam.core.light_values import light_value
+from kilocam.core.types.analysed_pictures import AnalysedPicture
 from kilocam.core.types.event_attributes import EventAttributes
 from kilocam.core.types.footage import StreamPosition, Window
 from kilocam.core.types.geometry import Box
@@ -146,6 +147,8 @@ class WindowResult(OfferedWindow):
     changed: Box | None = None
     """The area that differs from the background; None if nothing does."""
     stages: Mapping[str, StageCount] = field(default_factory=dict)
+    pictures: Sequence[AnalysedPicture] = ()
+    """In order of time; empty if a residual replaced the key frame."""
 
 
 UnwrittenResults = tuple[Sequence[WindowResult], Sequence[WindowResult]]

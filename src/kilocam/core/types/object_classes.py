@@ -12,6 +12,8 @@ VEHICLE = "vehicle"
 """Also the label of a camera that does not tell cars from trucks."""
 ANIMAL = "animal"
 """Also the label of a camera that does not tell dogs from cats."""
+UNKNOWN = "unknown"
+"""The label of a compact thing that travels through the picture, and that no model can name."""
 
 
 class _ObjectClass(NamedTuple):
