@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 
+from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.motion_detection import (
     HEIGHT,
@@ -42,6 +43,7 @@ class PictureOptions:
     """Run object detection on enlarged motion, too."""
     labels: frozenset[str] | None = None
     """Labels to detect; None: all."""
+    corrections: CameraCorrections = NO_CORRECTIONS
     had_change: bool = False
     """The last window began with motion."""
 
@@ -145,18 +147,20 @@ class PictureAnalysis:
             self.unexplained = find_unexplained_motion(changed, found, pixels, picture.at_us)
         found = add_appearances(found, pixels)
         selected, _ = self._selected(found, picture)
+        self._options.corrections.correct_tracks(self._tracker, picture.at_us)
         self._tracker.update(selected, picture.at_us, picture.width / picture.height, scene)
         stage = "detector" if is_first else "whole"
         self._stages.count(stage, started_ns, passed=_any_above_threshold(selected))
         return found  # objects of other labels are not background either
 
     def _selected(
-        self, found: list[Detection], _picture: Picture
+        self, found: list[Detection], picture: Picture
     ) -> tuple[list[Detection], list[tuple[Detection, Verdict]]]:
         """The detections for the tracker, and the others with their reason."""
         labels = self._options.labels
+        found, removed = self._options.corrections.apply(found, picture)
         selected = [each for each in found if labels is None or each.label in labels]
-        return selected, [(each, Verdict.CLASS_OFF) for each in found if each not in selected]
+        return selected, removed + [(e, Verdict.CLASS_OFF) for e in found if e not in selected]
 
     def _detect_closer(
         self, picture: Picture, changed: Mask, found: list[Detection]

@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 
+from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
 from kilocam.analysis.detection.motion_detection import Background, Grey
 from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.picture_analysis import PictureAnalysis, PictureOptions
@@ -102,6 +103,7 @@ class AnalysisTask:
     """Run object detection on the enlarged motion of large pictures, too."""
     labels: frozenset[str] | None = None
     """Labels to detect; None: all."""
+    corrections: CameraCorrections = NO_CORRECTIONS
     is_backfill: bool = False
     """An earlier analysis left out these labels. Object detection runs on every key frame, and
     events get ids of their own."""
@@ -301,6 +303,7 @@ class _Analysis:
                 detects_objects=task.detects_objects,
                 use_tiles=task.use_tiles,
                 labels=task.labels,
+                corrections=task.corrections,
                 had_change=self._had_change,
             ),
         )
