@@ -3,12 +3,14 @@
 from kilocam.core.types.camera_rules import BLUR_TARGETS
 from kilocam.core.types.object_classes import (
     BLURRED_KINDS,
+    DETECTOR_LABELS,
     KIND_OF,
     KINDS,
     OBJECT_GROUPS,
     THING_KINDS,
+    UNKNOWN,
 )
-from kilocam.events import stored_labels
+from kilocam.events import enabled_labels, stored_labels
 from kilocam.outputs.home_assistant.entities import GROUP_SENSORS
 from kilocam.outputs.home_assistant.sensor_states import _GROUP_LABELS
 
@@ -27,3 +29,11 @@ def test_blurs_and_things_name_known_kinds() -> None:
 def test_sensors_of_home_assistant_have_the_labels_of_a_search() -> None:
     for sensor in GROUP_SENSORS:
         assert _GROUP_LABELS[sensor.path] == set(stored_labels([sensor.path]))
+
+
+def test_unknown_things_are_detected_by_default_and_belong_to_no_group() -> None:
+    assert [name for name, labels in OBJECT_GROUPS.items() if UNKNOWN in labels] == [UNKNOWN]
+    assert KIND_OF[UNKNOWN] not in THING_KINDS
+    assert UNKNOWN not in DETECTOR_LABELS
+    assert UNKNOWN in enabled_labels(()) & enabled_labels(("person", "unknown"))
+    assert UNKNOWN not in enabled_labels(("person", "vehicle", "cycle", "animal", "bag"))

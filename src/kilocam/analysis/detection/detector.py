@@ -20,7 +20,7 @@ from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core import Detection
 from kilocam.core.types.accelerators import Accelerator
 from kilocam.core.types.geometry import Box, iou
-from kilocam.core.types.object_classes import KIND_OF
+from kilocam.core.types.object_classes import DETECTOR_LABELS, KIND_OF
 
 if TYPE_CHECKING:
     from kilocam.analysis.detection.ssdlite.compiled_network import CompiledNetwork
@@ -55,7 +55,7 @@ class SsdliteDetector:
         self, model: Model, accelerator: Accelerator = "cpu", *, compiled: bool = True
     ) -> None:
         _, self.height, self.width, _ = model.manifest.input
-        classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in KIND_OF}
+        classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in DETECTOR_LABELS}
         faster = _faster_network(model, list(classes), accelerator, compiled=compiled)
         self._network = faster or OnnxSession(model, accelerator=accelerator)
         self._columns = np.arange(len(classes)) if faster else np.array(list(classes))

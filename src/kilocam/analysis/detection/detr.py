@@ -18,7 +18,7 @@ from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core import Detection
-from kilocam.core.types.object_classes import KIND_OF
+from kilocam.core.types.object_classes import DETECTOR_LABELS
 
 INPUT_PIXELS = 800 * 600
 """The middle of the sizes that it was trained on. Its time grows with the pixels."""
@@ -39,7 +39,7 @@ class DetrDetector:
     """
 
     def __init__(self, model: Model) -> None:
-        classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in KIND_OF}
+        classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in DETECTOR_LABELS}
         self._columns, self._labels = list(classes), tuple(classes.values())
         self._network = OnnxSession(model)
         try:

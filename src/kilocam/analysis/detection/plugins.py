@@ -24,7 +24,7 @@ from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
 from kilocam.core.types.accelerators import Accelerator
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.object_classes import KIND_OF
+from kilocam.core.types.object_classes import DETECTOR_LABELS
 
 ENTRY_POINT_GROUP = "kilocam.detectors"
 
@@ -88,10 +88,10 @@ def check_detector(manifest: ModelManifest) -> None:
     Raises:
         ModelError: the manifest has no usable classes or input, or its plug-in is missing.
     """
-    if not set(manifest.classes.values()) & set(KIND_OF):
+    if not set(manifest.classes.values()) & set(DETECTOR_LABELS):
         raise ModelError(
             f"model {manifest.reference} is not a detector: its manifest has none of the classes "
-            f"that Kilocam reports ({', '.join(KIND_OF)}); choose another model"
+            f"that Kilocam reports ({', '.join(DETECTOR_LABELS)}); choose another model"
         )
     if manifest.runtime == BUILT_IN_RUNTIME:
         _check_input(manifest, 3, "[1, height, width, 3]")
@@ -164,7 +164,9 @@ class _CheckedDetector:
         valid = (
             d
             for d in found
-            if d.label in KIND_OF and MIN_SCORE <= d.score <= 1 and _is_inside_picture(d.box)
+            if d.label in DETECTOR_LABELS
+            and MIN_SCORE <= d.score <= 1
+            and _is_inside_picture(d.box)
         )
         return sorted(valid, key=lambda each: -each.score)
 

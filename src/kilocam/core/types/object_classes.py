@@ -13,7 +13,7 @@ VEHICLE = "vehicle"
 ANIMAL = "animal"
 """Also the label of a camera that does not tell dogs from cats."""
 UNKNOWN = "unknown"
-"""The label of a compact thing that travels through the picture, and that no model can name."""
+"""A compact thing that travelled through the picture, and that no model could name."""
 
 
 class _ObjectClass(NamedTuple):
@@ -41,6 +41,7 @@ _CLASSES = (
     _ObjectClass("backpack", "bag"),
     _ObjectClass("suitcase", "bag"),
     _ObjectClass("handbag", "bag"),
+    _ObjectClass(UNKNOWN, UNKNOWN),
 )
 THING_KINDS = frozenset({VEHICLE, "cycle", "bag"})
 """These count only once they move. People and animals count without moving."""
@@ -53,7 +54,9 @@ BLURRED_KINDS: Mapping[str, tuple[str, ...]] = {
 """By what a blur hides. It takes bicycles too, because a motorcycle may be detected as one."""
 
 KIND_OF: Mapping[str, str] = {each.label: each.kind for each in _CLASSES}
-"""The labels that Kilocam reports; a detector's other labels are ignored."""
+"""The labels that Kilocam reports."""
+DETECTOR_LABELS = tuple(label for label in KIND_OF if label != UNKNOWN)
+"""The labels that a detector may report; its other labels are ignored."""
 KINDS: Mapping[str, tuple[str, ...]] = {
     kind: tuple(label for label in KIND_OF if KIND_OF[label] == kind) for kind in KIND_OF.values()
 }

@@ -15,7 +15,7 @@ from functools import lru_cache
 
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT
-from kilocam.core.types.object_classes import CAMERA_GROUPS, OBJECT_GROUPS
+from kilocam.core.types.object_classes import CAMERA_GROUPS, OBJECT_GROUPS, UNKNOWN
 from kilocam.core.types.zone_name import spell_zone
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
@@ -68,7 +68,7 @@ OBJECT_CLASSES = tuple(OBJECT_GROUPS)
 _SPELL_CHECKED = [
     word
     for word in (*CLASS_GROUPS, CYCLIST, *_SYNONYMS)
-    if _SYNONYMS.get(word) not in TEXT_AND_AUDIO_CLASSES
+    if _SYNONYMS.get(word) not in TEXT_AND_AUDIO_CLASSES and word != UNKNOWN
 ]
 """Words whose misspellings are recognised; "spraying" is not "saying"."""
 _NOT_CLASSES = ("beard", "coat")
@@ -91,7 +91,7 @@ _EXCLUSION_WORDS = frozenset(("no", "not", "without", "except", "excluding", "bu
 _NOUNS = {
     "person": ("person", "people"), "bus": ("bus", "buses"), "sheep": ("sheep", "sheep"),
     "cycle": ("bicycle or motorcycle", "bicycles or motorcycles"), "text": ("sign", "signs"),
-    "speech": ("spoken sentence", "spoken sentences"),
+    "speech": ("spoken sentence", "spoken sentences"), UNKNOWN: ("unknown thing", "unknown things"),
 }  # fmt: skip
 """Classes whose plural is irregular or whose name needs another word."""
 _ABBREVIATIONS = {
@@ -387,6 +387,8 @@ def class_of(word: str) -> str | None:
     """Return the class of a word: by name, plural, synonym or a small misspelling."""
     for form in (word, word.removesuffix("s"), word.removesuffix("es"), re.sub("ies$", "y", word)):
         known = _SYNONYMS.get(form, form)
+        if known == UNKNOWN:
+            return None  # an adjective: "unknown people", "unknown plates"
         if known in CLASS_GROUPS or known == CYCLIST:
             return known
     if len(word) < 5 or word in STOP_WORDS:

@@ -19,7 +19,7 @@ from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core import Detection
 from kilocam.core.types.accelerators import Accelerator
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.object_classes import KIND_OF
+from kilocam.core.types.object_classes import DETECTOR_LABELS
 
 _log = logging.getLogger(__name__)
 
@@ -51,7 +51,7 @@ class YoloxDetector:
     def __init__(self, model: Model, accelerator: Accelerator = "cpu") -> None:
         self._model, self._accelerator = model, accelerator
         _, _, self.height, self.width = model.manifest.input
-        classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in KIND_OF}
+        classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in DETECTOR_LABELS}
         self._columns, self._labels = np.array(list(classes)), tuple(classes.values())
         self._sessions: OrderedDict[tuple[int, int], OnnxSession] = OrderedDict()
         self._fixed: OnnxSession | None = None
