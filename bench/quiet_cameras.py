@@ -1,10 +1,11 @@
-"""Compares the two rules for quiet cameras: missed and late appearances, and the workers' CPU time.
+"""Compares the steps of effort on a quiet camera: missed and late appearances, and CPU time.
 
     python -m bench.quiet_cameras [--visits 96] [--only h265]
 
 The shipped scheduler and analysis get one camera in simulated time, so the machine's load does not
 matter. It is quiet for 20 to 90 s, then people appear for 3 s, and so on. The delay is the time
-from their first picture until the key frame at whose arrival they are found.
+from their first picture until the analysis that finds them. `default` is the highest step. `fixed`
+and `adaptive` are the two rules for quiet cameras, at the step `low`.
 """
 
 import sys
@@ -22,6 +23,7 @@ from kilocam.analysis.detection.default_detector import make_default_detector
 from kilocam.analysis.detection.plugins import Detector
 from kilocam.bench.looped_windows import LoopedWindows
 from kilocam.bench.quality.audit_accuracy import SimulatedCamera
+from kilocam.core.types.analysis_effort import Effort
 from kilocam.media import VideoEncoding
 
 CAMERAS = {
@@ -33,6 +35,14 @@ CAMERAS = {
     "h265, constant": (replace(H265, strict_cbr=True), real_films.DAY),
     "sub stream": (SUB, real_films.DAY),
 }
+RULES = {
+    "fixed": SchedulerOptions(workers=1, effort=Effort.LOW, is_adaptive=False),
+    "adaptive": SchedulerOptions(workers=1, effort=Effort.LOW),
+    "high": SchedulerOptions(workers=1, effort=Effort.HIGH),
+    "default": SchedulerOptions(workers=1, effort=Effort.FULL),
+}
+_MAX_MISSED_SHARE = 10 / 96
+"""At the highest step."""
 _VISITS_PER_FILM = 8
 """A longer film would take too much memory."""
 
@@ -57,19 +67,18 @@ def films(encoding: VideoEncoding, light: Light, visits: int) -> Iterator[Film]:
         yield Film(windows, [first_us + each * 1_000_000 // FPS for each in pictures])
 
 
-def delays_s(film: Film, detector: Detector, *, is_adaptive: bool) -> list[float | None]:
+def delays_s(film: Film, detector: Detector, options: SchedulerOptions) -> list[float | None]:
     """For each appearance its delay, or None if it was missed."""
-    options = SchedulerOptions(workers=1, is_adaptive=is_adaptive)
     camera = SimulatedCamera(film.windows, detector, options)
     found: list[tuple[int, int]] = []
     """When a person was in view, and when that became known."""
     for number in range(len(film.windows.activities)):
         camera.offer(number)
-        now_us = film.windows.window(number).start_us
-        for outcome in camera.analyses.values():
-            people = (each for each in outcome.findings.objects if each.label == "person")
+        for now_us, findings in camera.found:
+            people = (each for each in findings.objects if each.label == "person")
             found += [(each.first_us, now_us) for each in people]
         camera.analyses.clear()
+        camera.found.clear()
     return [
         min(
             ((known - at) / 1e6 for seen, known in found if 0 <= seen - at < VISIT_S * 1e6),
@@ -80,14 +89,14 @@ def delays_s(film: Film, detector: Detector, *, is_adaptive: bool) -> list[float
 
 
 def compare(encoding: VideoEncoding, light: Light, visits: int, detector: Detector) -> dict:
-    """The figures of both rules for one camera."""
-    delays: dict[str, list[float | None]] = {"fixed": [], "adaptive": []}
+    """The figures of all rules for one camera."""
+    delays: dict[str, list[float | None]] = {rule: [] for rule in RULES}
     cpu_s, footage_s = dict.fromkeys(delays, 0.0), 0
     for film in films(encoding, light, visits):
         footage_s += 2 * len(film.windows.activities)
         for rule in delays:
             began_s = time.process_time()
-            delays[rule] += delays_s(film, detector, is_adaptive=rule == "adaptive")
+            delays[rule] += delays_s(film, detector, RULES[rule])
             cpu_s[rule] += time.process_time() - began_s
     return {
         rule: {
@@ -116,6 +125,10 @@ def main() -> int:
         at_most(f"{name}: {figure}", each["adaptive"][figure], each["fixed"][figure])
         for name, each in figures.items()
         for figure in ("missed", "delay_p95_s")
+    ]
+    checks += [
+        at_most(f"{name}: missed", each["default"]["missed"], _MAX_MISSED_SHARE * options.visits)
+        for name, each in figures.items()
     ]
     return print_result(figures, checks)
 

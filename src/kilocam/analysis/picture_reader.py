@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.key_frame import read_key_frame
 from kilocam.analysis.pictures import TOLERANCE_US, Picture, StoredPieces
-from kilocam.core import CameraSession, PieceFlag, Track
+from kilocam.core import CameraSession, Piece, PieceFlag, Track
 from kilocam.core.types.accelerators import DecoderDevices
 from kilocam.media import (
     DecodedPicture,
@@ -38,9 +38,9 @@ from kilocam.media.footage_reader import timestamp_at
 from kilocam.media.grey import reduce_luma
 from kilocam.media.hwaccel import DecoderSelector, device_decoder
 from kilocam.media.video_decoder import DecoderFactory
-from kilocam.rtsp import AccessUnitReader, UnitKind
+from kilocam.rtsp import AccessUnit, AccessUnitReader, UnitKind
 
-_EncodedPicture: TypeAlias = tuple[Sample, PictureFormat]
+EncodedPicture: TypeAlias = tuple[Sample, PictureFormat]
 """The times of the sample are microseconds of wall time."""
 _KeyFrame = TypeVar("_KeyFrame", bound=Picture)
 _KEY = int(PieceFlag.KEY)
@@ -216,7 +216,7 @@ class PictureReader:
         return self._on_device if has_device and len(sample.data) >= _MIN_DEVICE_BYTES else None
 
 
-def usual_key_frame(footage: StoredPieces) -> _EncodedPicture | None:
+def usual_key_frame(footage: StoredPieces) -> EncodedPicture | None:
     """The first encoded picture, if `read_key_frame` can read it."""
     if not footage or footage[0][1].key_offset < 0:
         return None
@@ -245,9 +245,9 @@ def _video_track(session: CameraSession) -> Track | None:
     return next((track for track in session.tracks if track.media == "video"), None)
 
 
-def _run_until(encoded: Iterator[_EncodedPicture], at_us: int) -> list[_EncodedPicture]:
+def _run_until(encoded: Iterator[EncodedPicture], at_us: int) -> list[EncodedPicture]:
     """The pictures from a key frame up to the first one at or after `at_us`; empty without it."""
-    run: list[_EncodedPicture] = []
+    run: list[EncodedPicture] = []
     for sample, picture_format in encoded:
         if sample.key:
             run.clear()
@@ -257,7 +257,7 @@ def _run_until(encoded: Iterator[_EncodedPicture], at_us: int) -> list[_EncodedP
     return []
 
 
-def _cheap_frame(frames: list[_EncodedPicture]) -> _EncodedPicture | None:
+def _cheap_frame(frames: list[EncodedPicture]) -> EncodedPicture | None:
     """A small frame that is a picture of its own. The first one also refines its key frame."""
     frames = frames[1:] or frames
     least = _MIN_RESIDUAL_SHARE * max((len(sample.data) for sample, _ in frames), default=0)
@@ -265,7 +265,7 @@ def _cheap_frame(frames: list[_EncodedPicture]) -> _EncodedPicture | None:
     return min(enough, key=lambda each: len(each[0].data), default=None)
 
 
-def _decode(encoded: Iterable[_EncodedPicture], *, deblocking: bool) -> Iterator[StoredPicture]:
+def _decode(encoded: Iterable[EncodedPicture], *, deblocking: bool) -> Iterator[StoredPicture]:
     """Decode in presentation order; a change of format first drains the decoder."""
     for picture_format, run in groupby(encoded, key=itemgetter(1)):
         samples = (sample for sample, _ in run)
@@ -273,26 +273,38 @@ def _decode(encoded: Iterable[_EncodedPicture], *, deblocking: bool) -> Iterator
             yield StoredPicture(picture.pts, picture)
 
 
-def _encoded_pictures(footage: StoredPieces) -> Iterator[_EncodedPicture]:
+def _encoded_pictures(footage: StoredPieces) -> Iterator[EncodedPicture]:
     """Encoded pictures from the first key frame on, in the order sent."""
     for _, pieces in groupby(footage, key=lambda each: (each[0].epoch, each[0].session)):
-        yield from _session_pictures(list(pieces))
+        reader: SessionReader | None = None
+        for session, piece in pieces:
+            reader = reader or SessionReader(session)
+            yield from reader.read(piece)
 
 
-def _session_pictures(footage: StoredPieces) -> Iterator[_EncodedPicture]:
-    if (video := _video_track(footage[0][0])) is None:
-        return
-    packets = AccessUnitReader((video,), decodable_only=True)
-    reader = FootageReader(packets, video.clock_rate, from_key=True)
-    picture_format: PictureFormat | None = None
-    for _, piece in footage:
+class SessionReader:
+    """Finds the encoded pictures in the pieces of one session, from its first key frame on."""
+
+    def __init__(self, session: CameraSession) -> None:
+        self._reader: FootageReader[AccessUnit] | None = None
+        self._codec = ""
+        self._format: PictureFormat | None = None
+        if (video := _video_track(session)) is not None:
+            packets = AccessUnitReader((video,), decodable_only=True)
+            self._reader = FootageReader(packets, video.clock_rate, from_key=True)
+            self._codec = video.codec
+
+    def read(self, piece: Piece) -> Iterator[EncodedPicture]:
+        """The pictures that the next piece completes, in the order sent."""
+        if (reader := self._reader) is None:
+            return
         for unit in reader.read(piece):
             if unit.kind is UnitKind.RAW:
+                self._reader = None
                 return
             if unit.key and unit.parameter_sets:
-                found = rtp_picture_format(video.codec, unit.parameter_sets)
-                picture_format = found or picture_format
-            if picture_format is not None:
+                self._format = rtp_picture_format(self._codec, unit.parameter_sets) or self._format
+            if self._format is not None:
                 at_us, data = reader.wall_us(unit.ts), unit.data
                 sample = Sample(track=1, pts=at_us, dts=at_us, duration=0, key=unit.key, data=data)
-                yield sample, picture_format
+                yield sample, self._format

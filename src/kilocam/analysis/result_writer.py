@@ -1,8 +1,9 @@
 """Stores the results of analysis. A window counts as settled only after its result is stored.
 
-Results with objects are written at once. Most windows have none: these results are collected for a
-moment and written together, and so are skipped windows. While the database is unavailable, writes
-are repeated. If only one result cannot be stored yet, it is deferred, and its camera waits for it.
+Results with objects are written at once, those of a follow-up only if an event has news. Most
+windows have none: these results are collected for a moment and written together, and so are skipped
+windows. While the database is unavailable, writes are repeated. If only one result cannot be stored
+yet, it is deferred, and its camera waits for it.
 A result that can never be stored is counted as skipped.
 """
 
@@ -18,12 +19,13 @@ from kilocam.analysis.interfaces import ResultStorage
 from kilocam.analysis.retry import FAILED, Retry
 from kilocam.analysis.scheduling.checkpoint import CheckpointTracker
 from kilocam.analysis.scheduling.scheduler import Scheduler
-from kilocam.analysis.scheduling.types import PendingWindow, ScheduledWindow, to_window
+from kilocam.analysis.scheduling.types import PendingWindow, ScheduledWindow, WindowQueue, to_window
 from kilocam.analysis.types import PIPELINE_VERSION
 from kilocam.analysis.window_spans import storing_spans, trace_skipped
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Clock
 from kilocam.core.errors import is_partial_outage
+from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import (
     ResultAway,
     ResultDeferred,
@@ -41,6 +43,8 @@ FAILURES_BEFORE_WARNING = 3
 MAX_SKIPPED_BATCH = 5_000
 """Skipped windows stored in one transaction."""
 _TICK_S = 0.5
+_FOLLOWED_INTERVAL_S = 0.2
+"""The longest wait of a result without objects while its camera may have a follow-up."""
 _UNCOUNTED = StageCount()
 
 
@@ -159,7 +163,9 @@ class ResultWriter:
         """Accept the result of an analysis."""
         self._failed, self.last_error = 0, ""
         result = _PendingResult(job, outcome, self._clock.wall_us(), lease)
-        if (
+        if job.queue is WindowQueue.FOLLOW_UP and not outcome.has_news:
+            self._complete(result)
+        elif (
             outcome.previous_findings is None
             and not outcome.has_moving_object
             and not outcome.findings.objects
@@ -239,7 +245,8 @@ class ResultWriter:
             moved=outcome.stages.get("audit", _UNCOUNTED).passed > 0,
             prefers_fresh=job.pending.of_sub_stream or outcome.state.residuals is not None,
         )
-        self._settle_position(job.partition, job.pending.position)
+        if job.queue is not WindowQueue.FOLLOW_UP:
+            self._settle_position(job.partition, job.pending.position)
 
     def _is_current(self, result: _PendingResult) -> bool:
         """Whether its partition is still leased, and under the same lease."""
@@ -296,7 +303,10 @@ class ResultWriter:
 
     async def _write_empty_results(self) -> None:
         while True:
-            await asyncio.sleep(self._options.empty_interval_s)
+            interval_s = self._options.empty_interval_s
+            if self._scheduler.effort.reaches(Effort.MEDIUM):
+                interval_s = min(interval_s, _FOLLOWED_INTERVAL_S)
+            await asyncio.sleep(interval_s)
             await self._write_empty()
 
     async def _write_empty(self) -> None:

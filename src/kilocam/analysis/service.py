@@ -10,15 +10,10 @@ import asyncio
 from collections import Counter
 from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import aclosing, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 
-from kilocam.analysis.detection.pipeline import (
-    COARSE_SAMPLE_INTERVAL_US,
-    SAMPLE_INTERVAL_US,
-    AnalysisOutcome,
-    AnalysisTask,
-)
+from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.errors import FootageAwayError, FootageError, WorkerError, WorkerStartError
 from kilocam.analysis.hardware_decoders import HardwareDecoders
@@ -39,10 +34,10 @@ from kilocam.analysis.scheduling.types import (
     ScheduledWindow,
     WindowCounts,
     WindowQueue,
-    to_window,
 )
 from kilocam.analysis.streams.measurement import StreamMeasurement
 from kilocam.analysis.window_spans import trace_received, traced_analysis
+from kilocam.analysis.window_tasks import plan_task
 from kilocam.analysis.workers.task_batcher import batches_per_worker
 from kilocam.bus import (
     LeaseGranted,
@@ -53,13 +48,12 @@ from kilocam.bus import (
 )
 from kilocam.core import CameraKey, Clock, GopRef
 from kilocam.core.token_bucket import TokenBucket
+from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import Contribution, ResumePoint, SkipReason, StageCount
 from kilocam.core.types.sub_streams import MAX_KEY_FRAME_DISTANCE_US
 
 KEY_FRAME_ARRIVAL_US = 4_000_000
 """A key frame older than this should have been stored already, so a missing one is an error."""
-COARSE_SAMPLING_AFTER_US = 10_000_000
-"""A window analysed so long after its end gets fewer pictures."""
 PERIODIC_DETECTION_SHARE = 0.1
 """Share of all workers' time for object detection in pictures without a change ..."""
 MAX_SAVED_US = 5_000_000
@@ -82,6 +76,7 @@ MAX_STORING = 64
 MIN_WAIT_S = 0.05
 """Quiet cameras that become due within this time are analysed together."""
 _LOAD_NEARBY_S = 5.0
+_MEASURE_LOAD_S = 1.0
 RECOUNT_US = 2_500
 """For each camera, the time until the backlog is counted again."""
 _UNMEASURED = StreamMeasurement()
@@ -101,10 +96,10 @@ class AnalysisOptions:
     """Whether no residual may replace the key frames of a camera now."""
     load_objects: LoadObjects | None = None
     """With it, windows that are caught up late continue stored events."""
-    live_read_us: int = 600_000
-    """Footage read after the start of a live window."""
+    busy_s: Callable[[], float] = float
+    """Gives the time that all workers have spent on tasks; the step of effort follows it."""
     key_frame_waits_s: tuple[float, ...] = (0.3, 0.6, 1.2)
-    """Waits before each new attempt if the key frame is not stored completely yet."""
+    """Waits before each new attempt if only a part of the key frame has arrived yet."""
     max_key_frame_distance_us: int = MAX_KEY_FRAME_DISTANCE_US
     """The largest distance between a window and its key frame."""
     write_timeout_s: float = 15.0
@@ -133,6 +128,8 @@ class AnalysisStatus:
     """Share of quiet windows below the activity thresholds; it rises when time is short."""
     key_frames_only: bool
     """Only key frames are analysed, because time is short."""
+    effort: Effort
+    """The present step."""
     miss_rate: tuple[float, float]
     """Bounds of the recent share of windows with motion that were skipped as quiet."""
     whole_windows: int
@@ -191,6 +188,8 @@ class AnalysisService:
         self._backlog_lock = asyncio.Lock()
         """Lets one partition at a time read its backlog."""
         self._analysing: Counter[WindowQueue] = Counter()
+        self._cost_us: Counter[WindowQueue] = Counter()
+        """Since the load was last measured."""
         self._storing_count = 0
         self._backlog, self._backlog_counted_us = (0, 0), 0
         self._away_retry = AwayRetry()
@@ -207,6 +206,7 @@ class AnalysisService:
             stages=self._writer.stages,
             gate_level=self._scheduler.gate_level,
             key_frames_only=self._scheduler.key_frames_only,
+            effort=self._scheduler.effort,
             miss_rate=self._scheduler.miss_rate,
             whole_windows=self._writer.whole_windows,
             retries=dict(self._retry.retries),
@@ -246,6 +246,7 @@ class AnalysisService:
         """Run until cancelled."""
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._start_analyses(tasks))
+            tasks.create_task(self._measure_load())
             tasks.create_task(self._writer.run())
             tasks.create_task(self._decoders.choose())
             tasks.create_task(self._follow_leases(tasks))
@@ -444,6 +445,18 @@ class AnalysisService:
             else:
                 await self._wake.wait()
 
+    async def _measure_load(self) -> None:
+        """The backlog takes whatever time is idle, so its part of the time is no load."""
+        options = self._options
+        while True:
+            busy_s, began_us = options.busy_s(), self._clock.monotonic_us()
+            self._cost_us.clear()
+            await asyncio.sleep(_MEASURE_LOAD_S)
+            now_us = self._clock.monotonic_us()
+            live_share = 1 - self._cost_us[WindowQueue.BACKLOG] / max(1, self._cost_us.total())
+            worker_s = options.scheduler.workers * max(1, now_us - began_us) / 1e6
+            self._scheduler.record_load(live_share * (options.busy_s() - busy_s) / worker_s, now_us)
+
     def _next_job(self, now_us: int) -> ScheduledWindow | None:
         most = max(1, self._options.scheduler.workers - 1)
         is_catching_up = self._analysing[WindowQueue.BACKLOG] >= most
@@ -465,6 +478,7 @@ class AnalysisService:
         outcome = await self._analyse_window(job, lease)
         self._analysing[job.queue] -= 1
         if outcome is not None:
+            self._cost_us[job.queue] += outcome.cost_us
             if job.queue is WindowQueue.LIVE:
                 self._notify_observers(job, outcome, lease)
             self._storing_count += 1
@@ -563,38 +577,23 @@ class AnalysisService:
         return ()
 
     def _build_task(self, job: ScheduledWindow, nearby: Sequence[Contribution]) -> AnalysisTask:
-        pending, previous = job.pending, job.previous
+        pending = job.pending
         if pending.start_us - pending.gop_us > self._options.max_key_frame_distance_us:
             raise FootageError(
                 f"camera {job.key}: the last key frame is more than "
                 f"{self._options.max_key_frame_distance_us / 1e6:g} s older than the window; "
                 "set a shorter key frame interval in the camera"
             )
-        is_backlog = job.queue is WindowQueue.BACKLOG
-        from_us = previous.gop_us if previous is not None else pending.gop_us
-        to_us = pending.end_us if is_backlog else pending.start_us + self._options.live_read_us
-        return AnalysisTask(
-            key=job.key,
-            window=job.window,
-            previous=to_window(job.key, previous) if previous is not None else None,
-            is_complete=is_backlog,
-            audit=pending.audit,
+        return replace(
+            plan_task(job, self._states, self._clock.wall_us(), nearby),
             may_skip_key_frame=job.may_skip_key_frame and not self._options.needs_pictures(job.key),
-            detects_objects=not pending.left_to_camera,
-            sample_interval_us=COARSE_SAMPLE_INTERVAL_US
-            if self._clock.wall_us() - pending.end_us > COARSE_SAMPLING_AFTER_US
-            else SAMPLE_INTERVAL_US,
             detect_unchanged=self._detection_budget.is_available
             and not self._scheduler.key_frames_only,
             use_tiles=self._tiling_budget.is_available and not self._scheduler.key_frames_only,
             labels=self._options.labels(job.key),
             decoder_devices=self._decoders.devices,
-            footage_range=(from_us, to_us),
             sub_stream=self._sub_streams.get(job.key, _UNMEASURED)
             if pending.of_sub_stream
             else None,
             compare_unchanged=pending.of_sub_stream and self._alignment_budget.is_available,
-            state=self._states.load(
-                job.key, pending.start_us, newest=not is_backlog, nearby=nearby
-            ),
         )

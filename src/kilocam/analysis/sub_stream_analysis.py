@@ -41,7 +41,9 @@ def analyse_sub_stream(
     if not footage and task.is_complete:  # such as on a machine that is away; it has no copy
         return analyse(replace(task, sub_stream=None, footage=read(task.key, from_us, to_us)))
     task, outcome, costs = replace(task, footage=footage), None, {}
-    is_due = bool(footage) and _is_due(task, known, footage[-1][0].session)
+    is_due = (
+        bool(footage) and not task.is_follow_up and _is_due(task, known, footage[-1][0].session)
+    )
     if is_due and not task.compare_unchanged:
         outcome = analyse(replace(task, detect_unchanged=task.detect_unchanged and known.has_area))
         is_due = outcome.changed or bool(outcome.findings.objects)

@@ -72,6 +72,11 @@ class LoopedWindows:
         pieces += [piece for piece in self._played(number) if piece.wall_us < head_us]
         return tuple((self._session, piece) for piece in pieces)
 
+    def between(self, first: int, last: int, until_us: int) -> StoredPieces:
+        """The footage of some windows that is stored at a time."""
+        pieces = (piece for number in range(first, last + 1) for piece in self._played(number))
+        return tuple((self._session, piece) for piece in pieces if piece.wall_us < until_us)
+
     def _played(self, number: int) -> Iterator[Piece]:
         loop, index = divmod(number, len(self.activities))
         later_us = loop * self._loop_us

@@ -187,6 +187,31 @@ class KeyFrameDecoder:
         return DecodedPicture(frames[0], _sar(context, entry))
 
 
+class StreamDecoder:
+    """Decodes the samples of a stream one by one, from a key frame on."""
+
+    def __init__(self, *, deblocking: bool = True) -> None:
+        self._deblocking = deblocking
+        self._open: tuple[VideoCodecContext, PictureFormat] | None = None
+
+    def decode(self, sample: Sample, entry: PictureFormat) -> list[DecodedPicture]:
+        """The pictures that a sample completes, in display order; a damaged one is skipped."""
+        pictures = self.drain() if self._open is not None and self._open[1] != entry else []
+        if self._open is None:
+            self._open = open_video_decoder(entry, deblocking=self._deblocking), entry
+        return pictures + _pictures(*self._open, _packet(sample))
+
+    def drain(self) -> list[DecodedPicture]:
+        """The pictures that are held back for reordering; the next sample must be a key frame."""
+        last, self._open = self._open, None
+        return _pictures(*last, None) if last is not None else []
+
+    def reset(self) -> None:
+        """Forget those pictures; the next sample must be a key frame."""
+        if self._open is not None:
+            self._open[0].flush_buffers()
+
+
 def decode_all(
     samples: Iterable[Sample], formats: tuple[PictureFormat, ...], *, deblocking: bool = True
 ) -> Iterator[DecodedPicture]:
@@ -194,21 +219,10 @@ def decode_all(
 
     A sample that cannot be decoded is skipped.
     """
-    context, entry = None, None
+    decoder = StreamDecoder(deblocking=deblocking)
     for sample in samples:
-        wanted = formats[sample.format]
-        if context is None or wanted != entry:
-            if context is not None and entry is not None:
-                yield from _drain(context, entry)
-            context, entry = open_video_decoder(wanted, deblocking=deblocking), wanted
-        try:
-            frames = context.decode(_packet(sample))
-        except av.FFmpegError:
-            continue
-        for frame in frames:
-            yield DecodedPicture(frame, _sar(context, wanted))
-    if context is not None and entry is not None:
-        yield from _drain(context, entry)
+        yield from decoder.decode(sample, formats[sample.format])
+    yield from decoder.drain()
 
 
 def decode_until(
@@ -240,13 +254,14 @@ def decode_until(
     return best
 
 
-def _drain(context: VideoCodecContext, entry: PictureFormat) -> Iterator[DecodedPicture]:
+def _pictures(
+    context: VideoCodecContext, entry: PictureFormat, packet: "_Packet | None"
+) -> list[DecodedPicture]:
     try:
-        frames = context.decode(None)
+        frames = context.decode(packet)
     except av.FFmpegError:
-        return
-    for frame in frames:
-        yield DecodedPicture(frame, _sar(context, entry))
+        return []
+    return [DecodedPicture(frame, _sar(context, entry)) for frame in frames]
 
 
 def _sar(context: VideoCodecContext, entry: PictureFormat) -> tuple[int, int]:

@@ -300,6 +300,10 @@ class LogWriter:
         """Sequence number up to which all accepted records are on stable storage."""
         return self._disk_writers.durable()
 
+    def is_readable(self, position: LogPosition) -> bool:
+        """Whether readers find the records up to a position, except those of a failing disk."""
+        return self._disk_writers.is_written(position.sequence)
+
     def flush(self, timeout_s: float = 10.0) -> bool:
         """Wait until all accepted records are durable; False after a timeout."""
         deadline = time.monotonic() + timeout_s

@@ -31,6 +31,7 @@ from kilocam.bus import (
 )
 from kilocam.core import CameraKey, GopRef, SystemClock, Window, now_us
 from kilocam.core.types.accelerators import DecoderDevices
+from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import (
     Contribution,
     ResultDeferred,
@@ -155,6 +156,7 @@ class FakeWorkers:
             stages=self.stages,
             changed=self.found,
             has_moving_object=self.found,
+            has_news=task.is_follow_up and self.walker,
             audible=True,
         )
 
@@ -263,13 +265,18 @@ class RecordingObserver:
 class RunningService:
     """An analysis service with its fakes."""
 
-    def __init__(self, writer_options: ResultWriterOptions, backlog_delay_s: float = 0.0) -> None:
+    def __init__(
+        self,
+        writer_options: ResultWriterOptions,
+        backlog_delay_s: float = 0.0,
+        effort: Effort = Effort.LOW,
+    ) -> None:
         self.decoders, self.doubtful = HardwareDecoders(self._find_devices), set()
         self.devices: DecoderDevices = ()
         self.queue, self.workers, self.storage = FakeWindowSource(), FakeWorkers(), MemoryStorage()
         self.observer = RecordingObserver()
         options = AnalysisOptions(
-            scheduler=SchedulerOptions(workers=1, max_whole_window_lag_us=120 * S),
+            scheduler=SchedulerOptions(workers=1, effort=effort, max_whole_window_lag_us=120 * S),
             key_frame_waits_s=(0.001, 0.001, 0.001),
             longest_retry_s=0.001,
             writer=writer_options,
@@ -307,9 +314,11 @@ AT_ONCE = ResultWriterOptions(
 
 @asynccontextmanager
 async def _running(
-    writer_options: ResultWriterOptions = AT_ONCE, backlog_delay_s: float = 0.0
+    writer_options: ResultWriterOptions = AT_ONCE,
+    backlog_delay_s: float = 0.0,
+    effort: Effort = Effort.LOW,
 ) -> AsyncIterator[RunningService]:
-    stage = RunningService(writer_options, backlog_delay_s)
+    stage = RunningService(writer_options, backlog_delay_s, effort)
     task = asyncio.create_task(stage.service.run())
     yield stage
     task.cancel()
@@ -408,6 +417,22 @@ async def test_rest_of_a_window_with_motion_is_written_with_the_next_window() ->
         await stage.until(lambda: stage.storage.positions == {PARTITION: StreamPosition(1, 2)})
         assert stage.service.status().whole_windows == 1
         assert stage.service.counts()[GATE].looked == 2
+
+
+async def test_follow_up_is_written_only_with_news() -> None:
+    async with _running(effort=Effort.FULL) as stage:
+        stage.grant()
+        start = stage.queue.offer()
+        await stage.until(lambda: len(stage.workers.tasks) >= 2)
+        assert stage.workers.tasks[1].is_follow_up
+        assert stage.storage.starts == [start]
+        stage.workers.walker = True
+        await stage.until(lambda: len(stage.storage.starts) >= 2)
+
+        assert stage.storage.written[1].objects
+        assert set(stage.storage.starts) == {start}
+        assert (stage.service.counts()[GATE].looked, len(stage.observer.summaries)) == (1, 1)
+        await stage.until(lambda: stage.storage.positions == {PARTITION: StreamPosition(1, 1)})
 
 
 async def test_late_window_is_sampled_coarsely() -> None:

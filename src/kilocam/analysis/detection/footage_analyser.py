@@ -2,6 +2,7 @@
 
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask, WindowAnalyser
 from kilocam.analysis.detection.plugins import Detector
+from kilocam.analysis.open_decoders import OpenDecoders
 from kilocam.analysis.picture_reader import PictureReader
 
 
@@ -11,11 +12,17 @@ class FootageAnalyser(WindowAnalyser):
     def __init__(self, detector: Detector) -> None:
         # Without deblocking, the detector misses 1 of 600 objects on key frames of a street.
         self._reader = reader = PictureReader(deblocking=False)
+        self._decoders = OpenDecoders(reader)
         super().__init__(
-            detector, reader, quiet_pictures=reader.luma_first, residuals=reader.residual
+            detector,
+            reader,
+            quiet_pictures=reader.luma_first,
+            followed_pictures=self._decoders,
+            residuals=reader.residual,
         )
 
     def analyse(self, task: AnalysisTask) -> AnalysisOutcome:
         """See `WindowAnalyser`."""
         self._reader.use_devices(task.decoder_devices)
+        self._decoders.close_unused()
         return super().analyse(task)

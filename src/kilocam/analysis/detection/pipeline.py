@@ -1,20 +1,19 @@
 """Analyses one window of one camera: decoding, motion detection, object detection, tracking.
 
-An analysis covers up to three parts of the footage:
-1. the rest of the previous window, if its key frame showed a moving object;
-2. the window's key frame: motion detection, then object detection if something changed or the
-   last one is a while ago. A residual without motion may replace it (`residual_check.py`);
-3. the rest of the window, if all of it is stored and a moving object was found.
+An analysis advances the camera to the newest stored picture. It covers up to three parts:
+1. the rest of the previous window;
+2. the window's first picture, usually a key frame. A residual without motion may replace it
+   (`residual_check.py`);
+3. the rest of the window, as far as it is stored. A follow-up has only this part.
 
+The step of effort decides for how long a rest is worth decoding (`_Analysis.wants_more`).
 The camera's state is passed in and returned, so any worker process can do the next analysis.
 """
 
 import pickle
 import time
-from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
-from enum import Enum, auto
 
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
 from kilocam.analysis.detection.motion_detection import Background, Grey
@@ -25,6 +24,7 @@ from kilocam.analysis.detection.plugins import Detector
 from kilocam.analysis.detection.residual_check import Marks, ResidualCheck, ResidualState
 from kilocam.analysis.detection.stage_counter import StageCounter, StageCounts
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
+from kilocam.analysis.detection.window_pictures import PictureCursor, earliest_sample_us
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.pictures import (
     TOLERANCE_US,
@@ -38,11 +38,14 @@ from kilocam.analysis.types import has_supported_audio
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.accelerators import DecoderDevices
 from kilocam.core.types.analysed_pictures import AnalysedPicture
+from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import Contribution, StageCount
 from kilocam.core.types.geometry import Box
 
 SAMPLE_INTERVAL_US = 500_000
 """Interval between pictures in the rest of a window ..."""
+FOLLOW_INTERVAL_US = 250_000
+"""... in one that is followed while it arrives ..."""
 COARSE_SAMPLE_INTERVAL_US = 1_000_000
 """... and in a window that is analysed late, because many are waiting then."""
 DETECT_EVERY_US = 30_000_000
@@ -61,6 +64,22 @@ class WindowFindings:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class WindowProgress:
+    """How far a live window is analysed."""
+
+    analysed_us: int
+    """Time of the last analysed picture ..."""
+    decoded_us: int
+    """... and of the last one that was passed over."""
+    is_active: bool
+    """That picture showed motion, or an object that is worth the next one."""
+    stages: StageCounts
+    """Counts of the follow-ups ..."""
+    pictures: tuple[AnalysedPicture, ...] = ()
+    """... and their pictures. Without objects, both are stored with the next window."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class DetectionState:
     """State of a camera between analyses."""
 
@@ -75,6 +94,8 @@ class DetectionState:
     """The pickled tracker; only worker processes unpickle it."""
     last_findings: WindowFindings | None = None
     """Results of the last window."""
+    progress: WindowProgress | None = None
+    """Of that window, if its rest is worth an analysis."""
     known: tuple[Contribution, ...] = ()
     """Events near the window that other analyses have seen, and that the tracker may lack."""
 
@@ -86,9 +107,12 @@ class AnalysisTask:
     key: CameraKey
     window: Window
     previous: Window | None
-    """The previous window, of which only the key frame was analysed; its results are in `state`."""
+    """The previous window, whose rest is not analysed yet; its results are in `state`."""
     is_complete: bool
     """All footage of the window is stored."""
+    is_follow_up: bool = False
+    """Continue the window after the last picture that was analysed."""
+    effort: Effort = Effort.LOW
     audit: bool = False
     """Run object detection on all of the window, without regard to motion detection."""
     may_skip_key_frame: bool = False
@@ -119,6 +143,16 @@ class AnalysisTask:
     state: DetectionState
 
     @property
+    def is_followed(self) -> bool:
+        """Whether the window is analysed while it arrives, so that its decoder stays open."""
+        return self.effort.reaches(Effort.MEDIUM) and self.detects_objects and not self.is_complete
+
+    @property
+    def decoder_key(self) -> CameraKey | None:
+        """The camera, if the task continues with the decoder that its last one has left open."""
+        return self.key if self.is_followed and self.state.progress is not None else None
+
+    @property
     def what(self) -> str:
         """Camera and window, for error messages."""
         return f"camera {self.key}, window {self.window.start_us}"
@@ -136,6 +170,8 @@ class AnalysisOutcome:
     changed: bool
     has_moving_object: bool
     """A moving object was found."""
+    has_news: bool = False
+    """In a follow-up, an event has opened, changed its class or begun to move."""
     grey: Grey | None = None
     """The key frame as motion detection used it."""
     blocks: PixelBlocks | None = None
@@ -153,12 +189,6 @@ class AnalysisOutcome:
         return sum(count.cost_us for count in self.stages.values())
 
 
-class _WindowPart(Enum):
-    PREVIOUS = auto()
-    KEY = auto()
-    REST = auto()
-
-
 class WindowAnalyser:
     """Analyses one task after the other; not thread-safe.
 
@@ -167,6 +197,7 @@ class WindowAnalyser:
         pictures: decodes the footage.
         stopwatch_ns: measures the stages.
         quiet_pictures: decodes it with less effort if object detection will probably not run.
+        followed_pictures: decodes it with a decoder that stays open for the camera's next task.
         residuals: decodes single predicted frames; without it, each key frame is decoded.
     """
 
@@ -177,11 +208,13 @@ class WindowAnalyser:
         stopwatch_ns: Callable[[], int] = time.process_time_ns,
         *,
         quiet_pictures: PictureSource | None = None,
+        followed_pictures: PictureSource | None = None,
         residuals: ResidualSource = lambda _footage, _from_us: None,
     ) -> None:
         self._detector = detector
         self._pictures = pictures
         self._quiet_pictures = quiet_pictures or pictures
+        self._followed_pictures = followed_pictures or pictures
         self._residuals = residuals
         self._stopwatch_ns = stopwatch_ns
 
@@ -192,56 +225,60 @@ class WindowAnalyser:
             FootageError: the window's key frame cannot be decoded.
         """
         run = _Analysis(task, self._detector, self._residuals, self._stopwatch_ns)
-        if not run.is_settled_by_residual():
-            self._analyse_pictures(run, task)
+        if task.is_follow_up:
+            self._follow_up(run, task)
+        elif not run.is_settled_by_residual():
+            self._analyse_window(run, task)
         return run.outcome()
 
-    def _analyse_pictures(self, run: "_Analysis", task: AnalysisTask) -> None:
-        sample_times = _sample_times(task)
+    def _follow_up(self, run: "_Analysis", task: AnalysisTask) -> None:
+        if run.continued is None:
+            raise FootageError(f"{task.what}: the state of its first analysis is gone")
+        pictures = run.cursor(self._followed_pictures, run.continue_from_us)
+        run.analyse_rest(run.samples(pictures, _end_us(task)))
+        run.decoded_us = max(run.decoded_us, pictures.passed_us)
+
+    def _analyse_window(self, run: "_Analysis", task: AnalysisTask) -> None:
+        """The first picture is decoded before any is analysed, so that a retry repeats none."""
+        start_us, end_us = task.window.start_us, task.window.end_us
+        has_rest = run.continued is not None and run.wants_more
         source = self._pictures if run.expects_objects else self._quiet_pictures
-        if task.sub_stream:
-            source = task.sub_stream.alignment.apply(source)
-        pictures = source(task.footage, sample_times[0][0] - TOLERANCE_US)
-        while sample_times and (task.audit or run.tracker.moving or not run.done_with_key):
-            picture = self._next_picture(run, pictures)
-            if picture is None or picture.at_us >= task.window.end_us:
-                break
-            due = []
-            while sample_times and sample_times[0][0] - TOLERANCE_US <= picture.at_us:
-                due.append(sample_times.popleft()[1])
-            if _WindowPart.KEY in due:
-                run.analyse_key_frame(picture)
-            elif due:
-                run.analyse_rest(picture)
-                if sample_times and sample_times[0][1] is _WindowPart.KEY and _has_key_frame(task):
-                    # The frames between the last sample and the key frame need no decoding.
-                    pictures = source(task.footage, task.window.start_us - TOLERANCE_US)
-
-    def _next_picture(self, run: "_Analysis", pictures: Iterator[Picture]) -> Picture | None:
-        started_ns = run.stages.now_ns()
-        try:
-            picture = next(pictures, None)
-        except FootageError:
-            if not run.done_with_key:
-                raise
-            picture = None  # damaged after the key frame; earlier results are kept
-        run.stages.count("decode", started_ns, passed=picture is not None)
-        return picture
+        if task.is_followed and (
+            has_rest or task.effort is Effort.FULL or not _has_key_frame(task)
+        ):
+            source = self._followed_pictures
+        earlier: Iterable[Picture] = ()
+        if has_rest and (task.is_followed or not _has_key_frame(task)):
+            pictures = run.cursor(source, min(run.continue_from_us, start_us - TOLERANCE_US))
+            earlier = list(run.samples(pictures, start_us))
+        else:
+            pictures = run.cursor(source, start_us - TOLERANCE_US)
+            if has_rest:  # the frames between its last sample and the key frame need no decoding
+                earlier = run.samples(run.cursor(self._pictures, run.continue_from_us), start_us)
+        first = pictures.first(start_us, end_us)
+        if first is None and task.is_followed:  # an open decoder may hold it back for reordering
+            first = run.cursor(self._pictures, start_us - TOLERANCE_US).first(start_us, end_us)
+        if first is None:
+            raise FootageError(
+                f"camera {task.key}: no picture at {start_us} can be decoded; the footage is "
+                "missing, damaged or has an unknown codec"
+            )
+        run.analyse_rest(earlier)
+        run.analyse_first(first)
+        if task.is_complete or task.is_followed:
+            run.analyse_rest(run.samples(pictures, _end_us(task)))
+        run.decoded_us = max(first.at_us, pictures.passed_us)
 
 
-def _sample_times(task: AnalysisTask) -> deque[tuple[int, _WindowPart]]:
-    """Times of the pictures to analyse, with the part of the footage they belong to."""
-    sample_times = deque[tuple[int, _WindowPart]]()
-    if _previous_findings(task) is not None and task.previous is not None:
-        sample_times.extend(
-            (at, _WindowPart.PREVIOUS) for at in _samples(task.previous, task.sample_interval_us)
-        )
-    sample_times.append((task.window.start_us, _WindowPart.KEY))
+def _end_us(task: AnalysisTask) -> int:
+    """The end of the window; a key frame may end it before the next window is announced."""
     if task.is_complete:
-        sample_times.extend(
-            (at, _WindowPart.REST) for at in _samples(task.window, task.sample_interval_us)
-        )
-    return sample_times
+        return task.window.end_us
+    start_us, shift_us = task.window.start_us, 0
+    if task.sub_stream is not None:
+        shift_us = max(0, task.sub_stream.alignment.offset_us)
+    keys_us = (piece.key_us + shift_us for _, piece in task.footage if piece.key_us > start_us)
+    return min((task.window.end_us, *keys_us))
 
 
 def _has_key_frame(task: AnalysisTask) -> bool:
@@ -250,17 +287,21 @@ def _has_key_frame(task: AnalysisTask) -> bool:
     return not is_shifted and any(each.key_us == task.window.start_us for _, each in task.footage)
 
 
-def _previous_findings(task: AnalysisTask) -> WindowFindings | None:
-    """Results of the previous window's key frame, if the rest of that window is to be analysed."""
-    last = task.state.last_findings
-    if task.previous is None or last is None or last.window.start_us != task.previous.start_us:
+def _continued(task: AnalysisTask) -> tuple[WindowFindings, WindowProgress] | None:
+    """The state of the window whose rest the task begins with."""
+    window = task.window if task.is_follow_up else task.previous
+    last, progress = task.state.last_findings, task.state.progress
+    if window is None or last is None or progress is None:
         return None
-    return replace(last, window=task.previous)
+    return (
+        (replace(last, window=window), progress)
+        if last.window.start_us == window.start_us
+        else None
+    )
 
 
-def _samples(window: Window, every_us: int) -> range:
-    """Times after the key frame of a window; none is close to its end."""
-    return range(window.start_us + every_us, window.end_us - every_us // 2, every_us)
+def _joined(one: StageCounts, other: StageCounts) -> StageCounts:
+    return one | {name: one[name] + each if name in one else each for name, each in other.items()}
 
 
 class _Analysis:
@@ -275,7 +316,13 @@ class _Analysis:
     ) -> None:
         self._residuals = residuals
         self._task = task
-        self._previous = _previous_findings(task)
+        self.continued, progress = _continued(task) or (None, None)
+        """The results of the first analysis of the window that is continued."""
+        self._previous: WindowFindings | None = None
+        self._analysed_us = progress.analysed_us if progress else 0
+        self.decoded_us = progress.decoded_us if progress else 0
+        self._is_active = progress is not None and progress.is_active
+        self._unstored_pictures = progress.pictures if progress else ()
         self._area = task.sub_stream.alignment.area if task.sub_stream else None
         # Two streams differ at every edge, which would look like motion for a minute.
         is_same_stream = self._area == task.state.sub_stream_area
@@ -283,11 +330,11 @@ class _Analysis:
         self._residual = ResidualCheck(
             task.state.residuals if is_same_stream else None, self._residual_marks
         )
+        self._is_settled = False
         self._changed: Box | None = None
         self._grey: Grey | None = None
         self._blocks: PixelBlocks | None = None
-        # The rest of the previous window continues the counts of its key frame.
-        self.stages = StageCounter(stopwatch_ns, self._previous.stages if self._previous else {})
+        self.stages = StageCounter(stopwatch_ns, progress.stages if progress else {})
         self.tracker: Tracker = (
             # The tracker was pickled by an earlier analysis and stored by the parent process.
             pickle.loads(task.state.tracker)  # noqa: S301
@@ -307,7 +354,36 @@ class _Analysis:
                 had_change=self._had_change,
             ),
         )
-        self.done_with_key = False
+
+    @property
+    def wants_more(self) -> bool:
+        """Whether the next picture of a window's rest is worth decoding."""
+        task = self._task
+        if task.audit or (task.is_followed and task.effort is Effort.FULL):
+            return True
+        if task.effort.reaches(Effort.MEDIUM) and task.detects_objects:
+            return self._is_active
+        return self.tracker.moving
+
+    @property
+    def continue_from_us(self) -> int:
+        """No earlier picture of the continued window is needed."""
+        earliest_us = earliest_sample_us(self._analysed_us, self._task.sample_interval_us)
+        return max(self.decoded_us + 1, earliest_us)
+
+    def cursor(self, source: PictureSource, from_us: int) -> PictureCursor:
+        """The task's pictures from a time on."""
+        task = self._task
+
+        def pictures() -> Iterator[Picture]:
+            aligned = task.sub_stream.alignment.apply(source) if task.sub_stream else source
+            yield from aligned(task.footage, from_us)
+
+        return PictureCursor(pictures(), self.stages)
+
+    def samples(self, pictures: PictureCursor, end_us: int) -> Iterator[Picture]:
+        """The pictures to analyse after the last one."""
+        return pictures.samples(self._analysed_us, end_us, self._task.sample_interval_us)
 
     @property
     def expects_objects(self) -> bool:
@@ -336,30 +412,30 @@ class _Analysis:
         is_detection_due = task.detects_objects and self._must_detect(at_us)
         if not task.may_skip_key_frame or self.tracker.needs_picture(detection=is_detection_due):
             return False
-        self.done_with_key = self._residual.replaces_key_frame(at_us)
-        if self.done_with_key:
-            self.tracker.begin_window(at_us)
-        return self.done_with_key
+        if self.continued is not None or not self._residual.replaces_key_frame(at_us):
+            return False
+        self.tracker.begin_window(at_us)
+        self._is_settled = True
+        return True
 
-    def analyse_rest(self, picture: Picture) -> None:
-        """Analyse a picture after the key frame."""
-        self._pictures.analyse(picture, must_detect=self._task.audit)
+    def analyse_rest(self, pictures: Iterable[Picture]) -> None:
+        """Analyse pictures after the first one of a window, while that is worth it."""
+        remaining = iter(pictures)
+        while self.wants_more and (picture := next(remaining, None)) is not None:
+            self._pictures.analyse(picture, must_detect=self._task.audit)
+            self._analysed_us, self._is_active = picture.at_us, self._pictures.is_active
 
-    def analyse_key_frame(self, picture: Picture) -> None:
+    def analyse_first(self, picture: Picture) -> None:
         """Analyse the first picture of the window."""
-        if self._previous is not None:
-            self._previous = replace(
-                self._previous,
-                objects=self.tracker.findings(),
-                stages=self.stages.end_window(),
-                pictures=(*self._previous.pictures, *self._pictures.take_analysed()),
-            )
+        if self.continued is not None and (self.continued.objects or self.tracker.findings()):
+            self._previous = self._with_rest(self.continued, self._progress())
         self.tracker.begin_window(self._task.window.start_us)
         self.tracker.adopt(self._task.state.known, picture.at_us)
         result = self._pictures.analyse(
             picture, is_first=True, must_detect=self._must_detect(picture.at_us)
         )
         self._grey, self._changed = result.grey, result.changed
+        self._analysed_us, self._is_active = picture.at_us, self._pictures.is_active
         if result.has_detector_run:
             self._detected_us = max(self._detected_us, picture.at_us)
         if not self._task.is_complete:
@@ -368,23 +444,30 @@ class _Analysis:
             self._residual.learn(picture, result.grey, changed=changed, has_object=has_object)
             if has_object and not self._had_change:
                 self._residual.audit()
-        self.done_with_key = True
 
     def outcome(self) -> AnalysisOutcome:
-        """Return the result; raises `FootageError` without a key frame."""
-        if not self.done_with_key:
-            raise FootageError(
-                f"camera {self._task.key}: no picture at {self._task.window.start_us} can be "
-                "decoded; the footage is missing, damaged or has an unknown codec"
-            )
-        if self._task.audit:
+        """The result, and the state for the camera's next analysis."""
+        task = self._task
+        if task.audit:
             self.stages.add("audit", StageCount(seen=1, passed=int(self.tracker.moved)))
-        findings = WindowFindings(
-            window=self._task.window,
-            objects=self.tracker.findings(),
-            changed=self._changed,
-            stages=self.stages.end_window(),
-            pictures=self._pictures.take_analysed(),
+        progress, has_news = self._progress(), False
+        if task.is_follow_up and self.continued is not None:
+            findings = self._with_rest(self.continued, progress)
+            has_news = not _news(findings) <= _news(self.continued)
+            # A window that was stored with objects is stored again, even if they are gone.
+            last = replace(self.continued, objects=findings.objects or self.continued.objects)
+        else:
+            last = findings = WindowFindings(
+                window=task.window,
+                objects=self.tracker.findings(),
+                changed=self._changed,
+                stages=progress.stages,
+                pictures=progress.pictures,
+            )
+            progress = replace(progress, stages={}, pictures=())
+        # A follow-up that ends the motion has counts and boxes that are not stored yet.
+        is_open = task.is_follow_up or (
+            self.wants_more and not (task.is_complete or self._is_settled)
         )
         state = DetectionState(
             background=self._pictures.background,
@@ -392,19 +475,41 @@ class _Analysis:
             detected_us=self._detected_us,
             residuals=self._residual.state,
             tracker=b"" if self.tracker.is_empty else pickle.dumps(self.tracker),
-            last_findings=findings,
+            last_findings=last,
+            progress=progress if is_open else None,
         )
         return AnalysisOutcome(
             previous_findings=self._previous,
             findings=findings,
             state=state,
             stages=self.stages.spent,
-            changed=self._changed is not None,
+            changed=self._changed is not None or (task.is_followed and self._is_active),
             has_moving_object=self.tracker.moving,
+            has_news=has_news,
             grey=self._grey,
             blocks=self._blocks,
-            unexplained=None if self._task.is_complete else self._pictures.unexplained,
-            audible=has_supported_audio(self._task.footage[-1][0]),  # it had a picture
+            unexplained=None if task.is_complete else self._pictures.unexplained,
+            audible=bool(task.footage) and has_supported_audio(task.footage[-1][0]),
+        )
+
+    def _progress(self) -> WindowProgress:
+        """It takes the counts and pictures that no findings have yet."""
+        pictures = (*self._unstored_pictures, *self._pictures.take_analysed())
+        self._unstored_pictures = ()
+        return WindowProgress(
+            analysed_us=self._analysed_us,
+            decoded_us=self.decoded_us,
+            is_active=self._is_active,
+            stages=self.stages.end_window(),
+            pictures=pictures,
+        )
+
+    def _with_rest(self, first: WindowFindings, rest: WindowProgress) -> WindowFindings:
+        return replace(
+            first,
+            objects=self.tracker.findings(),
+            stages=_joined(first.stages, rest.stages),
+            pictures=(*first.pictures, *rest.pictures),
         )
 
     def _residual_marks(self, state: ResidualState) -> Marks | None:
@@ -415,6 +520,10 @@ class _Analysis:
         marks = state.find_marks(residual)
         self.stages.count("residual", started_ns, passed=marks.show_motion)
         return marks
+
+
+def _news(findings: WindowFindings) -> set[tuple[str, str, bool]]:
+    return {(each.event_id, each.label, each.still) for each in findings.objects}
 
 
 def _event_kind(task: AnalysisTask) -> str:

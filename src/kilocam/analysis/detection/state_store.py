@@ -11,7 +11,12 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
 from kilocam.analysis.detection.motion_detection import Background
-from kilocam.analysis.detection.pipeline import AnalysisOutcome, DetectionState, WindowFindings
+from kilocam.analysis.detection.pipeline import (
+    AnalysisOutcome,
+    DetectionState,
+    WindowFindings,
+    WindowProgress,
+)
 from kilocam.analysis.detection.residual_check import ResidualState
 from kilocam.analysis.detection.tracked_object import LOST_STILL_US, REJOIN_US
 from kilocam.core import CameraKey
@@ -29,11 +34,12 @@ MAX_OTHERS = 256
 @dataclass(slots=True)
 class _CameraStates:
     newest_us: int
-    """Start of the newest window, from which the next four values are."""
+    """Start of the newest window, from which the next five values are."""
     background: Background | None = None
     sub_stream_area: Box | None = None
     detected_us: int = 0
     residuals: ResidualState | None = None
+    progress: WindowProgress | None = None
     starts_us: list[int] = field(default_factory=list)
     """The windows of the last analyses ..."""
     recent: list[tuple[bytes, WindowFindings | None]] = field(default_factory=list)
@@ -99,6 +105,7 @@ class DetectionStateStore:
         *,
         newest: bool = False,
         nearby: Sequence[Contribution] = (),
+        is_follow_up: bool = False,
     ) -> DetectionState:
         """Return the state from which the analysis of a window continues.
 
@@ -111,13 +118,14 @@ class DetectionStateStore:
             del self._cameras[key]
         if stored is None:
             return DetectionState()
-        tracker, findings = stored.nearest_before(window_us)
+        tracker, findings = stored.nearest_before(window_us + is_follow_up)
         if newest and stored.others:
             stored.forget(e for e in stored.others if window_us - e.last_us > _KEEP_OTHERS_US)
             stored.others = [e for e in stored.others if window_us - e.last_us <= _KEEP_OTHERS_US]
         known: tuple[Contribution, ...] = ()
-        if stored.newest_us >= window_us or stored.others or nearby:
+        if not is_follow_up and (stored.newest_us >= window_us or stored.others or nearby):
             known = stored.objects_near(window_us, unless_tracked=True, stored=nearby)
+        is_newest = findings is not None and findings.window.start_us == stored.newest_us
         return DetectionState(
             background=stored.background,
             sub_stream_area=stored.sub_stream_area,
@@ -125,6 +133,7 @@ class DetectionStateStore:
             residuals=stored.residuals,
             tracker=tracker,
             last_findings=findings,
+            progress=stored.progress if is_newest else None,
             known=known,
         )
 
@@ -152,12 +161,12 @@ class DetectionStateStore:
         if window_us >= stored.newest_us:
             stored.newest_us, stored.detected_us = window_us, state.detected_us
             stored.background, stored.sub_stream_area = state.background, state.sub_stream_area
-            stored.residuals = state.residuals
+            stored.residuals, stored.progress = state.residuals, state.progress
         if findings is None:
             return
         if window_us < stored.newest_us:
             stored.add_others(findings.objects)
-        if not outcome.has_moving_object:
+        if state.progress is None:
             # Only the analysis of the window's rest would need the counts, and none follows.
             findings = WindowFindings(
                 window=findings.window,
@@ -165,6 +174,9 @@ class DetectionStateStore:
                 changed=findings.changed,
                 stages={},
             )
+        if window_us in stored.starts_us:  # a follow-up
+            number = stored.starts_us.index(window_us)
+            del stored.starts_us[number], stored.recent[number]
         stored.starts_us.append(window_us)
         stored.recent.append((state.tracker, findings))
         stored.forget(e for _, old in stored.recent[:-MAX_STATES] if old for e in old.objects)

@@ -56,8 +56,10 @@ class CameraQueueState:
     last_offered: PendingWindow | None = None
     previous_busy: bool = False
     """The window before `last_offered` was busy."""
-    object_window: PendingWindow | None = None
-    """The window whose key frame showed a moving object and whose rest is not analysed yet."""
+    open_window: PendingWindow | None = None
+    """The last live window, if its rest is worth an analysis."""
+    follow_up_us: int = 0
+    """When that window is continued; 0: with the next one."""
     backlog: list[PendingWindow] = field(default_factory=list)
     """Older pending windows, in order of time."""
     unchecked: list[PendingWindow] = field(default_factory=list)
@@ -74,8 +76,6 @@ class CameraQueueState:
     queue_state: LiveQueueState = LiveQueueState.NOT
     overdue_since_us: int = 0
     """Time from which the live queue counts the wait."""
-    offered_us: int = 0
-    """When `newest` arrived."""
     prefers_fresh: bool = False
     """Its regular check waits for a window that has just arrived ..."""
     awaits_fresh: bool = False

@@ -71,6 +71,9 @@ class LiveQueue:
                 or since_us < camera.overdue_since_us
             ):
                 self._enqueue(camera, LiveQueueState.URGENT, since_us)
+        elif newest.is_due:
+            if camera.queue_state in (LiveQueueState.NOT, LiveQueueState.HELD):
+                self._push(self._held, camera, LiveQueueState.HELD, newest.offered_us)
         elif camera.queue_state is LiveQueueState.NOT or (
             camera.queue_state is LiveQueueState.HELD and camera.awaits_fresh
         ):
@@ -98,12 +101,12 @@ class LiveQueue:
     def _hold_if_stale(self, camera: CameraQueueState, now_us: int) -> bool:
         if not camera.prefers_fresh or camera.queue_state is not LiveQueueState.DUE:
             return False
-        if camera.awaits_fresh and camera.of_sub_stream:
+        assert camera.newest is not None
+        offered_us = camera.newest.offered_us
+        if camera.newest.is_due or (camera.awaits_fresh and camera.of_sub_stream):
             return False  # its check is cheap, and a longer interval would miss people
-        latest_us = min(
-            camera.offered_us + _NEXT_WINDOW_US, camera.quiet_since_us + _MAX_FRESH_WAIT_US
-        )
-        if not camera.offered_us + FRESH_US < now_us < latest_us:
+        latest_us = min(offered_us + _NEXT_WINDOW_US, camera.quiet_since_us + _MAX_FRESH_WAIT_US)
+        if not offered_us + FRESH_US < now_us < latest_us:
             return False
         if now_us - camera.due_since_us < LOW_QUIET_DELAY_US:
             camera.due_since_us = latest_us  # this wait is no sign of load

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from kilocam.core import CameraKey
+from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.device_reports import DetectionDuty
 from kilocam.core.types.sub_streams import ANALYSED_CODECS
 from kilocam.core.units import HOUR_US
@@ -15,6 +16,8 @@ class SchedulerOptions:
 
     workers: int
     """Number of worker processes."""
+    effort: Effort = Effort.LOW
+    """The highest step. Those above `LOW` need the load of the workers (`record_load`)."""
     quiet_interval_us: int = 6_000_000
     """Interval between analyses of a quiet camera; it may wait 4 s longer."""
     is_adaptive: bool = True
@@ -27,7 +30,8 @@ class SchedulerOptions:
     """One in so many quiet windows is analysed to measure what is missed."""
     max_age_us: int = HOUR_US
     max_whole_window_lag_us: int = 1_000_000
-    """The rest of the previous window is analysed only if the newest one is no older than this."""
+    """At the step `LOW`, the rest of the previous window is analysed only if the newest one is no
+    older than this."""
     codecs: frozenset[str] = ANALYSED_CODECS
     """Codecs that can be decoded."""
     weight: Callable[[CameraKey], float] = lambda _key: 1.0

@@ -16,7 +16,9 @@ class QueueShares:
 
     def spend(self, queue: WindowQueue, cost_us: float, share: float) -> None:
         """Add to the time of a queue; a negative value corrects an estimate."""
-        self._earned_us += cost_us * share / (1 - share) if queue is WindowQueue.LIVE else -cost_us
+        self._earned_us += (
+            -cost_us if queue is WindowQueue.BACKLOG else cost_us * share / (1 - share)
+        )
 
     def even_out(self, busy: WindowQueue) -> None:
         """Forget what the other queue has left unused, because that queue is empty."""

@@ -3,7 +3,8 @@
 The newest window of a camera waits in `live_queue.py`, older ones in `backlog.py`.
 While both have work, the backlog gets a fixed share of the time. An empty queue lends its share.
 Unchecked windows (`unchecked_windows.py`) get what the backlog leaves of its share, but under
-overload only idle time.
+overload only idle time. The step of effort (`effort_ladder.py`) decides whether quiet windows are
+due, and whether an analysed window is continued (`follow_ups.py`).
 
     offered ──▶ newest ──take──▶ in flight ──complete──▶ analysed
                   │ replaced by a newer one   └─give_up──▶ skipped (unreadable, failed)
@@ -24,6 +25,8 @@ from types import MappingProxyType
 from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL
 from kilocam.analysis.scheduling.backlog import MAX_WINDOW_GAP_US, Backlog
 from kilocam.analysis.scheduling.camera_state import CameraQueueState
+from kilocam.analysis.scheduling.effort_ladder import EffortLadder
+from kilocam.analysis.scheduling.follow_ups import FollowUps
 from kilocam.analysis.scheduling.live_queue import LiveQueue
 from kilocam.analysis.scheduling.load_control import LoadControl
 from kilocam.analysis.scheduling.options import SchedulerOptions
@@ -39,6 +42,7 @@ from kilocam.analysis.scheduling.unchecked_windows import UNCHECKED_AFTER_US
 from kilocam.analysis.scheduling.window_counters import WindowCounters
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
+from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
 from kilocam.core.types.device_reports import DetectionDuty
 from kilocam.core.types.late_footage import available_since_us
@@ -64,6 +68,8 @@ class Scheduler:
         self._baselines = dict(learnt)
         self._cameras: dict[CameraKey, CameraQueueState] = {}
         self._live_queue = LiveQueue(options.quiet_interval_us, options.weight)
+        self._follow_ups = FollowUps()
+        self._ladder = EffortLadder(options.effort, options.workers)
         self._shares = QueueShares()
         self._load_control = LoadControl()
         self._counters = WindowCounters()
@@ -101,6 +107,11 @@ class Scheduler:
         return self._load_control.key_frames_only
 
     @property
+    def effort(self) -> Effort:
+        """The present step."""
+        return Effort.MINIMAL if self.key_frames_only else self._ladder.step
+
+    @property
     def totals(self) -> "Counter[str]":
         """Counts over all cameras: `offered`, `looked` (analysed), `pending`, `skipped_...`."""
         return Counter(self._counters.totals)
@@ -125,6 +136,10 @@ class Scheduler:
         met = {camera.baseline_key: camera.baseline() for camera in self._cameras.values()}
         return {**self._baselines, **met}
 
+    def record_load(self, load: float, monotonic_us: int) -> None:
+        """Record the share of the workers' time that live analysis took since the last call."""
+        self._ladder.record_load(load, monotonic_us)
+
     def drain_skipped(self) -> list[SkippedWindow]:
         """Return and remove the windows skipped since the last call."""
         return self._counters.drain_skipped()
@@ -142,6 +157,7 @@ class Scheduler:
         if camera is None:
             leased = key.partition if partition is None else partition
             camera = self._cameras[key] = self._add_camera(key, leased, now_us)
+            self._ladder.record_cameras(len(self._cameras))
         if camera.knows(ref.start_us):
             self._check_onset(camera, ref)
             return False
@@ -195,7 +211,8 @@ class Scheduler:
         then borrows no more time, because new windows would become stale behind its old ones.
         """
         self._note_time(now_us)
-        live = self._live_queue.next_camera(now_us)
+        newest = self._live_queue.next_camera(now_us)
+        live = newest or self._follow_ups.next_camera(now_us)
         backlog = self._backlog.next_camera(now_us)
         self._load_control.record_quiet_delay(self._live_queue.quiet_delay_us(now_us), now_us)
         if backlog is None and (live is None or not self.key_frames_only):
@@ -204,7 +221,10 @@ class Scheduler:
             return None
         if backlog is None or (live is not None and not self._shares.backlog_is_due):
             assert live is not None
-            return self._take_live(live, now_us, other_is_empty=backlog is None)
+            job = self._take_live(live, now_us) if newest else self._take_follow_up(live, now_us)
+            if backlog is None:
+                self._shares.even_out(WindowQueue.LIVE)
+            return job
         return self._take_backlog(backlog, now_us, other_is_empty=live is None)
 
     def next_due_us(self, now_us: int) -> int | None:
@@ -215,7 +235,12 @@ class Scheduler:
             or self._backlog.next_unchecked_camera(now_us) is not None
         ):
             return now_us
-        return self._live_queue.next_due_us()
+        due_us = self._live_queue.next_due_us(), self.next_follow_up_us()
+        return min((each for each in due_us if each is not None), default=None)
+
+    def next_follow_up_us(self) -> int | None:
+        """Time at which the next follow-up is due; None: none is planned."""
+        return self._follow_ups.next_due_us()
 
     def complete(
         self,
@@ -241,6 +266,12 @@ class Scheduler:
         camera = self._finish_analysis(job, cost_us)
         if camera is None:
             return
+        if job.queue is not WindowQueue.BACKLOG:
+            self._plan_rest(camera, job, changed=changed, found=found)
+        if job.queue is WindowQueue.FOLLOW_UP:
+            camera.active |= changed or found
+            self._enqueue(camera)
+            return
         self._counters.record_analysed(camera, job.pending)
         self._load_control.record_analysed(audit=job.pending.audit, found=found, moved=moved)
         if job.queue is WindowQueue.LIVE:
@@ -254,7 +285,6 @@ class Scheduler:
             camera.onset_threshold.analysis_finished(quiet=not found)
             if camera.threshold.is_trained and not was_trained:
                 self._backlog.recheck(camera)
-            camera.object_window = job.pending if found else None
             camera.checked_us = job.pending.start_us
         if camera.unchecked:
             # With more windows to check than time allows, the oldest may never have their turn.
@@ -269,8 +299,9 @@ class Scheduler:
         camera = self._finish_analysis(job, cost_us)
         if camera is None:
             return
-        self._counters.record_skipped(camera, job.pending, reason)
-        self._backlog.settle_unchecked(camera, job, reason)
+        if job.queue is not WindowQueue.FOLLOW_UP:
+            self._counters.record_skipped(camera, job.pending, reason)
+            self._backlog.settle_unchecked(camera, job, reason)
         self._enqueue(camera)
 
     def pause_backlog(self, partition: int) -> None:
@@ -287,15 +318,18 @@ class Scheduler:
         for camera in self._backlog.drop_partition(partition):
             del self._cameras[camera.key]
             self._live_queue.remove(camera)
+            camera.follow_up_us = 0
             self._counters.remove_camera(camera)
             self._baselines[camera.baseline_key] = camera.baseline()
+        self._ladder.record_cameras(len(self._cameras))
 
     def check_invariants(self) -> None:
         """For tests: check that every window is counted once and stored in exactly one place."""
         for camera in self._cameras.values():
             pending_starts = [p.start_us for p in (*camera.backlog, *camera.unchecked)]
             pending_starts += [p.start_us for p in (camera.newest,) if p]
-            pending_starts += [job.pending.start_us for job in (camera.in_flight,) if job]
+            if (job := camera.in_flight) and job.queue is not WindowQueue.FOLLOW_UP:
+                pending_starts.append(job.pending.start_us)
             assert sorted(pending_starts) == sorted(camera.unsettled)
             assert len(set(camera.settled) - camera.unsettled) == len(camera.settled)
             assert len(pending_starts) == camera.counts.pending
@@ -332,7 +366,9 @@ class Scheduler:
         if now_us < self._latest_us - CLOCK_STEP_US:
             self._backlog.clear_queue(now_us)
             for camera in self._cameras.values():
-                camera.last_look_us = min(camera.last_look_us, now_us)
+                camera.last_look_us, camera.follow_up_us = min(camera.last_look_us, now_us), 0
+                if camera.newest is not None:
+                    camera.newest.offered_us = min(camera.newest.offered_us, now_us)
                 self._live_queue.remove(camera)
                 self._enqueue(camera)
             self._latest_us = now_us
@@ -348,7 +384,8 @@ class Scheduler:
             last.end_us = min(last.end_us, pending.start_us)
         camera.previous_busy = last is not None and last.busy and not last.left_to_camera
         camera.newest = camera.last_offered = pending
-        camera.offered_us = now_us
+        pending.offered_us = now_us
+        pending.is_due = self.effort.reaches(Effort.HIGH) and not pending.left_to_camera
         if newest is None:
             return
         if newest.left_to_camera:
@@ -365,7 +402,9 @@ class Scheduler:
             camera.in_flight is not None
             or not 0 <= newest.start_us - camera.checked_us < checked_for_us
         )
-        if newest.stands_out or pending.stands_out or camera.active:
+        if newest.is_due and was_live and self.effort.reaches(Effort.HIGH):
+            self._backlog.add(camera, newest)
+        elif newest.stands_out or pending.stands_out or camera.active:
             newest.awaits_baseline = not (camera.threshold.is_trained or camera.active)
             newest.may_be_noise = not (newest.stands_out or camera.active)
             self._backlog.add(camera, newest)
@@ -392,6 +431,21 @@ class Scheduler:
             return
         self._backlog.enqueue(camera)
         self._live_queue.add(camera)
+        self._follow_ups.add(camera)
+
+    def _plan_rest(
+        self, camera: CameraQueueState, job: ScheduledWindow, *, changed: bool, found: bool
+    ) -> None:
+        """Decide whether the rest of a live window is analysed as it arrives, later, or never."""
+        pending, effort = job.pending, job.effort
+        is_followed = effort is Effort.FULL or (
+            effort.reaches(Effort.MEDIUM) and (changed or found)
+        )
+        if is_followed and not pending.left_to_camera:
+            camera.open_window = pending
+            self._follow_ups.plan(camera, pending.offered_us, job.taken_us)
+        elif found:
+            camera.open_window = pending
 
     @property
     def _share(self) -> float:
@@ -401,21 +455,21 @@ class Scheduler:
             else self._options.backlog_share
         )
 
-    def _take_live(
-        self, camera: CameraQueueState, now_us: int, *, other_is_empty: bool
-    ) -> ScheduledWindow:
+    def _take_live(self, camera: CameraQueueState, now_us: int) -> ScheduledWindow:
         pending, camera.newest = camera.newest, None
         assert pending is not None
-        previous, late_us = camera.object_window, now_us - pending.start_us
+        previous, late_us = camera.open_window, now_us - pending.start_us
         is_next = (
             previous is not None and 0 <= pending.start_us - previous.end_us <= MAX_WINDOW_GAP_US
         )
+        effort, max_lag_us = self.effort, self._options.max_whole_window_lag_us
         include_previous = (
             is_next
-            and late_us <= self._options.max_whole_window_lag_us
-            and not (self.key_frames_only or pending.left_to_camera)
+            and late_us
+            <= (max(max_lag_us, LIVE_AGE_US) if effort is not Effort.LOW else max_lag_us)
+            and not (effort is Effort.MINIMAL or pending.left_to_camera)
         )
-        camera.object_window = None
+        camera.open_window, camera.follow_up_us = None, 0
         if (pending.busy or camera.active) and not pending.left_to_camera:
             self._load_control.record_busy(missed=False)
         self._live_queue.note_wait(camera, now_us)
@@ -425,18 +479,20 @@ class Scheduler:
         camera.last_look_us = now_us - interval_us * is_late
         camera.threshold.analysis_started()
         camera.onset_threshold.analysis_started()
-        job = self._start_analysis(
-            camera, WindowQueue.LIVE, pending, previous if include_previous else None
+        return self._start_analysis(
+            camera, WindowQueue.LIVE, pending, previous if include_previous else None, now_us
         )
-        if other_is_empty:
-            self._shares.even_out(WindowQueue.LIVE)
-        return job
+
+    def _take_follow_up(self, camera: CameraQueueState, now_us: int) -> ScheduledWindow:
+        assert camera.open_window is not None
+        camera.follow_up_us = 0
+        return self._start_analysis(camera, WindowQueue.FOLLOW_UP, camera.open_window, None, now_us)
 
     def _take_backlog(
         self, camera: CameraQueueState, now_us: int, *, other_is_empty: bool
     ) -> ScheduledWindow:
         job = self._start_analysis(
-            camera, WindowQueue.BACKLOG, self._backlog.pop(camera, now_us), None
+            camera, WindowQueue.BACKLOG, self._backlog.pop(camera, now_us), None, now_us
         )
         if other_is_empty:
             self._shares.even_out(WindowQueue.BACKLOG)
@@ -448,6 +504,7 @@ class Scheduler:
         queue: WindowQueue,
         pending: PendingWindow,
         previous: PendingWindow | None,
+        now_us: int,
     ) -> ScheduledWindow:
         self._live_queue.remove(camera)
         estimated_us = int(self._backlog.cost_us)
@@ -459,6 +516,8 @@ class Scheduler:
             pending=pending,
             previous=previous,
             estimated_cost_us=estimated_us,
+            effort=self.effort,
+            taken_us=now_us,
             may_skip_key_frame=queue is WindowQueue.LIVE and self._seems_quiet(camera, pending),
         )
         return camera.in_flight
@@ -466,13 +525,14 @@ class Scheduler:
     def _seems_quiet(self, camera: CameraQueueState, pending: PendingWindow) -> bool:
         return (
             self._options.is_adaptive
-            and not (camera.active or pending.is_triggered)
+            and not (camera.active or pending.is_triggered or pending.is_due)
             and not camera.threshold.is_far_from_usual(pending.complexity[0])
         )
 
     def _finish_analysis(self, job: ScheduledWindow, cost_us: int) -> CameraQueueState | None:
         """Release the camera of an analysis; None if its lease has ended."""
-        self._backlog.record_cost(cost_us)
+        if job.queue is not WindowQueue.FOLLOW_UP:
+            self._backlog.record_cost(cost_us)
         self._shares.spend(job.queue, cost_us - job.estimated_cost_us, self._share)
         camera = self._cameras.get(job.key)
         if camera is None or camera.in_flight is not job:

@@ -5,6 +5,7 @@ from enum import Enum, auto
 
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Window
+from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import SkipReason
 
 
@@ -13,6 +14,8 @@ class WindowQueue(Enum):
 
     LIVE = auto()
     BACKLOG = auto()
+    FOLLOW_UP = auto()
+    """The window counts as analysed already, and is continued with its newest footage."""
 
 
 @dataclass(slots=True, eq=False)
@@ -48,6 +51,9 @@ class PendingWindow:
     """The camera's own detector answers for it. If it is analysed, no objects are detected."""
     stored_us: int = 0
     """When its footage arrived, which for late footage is long after `start_us`."""
+    offered_us: int = 0
+    is_due: bool = False
+    """The step of effort includes every window, also a quiet one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -59,8 +65,10 @@ class ScheduledWindow:
     queue: WindowQueue
     pending: PendingWindow
     previous: PendingWindow | None
-    """The previous window, if an object was found in its key frame and the rest is not analysed."""
+    """The previous window, if its rest is worth an analysis."""
     estimated_cost_us: int
+    effort: Effort = Effort.LOW
+    taken_us: int = 0
     may_skip_key_frame: bool = False
     """The camera was quiet, and its packets are about as usual."""
 

@@ -2,18 +2,27 @@
 
 No task waits for a batch to fill: a free worker gets its share of the tasks that are there.
 With many workers this process is often busy when one answers, so each gets a second batch ahead.
+A task of a camera whose decoder is open in a worker waits a moment for that worker.
 """
 
 import asyncio
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Hashable, Sequence
+from contextlib import suppress
+from functools import partial
 from typing import Generic
 
 from kilocam.analysis.errors import AnalysisError, WorkerError
 from kilocam.analysis.workers.ipc import Answer, unpack_answer
 from kilocam.analysis.workers.worker_pool import Outcome, Task, WorkerPool
+from kilocam.core.cache import Cache
 
 _FEW_WORKERS = 4
+PATIENCE_S = 0.12
+"""After this wait for its worker, a camera moves to a free one, and is decoded from a key frame."""
+_MAX_OWN_BATCH = 3
+"""The answers of a batch come together, and such a task may take long."""
+_MAX_CAMERAS = 20_000
 
 
 def batches_per_worker(workers: int) -> int:
@@ -25,10 +34,23 @@ class TaskBatcher(Generic[Task, Outcome]):
     """`TaskWorkers` over a pool; `run` it until it is cancelled.
 
     The caller limits the length of batches by the number of tasks that it passes in at a time.
+
+    Args:
+        pool: the workers.
+        camera_of: gives the camera of a task that is cheaper in the worker of its last one.
     """
 
-    def __init__(self, pool: WorkerPool[Task, Outcome]) -> None:
+    def __init__(
+        self,
+        pool: WorkerPool[Task, Outcome],
+        camera_of: Callable[[Task], Hashable | None] = lambda _: None,
+    ) -> None:
         self._pool = pool
+        self._camera_of = camera_of
+        self._workers = Cache[Hashable, int](_MAX_CAMERAS)
+        """The process id of each camera's last worker."""
+        self._waiting_for_own: list[tuple[Task, asyncio.Future[Answer | None], int, float]] = []
+        """Tasks with their worker, and the end of their patience."""
         self._batches = batches_per_worker(pool.options.workers)
         self._waiting: deque[tuple[Task, asyncio.Future[Answer | None]]] = deque()
         self._unanswered = 0
@@ -37,7 +59,11 @@ class TaskBatcher(Generic[Task, Outcome]):
     async def do(self, task: Task) -> Outcome:
         """Run a task; raises the errors of `WorkerPool.do`."""
         future: asyncio.Future[Answer | None] = asyncio.get_running_loop().create_future()
-        self._waiting.append((task, future))
+        camera = self._camera_of(task)
+        if camera is not None and (pid := self._workers.get(camera)) is not None:
+            self._waiting_for_own.append((task, future, pid, future.get_loop().time() + PATIENCE_S))
+        else:
+            self._waiting.append((task, future))
         self._has_tasks.set()
         self._unanswered += 1
         try:
@@ -59,20 +85,59 @@ class TaskBatcher(Generic[Task, Outcome]):
 
     async def _send_batches(self) -> None:
         while True:
-            while not self._waiting:
-                self._has_tasks.clear()
-                await self._has_tasks.wait()
-            # With a larger share, some workers would get none.
-            share = self._unanswered // (self._pool.size * self._batches)
-            taken = [self._waiting.popleft() for _ in range(min(share or 1, len(self._waiting)))]
-            if batch := [(task, future) for task, future in taken if not future.cancelled()]:
-                await self._send(batch)
+            pid, taken = self._take_own()
+            if not taken:
+                # With a larger share, some workers would get none.
+                share = self._unanswered // (self._pool.size * self._batches)
+                taken = [
+                    self._waiting.popleft() for _ in range(min(share or 1, len(self._waiting)))
+                ]
+            if not taken:
+                await self._wait_for_change()
+            elif batch := [(task, future) for task, future in taken if not future.cancelled()]:
+                await self._send(batch, pid)
 
-    async def _send(self, batch: Sequence[tuple[Task, asyncio.Future[Answer | None]]]) -> None:
+    def _take_own(self) -> tuple[int | None, list[tuple[Task, asyncio.Future[Answer | None]]]]:
+        """Tasks whose worker is idle; else one that has waited for too long, for any worker."""
+        waiting = self._waiting_for_own
+        if not waiting or not self._pool.has_room:
+            return None, []
+        pid = next((each[2] for each in waiting if self._pool.is_idle(each[2])), None)
+        taken = [each for each in waiting if each[2] == pid][:_MAX_OWN_BATCH]
+        if not taken and waiting[0][3] <= asyncio.get_running_loop().time():
+            taken = waiting[:1]
+        futures = {each[1] for each in taken}
+        self._waiting_for_own = [each for each in waiting if each[1] not in futures]
+        return pid, [each[:2] for each in taken]
+
+    async def _wait_for_change(self) -> None:
+        """The sender whose worker becomes free looks for the next tasks itself."""
+        self._has_tasks.clear()
+        until_s = None
+        if self._waiting_for_own:
+            now_s, until_s = asyncio.get_running_loop().time(), self._waiting_for_own[0][3]
+            until_s = until_s if until_s > now_s else now_s + PATIENCE_S
+        with suppress(TimeoutError):
+            async with asyncio.timeout_at(until_s):
+                await self._has_tasks.wait()
+
+    def _remember(self, tasks: Sequence[Task], pid: int) -> None:
+        for camera in map(self._camera_of, tasks):
+            if camera is not None:
+                self._workers.put(camera, pid)
+
+    async def _send(
+        self, batch: Sequence[tuple[Task, asyncio.Future[Answer | None]]], pid: int | None
+    ) -> None:
         answers: Sequence[Answer | AnalysisError | None]
         try:
             tasks = [task for task, _ in batch]
-            answers = await self._pool.attempt(tasks, may_follow=self._batches > 1)
+            answers = await self._pool.attempt(
+                tasks,
+                may_follow=self._batches > 1,
+                prefers=pid,
+                on_taken=partial(self._remember, tasks),
+            )
         except WorkerError:
             answers = [None] * len(batch)
         except AnalysisError as error:

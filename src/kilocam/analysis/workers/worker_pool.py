@@ -15,7 +15,7 @@ import logging
 import math
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Generic, Self, TypeVar
@@ -196,17 +196,35 @@ class WorkerPool(Generic[Task, Outcome]):
         outcome: Outcome = unpack_answer(answer)
         return outcome
 
-    async def attempt(self, tasks: Sequence[Task], *, may_follow: bool = False) -> Sequence[Answer]:
+    def is_idle(self, pid: int) -> bool:
+        """Whether a worker waits for a task."""
+        return any(worker.pid == pid for worker in self._idle)
+
+    @property
+    def has_room(self) -> bool:
+        """Whether a task would begin at once."""
+        return self._taken_slots < self.size
+
+    async def attempt(
+        self,
+        tasks: Sequence[Task],
+        *,
+        may_follow: bool = False,
+        prefers: int | None = None,
+        on_taken: Callable[[int], None] = lambda _pid: None,
+    ) -> Sequence[Answer]:
         """Run tasks once, in the next free worker and within the deadline of one task.
 
         With `may_follow` and no free worker, they wait in the pipe of a busy one. That worker then
         continues without waiting for this process. If it fails, both of its batches do.
+        The worker with the process id `prefers` is taken if it is idle; `on_taken` gets the id.
 
         Raises:
             WorkerError: the worker crashed, exceeded its deadline or could not be started.
             ModelError: a worker cannot load its models.
         """
-        worker = await self._take_slot(may_follow=may_follow) or await self._fill_slot()
+        worker = await self._take_slot(may_follow=may_follow) or await self._fill_slot(prefers)
+        on_taken(worker.pid)
         worker.batch_count += 1
         try:
             done = await worker.exchange(tasks, self.options.task_s)
@@ -235,9 +253,9 @@ class WorkerPool(Generic[Task, Outcome]):
         stays = worker in self._all and not worker.leaving and worker.command == self._command
         return stays and worker.batch_count == 1
 
-    async def _fill_slot(self) -> "_WorkerProcess":
+    async def _fill_slot(self, prefers: int | None) -> "_WorkerProcess":
         try:
-            worker = await self._take_worker()
+            worker = await self._take_worker(prefers)
         except BaseException:
             self._free_slot()
             raise
@@ -286,7 +304,9 @@ class WorkerPool(Generic[Task, Outcome]):
             self._idle.remove(worker)
             await self._retire(worker)
 
-    async def _take_worker(self) -> "_WorkerProcess":
+    async def _take_worker(self, prefers: int | None) -> "_WorkerProcess":
+        if prefers is not None:
+            self._idle.sort(key=lambda worker: worker.pid == prefers)
         while self._idle:
             worker = self._idle.pop()
             if worker.command == self._command:
@@ -347,6 +367,7 @@ class _WorkerProcess:
 
     def __init__(self, process: ChildProcess, command: tuple[str, ...]) -> None:
         self._process = process
+        self.pid = process.pid
         self.command = command
         self._input, self._answers = process.stdin, process.stdout
         self.tasks = 0

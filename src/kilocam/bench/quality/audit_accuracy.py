@@ -7,23 +7,26 @@ windows.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from kilocam.analysis import SchedulerOptions, StageCount
 from kilocam.analysis.detection.detector import SsdliteDetector
 from kilocam.analysis.detection.footage_analyser import FootageAnalyser
-from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
+from kilocam.analysis.detection.pipeline import AnalysisOutcome, WindowFindings
 from kilocam.analysis.detection.plugins import Detector
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.scheduling.miss_rate import is_sampled
 from kilocam.analysis.scheduling.scheduler import Scheduler
-from kilocam.analysis.scheduling.types import ScheduledWindow, WindowQueue, to_window
+from kilocam.analysis.scheduling.types import ScheduledWindow
+from kilocam.analysis.window_tasks import plan_task
 from kilocam.bench.looped_windows import LoopedWindows
 from kilocam.bench.quality.scenes import LabelledScene
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef, wilson_interval
 
 _COST_US = 20_000
+_FIRST_PIECE_US = 250_000
+"""A recorder announces a window with so much of its footage, on average."""
 _AUDIT_ALL = SchedulerOptions(workers=1, audit_every=1)
 
 
@@ -140,6 +143,8 @@ class SimulatedCamera:
         """By start time of skipped windows: whether the audit found movement."""
         self.analyses: dict[int, AnalysisOutcome] = {}
         """Results of all other windows, by start time."""
+        self.found: list[tuple[int, WindowFindings]] = []
+        """All results with objects, also of follow-ups, and when they became known."""
         self._film = film
         self._numbers: dict[int, int] = {}
         self._scheduler = Scheduler(options)
@@ -156,38 +161,28 @@ class SimulatedCamera:
             start_us=window.start_us, gop_us=window.start_us, complexity=before, bytes_before=0,
             codec="h264", durable=True, onset=self._film.activity_of(number).onset,
         )  # fmt: skip
-        self._scheduler.offer(ref, StreamPosition(1, number + 1), window.start_us)
-        while (scheduled := self._scheduler.take(window.start_us)) is not None:
-            self._analyse(scheduled)
+        now_us = window.start_us + _FIRST_PIECE_US
+        self._scheduler.offer(ref, StreamPosition(1, number + 1), now_us)
+        while now_us < window.end_us:
+            while (scheduled := self._scheduler.take(now_us)) is not None:
+                self._analyse(scheduled, now_us)
+            due_us = self._scheduler.next_follow_up_us()
+            now_us = window.end_us if due_us is None else due_us
 
-    def _analyse(self, scheduled: ScheduledWindow) -> None:
-        number = self._numbers[scheduled.pending.start_us]
-        before = scheduled.previous
-        whole = scheduled.queue is WindowQueue.BACKLOG
-        footage = (
-            self._film.whole(number)
-            if whole
-            else self._film.footage(number, before=before is not None)
-        )
-        outcome = self._analyser.analyse(
-            AnalysisTask(
-                key=scheduled.key,
-                window=scheduled.window,
-                previous=to_window(scheduled.key, before) if before is not None else None,
-                is_complete=whole,
-                audit=scheduled.pending.audit,
-                may_skip_key_frame=scheduled.may_skip_key_frame,
-                footage=footage,
-                state=self._states.load(
-                    scheduled.key, scheduled.pending.start_us, newest=not whole
-                ),
-            )
-        )
+    def _analyse(self, scheduled: ScheduledWindow, now_us: int) -> None:
+        task = plan_task(scheduled, self._states, now_us)
+        assert task.footage_range is not None
+        from_us, to_us = task.footage_range
+        numbers = self._numbers[from_us], self._numbers[scheduled.pending.start_us]
+        footage = self._film.between(*numbers, min(to_us, now_us))
+        outcome = self._analyser.analyse(replace(task, footage=footage))
+        results = outcome.previous_findings, outcome.findings
+        self.found += [(now_us, each) for each in results if each and each.objects]
         self._states.save(scheduled.key, outcome)
         if scheduled.pending.audit:
             audit = outcome.stages.get("audit", StageCount())
             self.audited[scheduled.pending.start_us] = bool(audit.passed)
-        else:
+        elif not task.is_follow_up:
             self.analyses[scheduled.pending.start_us] = outcome
         self._scheduler.complete(
             scheduled, cost_us=_COST_US, changed=outcome.changed, found=outcome.has_moving_object

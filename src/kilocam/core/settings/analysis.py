@@ -49,10 +49,15 @@ class AnalysisSettings(Section):
     processes: Annotated[int, Field(ge=1, le=64)] | None = None
     """Analyst processes, which share the cameras and the workers. Default: as the load needs them,
     up to one for 8 workers."""
+    effort: Literal["full", "high", "medium", "low", "minimal"] = "full"
+    """How closely cameras are watched at most; a full machine steps down by itself. `full`: four
+    pictures a second. `high`: one every 2 s, and four a second while there is motion. `medium`: the
+    same, but a quiet camera is checked by `quiet_rule`. `low`: two pictures a second while an
+    object moves. `minimal`: only key frames."""
     quiet_rule: Literal["adaptive", "fixed"] = "adaptive"
-    """How a quiet camera is checked. `adaptive`: every 4 to 18 s, by how well its packets have
-    announced objects, and mostly without a key frame if its pictures are large. `fixed`: by a key
-    frame every 6 s."""
+    """How a quiet camera is checked below the effort `high`. `adaptive`: every 4 to 18 s, by how
+    well its packets have announced objects, and mostly without a key frame if its pictures are
+    large. `fixed`: by a key frame every 6 s."""
     canary: ModelReference = ""
     """Another detector, on trial on some cameras. It is promoted if it agrees with `detector`, and
     rolled back if not."""

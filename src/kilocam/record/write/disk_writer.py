@@ -287,6 +287,7 @@ class DiskWriter:
         finally:
             self.busy_since = None
         self._committer.written = position
+        self.buffer.written = position.sequence
         if self.error and had_records and not self.buffer.closed and not self._sync_hangs():
             self.error, self.failed, self.buffer.cause = "", False, GapCause.DISK_SLOW
             self._works_since_s = time.monotonic()

@@ -124,6 +124,11 @@ class DiskWriterPool:
                     accepted = min(accepted, buffer.durable)
         return accepted
 
+    def is_written(self, sequence: int) -> bool:
+        """Whether the disks that work have written the records up to a sequence number."""
+        buffers = (each.buffer for each in self._writers if not (each.error or each.buffer.closed))
+        return all(each.written >= min(sequence, each.pushed) for each in buffers)
+
     def files(self) -> Iterator[ActiveFile]:
         """Unsealed files of all disks."""
         for writer in self._writers:

@@ -104,6 +104,8 @@ class WriteBuffer:
         """Number of dropped pieces."""
         self.durable = 0
         """Everything up to this sequence number is on stable storage."""
+        self.written = 0
+        """Readers find everything up to this sequence number."""
         self.closed = False
         """The disk was given up: `push` refuses records, another disk takes them."""
         self.in_flight: list[BufferedRecord] = []
@@ -138,7 +140,7 @@ class WriteBuffer:
 
     def begin(self, sequence: int, *, closed: bool) -> None:
         """Start with everything up to `sequence` stored by earlier runs."""
-        self.pushed = self.durable = sequence
+        self.pushed = self.durable = self.written = sequence
         self.closed = closed
 
     def take(self) -> BufferPosition:

@@ -41,6 +41,7 @@ from kilocam.bus import Bus, BusError, LeaseSet
 from kilocam.core import CameraKey, SystemClock, Window
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.types.accelerators import with_accelerator
+from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import Contribution, UnwrittenResults, WindowResult
 from kilocam.core.types.device_reports import DeviceReport, DeviceReports
 from kilocam.core.types.sub_streams import sub_stream_key
@@ -246,10 +247,11 @@ class _AnalystProcess:
         storage = LiveResultStorage(database, disabled_classes, enrichments.add_objects)
         devices = DeviceReports(self._clock)
         health = picture_health_service(database)
-        batcher = TaskBatcher(pool)
+        batcher = TaskBatcher(pool, lambda task: task.decoder_key)
         self._models.follow(footage)
         scheduler = SchedulerOptions(
             workers=self._workers,
+            effort=Effort(settings.effort),
             weight=by_camera.weight_of,
             duty=devices.duty_at,
             is_adaptive=settings.quiet_rule == "adaptive",
@@ -270,6 +272,7 @@ class _AnalystProcess:
                 labels=by_camera.labels_of,
                 needs_pictures=health.needs_pictures,
                 load_objects=storage.load_objects,
+                busy_s=lambda: pool.busy_s,
             ),
             clock=self._clock,
             learnt=await asyncio.to_thread(load_machine_thresholds, self._installation),

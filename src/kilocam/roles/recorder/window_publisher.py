@@ -1,6 +1,6 @@
 """Publishes every window of footage on the queue, so that it is analysed.
 
-A window is published soon after its key frame is stored. Windows are collected for a moment,
+A window is published as soon as its first piece can be read. Windows are collected for a moment,
 because a message costs more than its content. While the queue is slow or down, they wait in memory.
 Those that do not fit there, or that an earlier process left, are read from the stored footage, from
 the watermark on; new windows do not wait for them. A window may be published twice, which analysis
@@ -47,6 +47,8 @@ _MANY_WINDOWS_PER_S = 800
 """... this, as from 1600 cameras."""
 _SELECTOR_LEAD_US = 3 * SILENT_US
 """So much earlier a replay begins, to choose the same streams as during recording."""
+_WRITE_POLL_S, _MAX_WRITE_POLLS = 0.01, 25
+"""The wait for the write of a window's first piece; a slow disk must not hold up the others."""
 _SETTLE_S = 0.5
 _WARN_AFTER_S = 5.0
 _SEND_S = 10.0
@@ -61,6 +63,10 @@ class RecorderLog(Protocol):
 
     def status(self) -> LogStatus:
         """The position up to which footage was accepted."""
+        ...
+
+    def is_readable(self, position: LogPosition) -> bool:
+        """Whether the footage up to a position is written."""
         ...
 
     def flush(self, timeout_s: float = ...) -> bool:
@@ -155,7 +161,7 @@ class WindowPublisher:
         self._start_collecting(log)
         self._mark = self._saved = await asyncio.to_thread(self._load)
         async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(self._publish_on())
+            tasks.create_task(self._publish_on(log))
             tasks.create_task(self._settle_on(log))
 
     def _start_collecting(self, log: RecorderLog) -> None:
@@ -167,7 +173,7 @@ class WindowPublisher:
         self._is_collecting = False
         self._collected.clear()
 
-    async def _publish_on(self) -> None:
+    async def _publish_on(self, log: RecorderLog) -> None:
         """One round follows the other, so a slow queue gets fewer and larger messages."""
         clock = asyncio.get_running_loop().time
         started_s = clock()
@@ -178,19 +184,23 @@ class WindowPublisher:
             started_s, pauses = clock(), 0.0
             try:
                 while self._collected and (not pauses or len(self._collected) >= _BATCH):
-                    pauses = await self._publish_collected()
+                    pauses = await self._publish_collected(log)
             except Exception as error:  # noqa: BLE001 - edge of a task: recording needs no queue
                 self._fall_behind(str(error) or repr(error))
             if self._collected:
                 self._waiting.set()
             await asyncio.sleep(started_s + pauses * pause_s - clock())
 
-    async def _publish_collected(self) -> float:
+    async def _publish_collected(self, log: RecorderLog) -> float:
         """Send a message for each tenant and partition; returns the number of pauses for them."""
         batch, self._collected = self._collected[:_BATCH], self._collected[_BATCH:]
         # Several windows may have one position, so a part of them does not move the watermark.
         upto = self._acknowledged if self._collected else max(at for _, at in batch)
         together = _by_subject(ref for ref, _ in batch)
+        for _ in range(_MAX_WRITE_POLLS):
+            if log.is_readable(batch[-1][1]):
+                break
+            await asyncio.sleep(_WRITE_POLL_S)
         if unstored := await self._publish(together):
             await self._repeat(unstored)
         trace_published(together.values(), replayed=False)

@@ -52,3 +52,25 @@ async def test_second_batch_waits_in_a_busy_worker(tmp_path: Path, first: str) -
         assert found == ([None, None, "yard", "door"] if has_failed else list(cameras))
         assert pool.counts.crashed + pool.counts.overdue == has_failed
         assert pool.counts.started == 1 + has_failed
+
+
+async def test_camera_stays_with_its_worker_unless_that_hangs(tmp_path: Path) -> None:
+    async with _pool(tmp_path, PoolOptions(workers=2, task_s=600)) as pool:
+        batcher = TaskBatcher(pool, lambda task: task.key.camera.replace("hang", "gate"))
+
+        async def worker_of(camera: str) -> int:
+            return (await batcher.do(_task(camera))).state.detected_us
+
+        running = [asyncio.create_task(batcher.run())]
+        try:
+            gate, yard = await asyncio.gather(worker_of("gate"), worker_of("yard"))
+            assert gate != yard
+            assert [await worker_of(each) for each in ("gate", "yard") * 2] == [gate, yard] * 2
+            running.append(asyncio.create_task(worker_of("hang")))
+            while pool.is_idle(gate):
+                await asyncio.sleep(0.01)
+            assert await worker_of("gate") == yard
+        finally:
+            for each in running:
+                each.cancel()
+            await asyncio.wait(running)

@@ -12,7 +12,7 @@ from tests.fakes.pieces import GATE, piece, session
 from kilocam.bus import WINDOWS_STREAM, Bus
 from kilocam.core import CameraKey, GopRef, GopRefs, now_us
 from kilocam.installation.message_schemas import SCHEMAS, gops_message_id
-from kilocam.record import LogStatus, LogWriter, log_files
+from kilocam.record import Archive, LogPosition, LogStatus, LogWriter, log_files
 from kilocam.roles.recorder import window_publisher
 from kilocam.roles.recorder.window_publisher import RecorderLog, WindowPublisher
 
@@ -173,6 +173,26 @@ async def test_windows_of_an_unreadable_disk_are_published_when_it_is_back(
             assert other.windows[0] in await announced(bus, 2)
 
 
+@pytest.mark.asyncio
+async def test_window_can_be_read_when_it_is_published(
+    tmp_path: Path, server: Server, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(window_publisher, "_MAX_WRITE_POLLS", 6000)
+    await asyncio.to_thread(server.start)
+    async with Bus(server.target, SCHEMAS, name=RECORDER) as bus:
+        recording = Recording(tmp_path, bus)
+        async with recording.fed(), asyncio.timeout(60):
+            await bus.wait_connected(20)
+            while recording.feed.behind:
+                await asyncio.sleep(0.05)
+            for count in range(1, 6):
+                recording.window()
+                while recording.feed.announced < count:
+                    await asyncio.sleep(0.001)
+                stored = Archive(recording.paths).pieces(GATE, recording.at, recording.at + 1)
+                assert recording.at in [each.wall_us for _, each in stored]
+
+
 class HeldUpLog:
     """A window comes during the first flush, which takes too long."""
 
@@ -184,6 +204,9 @@ class HeldUpLog:
 
     def status(self) -> LogStatus:
         return self._recording.writer.status()
+
+    def is_readable(self, position: LogPosition) -> bool:
+        return self._recording.writer.is_readable(position)
 
     def flush(self, timeout_s: float = 10.0) -> bool:
         self._flushes += 1

@@ -1,0 +1,60 @@
+"""Chooses the pictures of a window that are analysed, and counts what decoding them costs."""
+
+from collections.abc import Iterator
+
+from kilocam.analysis.detection.stage_counter import StageCounter
+from kilocam.analysis.errors import FootageError
+from kilocam.analysis.pictures import TOLERANCE_US, Picture
+
+_NEWEST_SHARE = 0.6
+"""The newest stored picture is analysed after this share of the interval, so it does not wait."""
+
+
+def earliest_sample_us(analysed_us: int, every_us: int) -> int:
+    """No picture before this time follows the one that was analysed last."""
+    return analysed_us + int(every_us * _NEWEST_SHARE) - TOLERANCE_US
+
+
+class PictureCursor:
+    """A position in decoded pictures; each is decoded when it is first needed."""
+
+    def __init__(self, pictures: Iterator[Picture], stages: StageCounter) -> None:
+        self._pictures = pictures
+        self._stages = stages
+        self._next: Picture | None = None
+        self.passed_us = 0
+        """Time of the last picture before the position."""
+
+    def first(self, start_us: int, end_us: int) -> Picture | None:
+        """The first picture of a window; raises `FootageError` if it is a damaged key frame."""
+        while (picture := self._take_before(end_us)) is not None:
+            if picture.at_us >= start_us - TOLERANCE_US:
+                return picture
+        return None
+
+    def samples(self, analysed_us: int, end_us: int, every_us: int) -> Iterator[Picture]:
+        """The pictures to analyse after one, at an interval; none is close to `end_us`."""
+        newest = None
+        while analysed_us + every_us < end_us - every_us // 2:
+            try:
+                picture = self._take_before(end_us - TOLERANCE_US)
+            except FootageError:
+                return  # earlier results are kept
+            if picture is None:
+                if newest is not None and self._next is None:
+                    yield newest
+                return
+            newest = picture if picture.at_us >= earliest_sample_us(analysed_us, every_us) else None
+            if picture.at_us >= analysed_us + every_us - TOLERANCE_US:
+                analysed_us, newest = picture.at_us, None
+                yield picture
+
+    def _take_before(self, end_us: int) -> Picture | None:
+        if self._next is None:
+            started_ns = self._stages.now_ns()
+            self._next = next(self._pictures, None)
+            self._stages.count("decode", started_ns, passed=self._next is not None)
+        if self._next is None or self._next.at_us >= end_us:
+            return None
+        picture, self._next, self.passed_us = self._next, None, self._next.at_us
+        return picture
