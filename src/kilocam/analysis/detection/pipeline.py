@@ -330,7 +330,6 @@ class _Analysis:
         self._residual = ResidualCheck(
             task.state.residuals if is_same_stream else None, self._residual_marks
         )
-        self._is_settled = False
         self._changed: Box | None = None
         self._grey: Grey | None = None
         self._blocks: PixelBlocks | None = None
@@ -415,7 +414,6 @@ class _Analysis:
         if self.continued is not None or not self._residual.replaces_key_frame(at_us):
             return False
         self.tracker.begin_window(at_us)
-        self._is_settled = True
         return True
 
     def analyse_rest(self, pictures: Iterable[Picture]) -> None:
@@ -465,10 +463,9 @@ class _Analysis:
                 pictures=progress.pictures,
             )
             progress = replace(progress, stages={}, pictures=())
+        changed = self._changed is not None or (task.is_followed and self._is_active)
         # A follow-up that ends the motion has counts and boxes that are not stored yet.
-        is_open = task.is_follow_up or (
-            self.wants_more and not (task.is_complete or self._is_settled)
-        )
+        is_open = task.is_follow_up or self.wants_more or (task.is_followed and changed)
         state = DetectionState(
             background=self._pictures.background,
             sub_stream_area=self._area,
@@ -476,14 +473,14 @@ class _Analysis:
             residuals=self._residual.state,
             tracker=b"" if self.tracker.is_empty else pickle.dumps(self.tracker),
             last_findings=last,
-            progress=progress if is_open else None,
+            progress=progress if is_open and not task.is_complete else None,
         )
         return AnalysisOutcome(
             previous_findings=self._previous,
             findings=findings,
             state=state,
             stages=self.stages.spent,
-            changed=self._changed is not None or (task.is_followed and self._is_active),
+            changed=changed,
             has_moving_object=self.tracker.moving,
             has_news=has_news,
             grey=self._grey,
