@@ -68,7 +68,8 @@ _INSTRUCTIONS = (
     "Kilocam records cameras and keeps what was seen, read and heard as events. Times are RFC "
     '3339. search takes plain words ("red car at gate yesterday evening"); list_events filters '
     "exactly. Before you say that something did not happen, see with get_footage whether it was "
-    "recorded, and with show_analysis whether it was looked at. A snapshot_url or clip_url in an "
+    "recorded, with show_analysis whether it was looked at, and whether there are events of the "
+    "class unknown: something moved, and no model could name it. A snapshot_url or clip_url in an "
     f"answer is read as the resource {SCHEME} followed by it. ask answers a question in plain "
     "words, with plan, coverage and citations; send its plan as previous for a follow-up. Call "
     "create_alert only after the user has agreed to the plan that ask proposed. "

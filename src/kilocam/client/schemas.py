@@ -261,6 +261,7 @@ class AskOut(TypedDict):
     missing_model: NotRequired[str]
     sections: NotRequired[list[SectionOut]]
     pictures: NotRequired[list[CurrentPictureOut]]
+    unknown_things: NotRequired[list[str]]
 
 
 class AuditEntryOut(TypedDict):

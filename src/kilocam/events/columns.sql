@@ -9,6 +9,10 @@
 id::text as id, start as start_us, ends as end_us, camera, class as label, score, box,
   best as best_us, {{attributes}}, text, description, described_by
 
+-- name: event_class
+-- The class from a group of contributions, as `final_label` chooses it.
+(array_agg(label order by label = 'unknown', label in ('vehicle', 'animal'), start desc))[1]
+
 -- name: insert_contributions
 -- Adds contributions of one kind ($2) from many windows of a tenant.
 insert into contribution (tenant, camera, start, sense, event, label, still, first, last, best, score,

@@ -201,6 +201,8 @@ def event_title(event: Event, camera_name: str | None = None) -> str:
         what = translate("speech in another language")
     elif event.text:
         what = f'{noun} "{event.text}"'
+    elif event.is_unknown_thing:
+        what = translate("something moved")
     else:
         what = add_colours(noun, event.colours, worn=event.label == "person")
     return translate("{what} at {camera}", what=what, camera=camera_name or event.camera)

@@ -123,25 +123,29 @@ where tenant = $1 and id = any($2::text[]::uuid[]) and start >= coalesce($3, '-i
 returning {{event_content}}, arrived, former_classes;
 
 -- name: rebuild_events
--- Rebuilds events from their contributions: label, attributes and stillness from the last one, the
--- picture and the text from the best one, zones from rule hits. Captions, the arrival and earlier
--- classes are passed in. All contributions are after a time, or at any time.
+-- Rebuilds events from their contributions: attributes and stillness from the last one, the picture
+-- and the text from the best one, zones from rule hits. Captions, the arrival and earlier classes
+-- are passed in; an unknown thing that gets a class arrives again. All contributions are after a
+-- time, or at any time.
 insert into event (tenant, id, start, ends, camera, class, still, score, box, best, {{attributes}},
   text, description, described_by, words, zones, arrived, former_classes)
-select tenant, event, min(first), max(last), camera, (array_agg(label order by start desc))[1],
+select tenant, event, min(first), max(last), camera, {{event_class}},
   (array_agg(still order by start desc))[1], max(score),
-  (array_agg(box order by quality desc, score desc, best))[1],
-  (array_agg(best order by quality desc, score desc, best))[1],
+  (array_agg(box order by label = 'unknown', quality desc, score desc, best))[1],
+  (array_agg(best order by label = 'unknown', quality desc, score desc, best))[1],
   {{newest_attributes}},
   (array_agg(text order by score desc, best))[1], coalesce(said, ''), coalesce(by, ''),
-  concat_ws(' ', {{newest_attribute_words}}, (array_agg(label order by start desc))[1], camera,
+  concat_ws(' ', {{newest_attribute_words}}, {{event_class}}, camera,
     nullif((array_agg(text order by score desc, best))[1], ''), nullif(said, '')),
   array(select distinct h.rule from rule_hit h
     where h.tenant = $1 and h.event = contribution.event and h.kind = 'zone'
       and h.at >= coalesce($6, '-infinity'::timestamptz) order by h.rule),
-  coalesce(arrived, pg_current_xact_id()::text::bigint + changes_ahead()),
+  coalesce(
+    case when $8::jsonb -> contribution.event::text ->> -1 <> 'unknown' or every(label = 'unknown')
+      then arrived end,
+    pg_current_xact_id()::text::bigint + changes_ahead()),
   array_remove(array(select jsonb_array_elements_text($8::jsonb -> contribution.event::text)),
-    (array_agg(label order by start desc))[1])
+    {{event_class}})
 from contribution
   left join unnest($3::text[]::uuid[], $4::text[], $5::text[], $7::bigint[])
     as told (id, said, by, arrived) on id = event

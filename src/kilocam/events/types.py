@@ -11,6 +11,7 @@ from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.types.analysis_results import SPEECH, EmbeddingOutcome, StageCount
 from kilocam.core.types.event_attributes import EventAttributes
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF, UNKNOWN
 from kilocam.core.types.plates import KnownPlate, PlateFilter, PlateMatch
 from kilocam.database import Row
 from kilocam.events.columns import decode_attributes
@@ -69,6 +70,11 @@ class ChangeCursor:
         return cls(int(match[1]), str(UUID(match[2])))
 
 
+def is_unknown_thing(label: str, event_id: str) -> bool:
+    """Whether an event is of an unknown thing. Other systems may use its label for their own."""
+    return label == UNKNOWN and source_of_event(event_id) is EventSource.ANALYSIS
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Event(EventAttributes):
     """One tracked object, OCR text, utterance, detection of the camera, or fault."""
@@ -109,6 +115,17 @@ class Event(EventAttributes):
     def is_fault(self) -> bool:
         """It is about the camera, not about what the camera sees."""
         return self.source is EventSource.HEALTH
+
+    @property
+    def is_unknown_thing(self) -> bool:
+        """Something moved, and no model could name it."""
+        return is_unknown_thing(self.label, self.id)
+
+    @property
+    def shows_object(self) -> bool:
+        """Its picture has an object that models can judge and compare."""
+        is_group = self.label in CAMERA_GROUPS and self.source is EventSource.ANALYSIS
+        return is_group or self.label in KIND_OF
 
     @property
     def is_foreign_speech(self) -> bool:

@@ -85,7 +85,8 @@ class TenantHome:
     async def last_event(self, camera: str) -> EventMoments | None:
         """The newest event of the output's classes."""
         wanted = EventFilter(cameras=(camera,), labels=tuple(stored_labels(self._stream.classes)))
-        page = await self._events.events(self._tenant, wanted, limit=1, access_filter=_only_shown)
+        shown = _only_shown if wanted.labels else _only_named
+        page = await self._events.events(self._tenant, wanted, limit=1, access_filter=shown)
         return next((EventMoments(each.start_us, each.best_us) for each in page.items), None)
 
     async def picture(self, camera: str, at_us: int) -> bytes:
@@ -134,3 +135,7 @@ class TenantHome:
 
 async def _only_shown(events: Sequence[Event]) -> Sequence[Event]:
     return [each for each in events if is_shown(each.label, each.source)]
+
+
+async def _only_named(events: Sequence[Event]) -> Sequence[Event]:
+    return [each for each in await _only_shown(events) if not each.is_unknown_thing]

@@ -7,6 +7,7 @@ from datetime import datetime, tzinfo
 from kilocam.core import format_time
 from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.languages import capitalise, translatable, translate, translate_noun, use_language
+from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.notifications.inbox import Notification
 
 _LEAD_US = 4_000_000
@@ -26,6 +27,7 @@ _SUBJECTS = {
     "line": translatable("Line crossed"),
     "machine_away": translatable("Machine is away"),
     "speech": translatable("Speech"),
+    UNKNOWN: translatable("Something moved"),
 }
 """Subjects that are not called by the noun of their class."""
 

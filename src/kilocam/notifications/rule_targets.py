@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
+from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events import SavedSearch, stored_labels
 from kilocam.fleet import Principal
 from kilocam.fleet.rules import CameraZone
@@ -68,5 +69,7 @@ def find_zone_obstacle(
 
 
 def _counts(zone: CameraZone, labels: Collection[str]) -> bool:
-    """Only objects of a zone's classes get the zone."""
+    """Only objects of a zone's classes get the zone, and unknown things."""
+    if UNKNOWN in labels:
+        return True
     return not (zone.classes and labels) or not {*stored_labels(zone.classes)}.isdisjoint(labels)

@@ -58,8 +58,8 @@ class RuleConditions(BaseModel):
     classes: Annotated[
         Tags,
         Field(
-            description="For `event`. Default: all objects. For `health`: faults that are events, "
-            "such as `frozen`, in addition to `faults`."
+            description="For `event`. Default: all objects but `unknown`. For `health`: "
+            "faults that are events, such as `frozen`, in addition to `faults`."
         ),
     ] = ()
     zones: Tags = ()
@@ -100,7 +100,7 @@ class RuleConditions(BaseModel):
             return self.search == occurrence.search
         has_words = event.text or event.is_foreign_speech
         is_signal = event.label in SIGNAL_LABELS or event.source is EventSource.EXTERNAL
-        if not self.classes and (has_words or is_signal):
+        if not self.classes and (has_words or is_signal or event.is_unknown_thing):
             return False
         return not is_parked(event) and matches_filter(EventFilter(labels=self.classes), event)
 

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.core import format_time
+from kilocam.core.types.object_classes import SEEN_LABELS, UNKNOWN
 from kilocam.events import (
     ChangeCursor,
     Event,
@@ -14,10 +15,12 @@ from kilocam.events import (
 )
 from kilocam.events.plates.disclosure import LoadPlates, disclose_plate, load_for_events
 from kilocam.events.public_event import event_out
+from kilocam.events.types import is_unknown_thing
 from kilocam.outputs.interfaces import BEGINNING, OutgoingBatch, OutgoingEvent
 
 _PAGE = 500
 _MAX_WITHDRAWN = 2000
+_NAMED = frozenset(SEEN_LABELS) - {UNKNOWN}
 
 
 async def _without_plates(_tenant: str) -> None:
@@ -25,13 +28,17 @@ async def _without_plates(_tenant: str) -> None:
 
 
 class EventChangeSource:
-    """Events of one tenant in the order of their changes."""
+    """Events of one tenant in the order of their changes.
+
+    Without `classes` these are all events but unknown things, unless `is_complete`.
+    """
 
     def __init__(
         self, events: EventQueries, tenant: str, classes: tuple[str, ...] = (), *,
-        plates: LoadPlates = _without_plates,
+        plates: LoadPlates = _without_plates, is_complete: bool = False,
     ) -> None:  # fmt: skip
         self._events = events
+        self._is_complete = is_complete
         self._plates = plates
         self._tenant = tenant
         self._labels = set(stored_labels(classes))
@@ -70,13 +77,11 @@ class EventChangeSource:
         self, found: Sequence[Event | WithdrawnEvent], withdrawn: dict[str, None]
     ) -> Sequence[Event | WithdrawnEvent]:
         """The changes of wanted classes. An event that has left them is withdrawn, once."""
-        if not self._labels:
-            return found
-        others = [each for each in found if each.label not in self._labels]
-        former = await self._events.former_labels(self._tenant, others, self._labels)
+        others = [each for each in found if not self._is_wanted(each)]
+        former = await self._events.former_labels(self._tenant, others, self._labels or _NAMED)
         wanted: list[Event | WithdrawnEvent] = []
         for each in found:
-            if each.label in self._labels:
+            if self._is_wanted(each):
                 wanted.append(each)
                 withdrawn.pop(each.id, None)
             elif each.id in former and each.id not in withdrawn:
@@ -86,6 +91,11 @@ class EventChangeSource:
                     changed=each.changed,
                 ))  # fmt: skip
         return wanted
+
+    def _is_wanted(self, event: Event | WithdrawnEvent) -> bool:
+        if self._labels:
+            return event.label in self._labels
+        return self._is_complete or not is_unknown_thing(event.label, event.id)
 
 
 class AlertSource:

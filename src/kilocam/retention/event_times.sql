@@ -1,6 +1,7 @@
 -- name: events
 -- The events of some cameras within a range, from the windows in which they were seen. Parked
 -- things are no events, but a person who stands still is one. Of a fault, only the first 20 s count.
+-- An unknown thing counts once it has a class.
 select each.tenant, each.camera, seen.start_us, seen.end_us
 from unnest($1::text[], $2::text[]) each (tenant, camera), lateral (
   select min(first) as start_us,
@@ -8,7 +9,7 @@ from unnest($1::text[], $2::text[]) each (tenant, camera), lateral (
   from contribution
   where tenant = each.tenant and camera = each.camera and start >= $3 and start < $4
     and (not still or label = 'person' or sense = 'health')
-  group by event
+  group by event having bool_or(label <> 'unknown' or sense = 'external')
 ) seen;
 
 -- name: analysed

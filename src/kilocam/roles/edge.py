@@ -64,7 +64,7 @@ class SiteEventSource:
     def __init__(self, events: EventQueries, tenant: str, plates: LoadPlates) -> None:
         self._events = events
         self._tenant = tenant
-        self._source = EventChangeSource(events, tenant, plates=plates)
+        self._source = EventChangeSource(events, tenant, plates=plates, is_complete=True)
 
     async def now_at(self) -> str:
         """See `EventChangeSource`."""
@@ -264,7 +264,7 @@ def _deliveries(
     tenant, queries, clock = residency.tenant, EventQueries(database), SystemClock()
     rng = random.Random()  # noqa: S311 - jitter for retries
     changed = SiteEventSource(queries, tenant, PlateDirectory(DocumentStore(database)).load)
-    finished = FinishedEventSource(EventChangeSource(queries, tenant), clock)
+    finished = FinishedEventSource(EventChangeSource(queries, tenant, is_complete=True), clock)
     return (
         Delivery(
             "centre", SendableEventSource(changed, residency),

@@ -23,7 +23,7 @@ from kilocam.analysis.scheduling.scheduler import WINDOW_US
 from kilocam.core import Window
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import iou
-from kilocam.core.types.object_classes import KIND_OF
+from kilocam.core.types.object_classes import kind_of_label
 
 _SAME_PICTURE_US, _SAME_OVERLAP = 250_000, 0.5
 
@@ -101,7 +101,7 @@ class LateAnalysis:
 
 
 def _is_same(one: Contribution, other: Contribution) -> bool:
-    return KIND_OF[one.label] == KIND_OF.get(other.label) and any(
+    return kind_of_label(one.label) == kind_of_label(other.label) and any(
         abs(a.at_us - b.at_us) < _SAME_PICTURE_US and iou(a.box, b.box) > _SAME_OVERLAP
         for a in one.boxes
         for b in other.boxes

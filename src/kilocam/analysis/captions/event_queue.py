@@ -12,10 +12,14 @@ from dataclasses import dataclass, field
 from kilocam.analysis.detection.object_tracker import MOVED_OVERLAP
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey
+from kilocam.core.cache import Cache
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.geometry import iou
+from kilocam.core.types.object_classes import UNKNOWN, final_label
 
 _S = 1_000_000
+
+_MAX_REMEMBERED = 10_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,7 +59,7 @@ class _NewEvent:
     moved: bool = False
 
     def add(self, contribution: Contribution) -> None:
-        self.label, self.still = contribution.label, contribution.still
+        self.label, self.still = final_label([self.label, contribution.label]), contribution.still
         self.best = max(self.best, contribution.best, key=lambda box: (box.quality, box.score))
         self.moved |= any(
             iou(self.first.box, each.box) < MOVED_OVERLAP for each in contribution.boxes
@@ -83,6 +87,7 @@ class CaptionQueue:
         self._options = options
         self._counts = counts
         self._cameras: dict[CameraKey, _Camera] = {}
+        self._is_unknown = Cache[str, bool](_MAX_REMEMBERED)
         self._served_us: dict[str, int] = {}
         """When an event was last taken, by tenant."""
 
@@ -99,7 +104,11 @@ class CaptionQueue:
                 camera = self._cameras[summary.key] = _Camera()
             if (known := camera.new_events.get(contribution.event_id)) is not None:
                 known.add(contribution)
-            elif contribution.opens:
+            elif contribution.label == UNKNOWN:  # it is new when it gets a class
+                if contribution.opens:
+                    self._is_unknown.put(contribution.event_id, True)
+            elif contribution.opens or self._is_unknown.get(contribution.event_id):
+                self._is_unknown.put(contribution.event_id, False)
                 self._add_event(camera, contribution, now_us)
 
     def choose(self, now_us: int) -> CaptionRequest | None:

@@ -28,6 +28,7 @@ from kilocam.core.types.analysis_results import (
     ResultDeferred,
     ResultRejected,
 )
+from kilocam.core.types.object_classes import label_precision
 
 _log = logging.getLogger(__name__)
 MAX_WAITING = 1_000
@@ -67,6 +68,9 @@ class EmbeddingOptions:
     read_timeout_s: float = 10.0
 
 
+_Rank = tuple[int, float, float]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EmbeddingRequest:
     """A picture of an event's object that waits for embedding."""
@@ -82,9 +86,9 @@ class EmbeddingRequest:
         return self.contribution.best.score
 
     @property
-    def rank(self) -> tuple[float, float]:
-        """Quality and score of the best picture."""
-        return self.contribution.best.quality, self.score
+    def rank(self) -> _Rank:
+        """Precision of the label, and quality and score of the best picture."""
+        return label_precision(self.contribution.label), self.contribution.best.quality, self.score
 
 
 class EmbeddingQueue:
@@ -94,7 +98,7 @@ class EmbeddingQueue:
         self._counts = counts
         self._most = most
         self._waiting: OrderedDict[str, EmbeddingRequest] = OrderedDict()
-        self._known = Cache[str, tuple[float, float]](MAX_KNOWN_EVENTS)
+        self._known = Cache[str, _Rank](MAX_KNOWN_EVENTS)
         """Rank of the picture that was embedded, by event."""
 
     def __len__(self) -> int:
@@ -131,8 +135,10 @@ class EmbeddingQueue:
         self._known.put(request.contribution.event_id, request.rank)
 
 
-def _is_much_better(rank: tuple[float, float], known: tuple[float, float]) -> bool:
-    (quality, score), (known_quality, known_score) = rank, known
+def _is_much_better(rank: _Rank, known: _Rank) -> bool:
+    (precision, quality, score), (known_precision, known_quality, known_score) = rank, known
+    if precision != known_precision:
+        return precision > known_precision
     if quality:
         return quality >= known_quality * MIN_QUALITY_GAIN
     return not known_quality and score >= known_score + MIN_SCORE_GAIN

@@ -167,6 +167,10 @@ class AskOut(RegionalAnswer):
     missing_model: Annotated[str, Field(description="The model to add for a better answer.")] = ""
     sections: Annotated[tuple[SectionOut, ...], Field(description="The parts of a summary.")] = ()
     pictures: tuple[CurrentPictureOut, ...] = ()
+    unknown_things: Annotated[
+        tuple[str, ...],
+        Field(description="Ids of cited events that are no matches, but were not identified."),
+    ] = ()
 
 
 class AskOperations:
@@ -319,6 +323,7 @@ def _out(reply: Reply, steps: list[Step], timezone: str) -> AskOut:
         language=reply.language,
         unchecked=reply.unchecked,
         missing_model=reply.missing_model,
+        unknown_things=reply.unknown_things,
         sections=tuple(
             SectionOut(kind=each.kind, text=each.text, event_ids=[e.id for e in each.events])
             for each in reply.sections

@@ -85,7 +85,8 @@ class AnalysisSettings(Section):
     likeness: ModelReference = "likeness-mobilenet-v2"
     """Model that computes embeddings for similarity search. `""` switches similarity search off."""
     classes: tuple[str, ...] = ()
-    """Classes or groups of objects to detect, such as `["person", "vehicle"]`. Default: all."""
+    """Classes or groups of objects to detect, such as `["person", "vehicle"]`. `unknown` stands
+    for things that move and that no model can name. Default: all."""
     tenant_weight: dict[Annotated[str, checked_id("tenant")], Weight] = {}
     """How often the cameras of a tenant are analysed if the machine is overloaded:
     `{ acme = 2.0 }` means twice as often as others. Between 0.1 and 10."""

@@ -37,7 +37,7 @@ class StreamSettings(Section):
     tenant: Annotated[str, checked_id("tenant")] = "default"
     """Tenant whose events are sent."""
     classes: tuple[Annotated[str, Field(min_length=1)], ...] = ()
-    """Classes or groups of objects whose events are sent. Default: all."""
+    """Classes or groups of objects whose events are sent. Default: all but `unknown`."""
     alerts: bool = False
     """Send only alerts of saved searches. Only for `webhook`."""
     proxy: ProxyUrl = ""

@@ -5,13 +5,13 @@ Duplicate boxes and tracks go by kind. A *group* is what users name. Each kind i
 label may be in further groups: a motorcycle is a vehicle, but is never the same object as a car.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 VEHICLE = "vehicle"
-"""Also the label of a camera that does not tell cars from trucks."""
+"""Also the label of a camera or a model that does not tell cars from trucks."""
 ANIMAL = "animal"
-"""Also the label of a camera that does not tell dogs from cats."""
+"""Also the label of a camera or a model that does not tell dogs from cats."""
 UNKNOWN = "unknown"
 """A compact thing that travelled through the picture, and that no model could name."""
 
@@ -72,4 +72,22 @@ OBJECT_GROUPS: Mapping[str, tuple[str, ...]] = {
 CAMERA_GROUPS: Mapping[str, tuple[str, ...]] = {
     name: OBJECT_GROUPS[name] for name in (VEHICLE, ANIMAL)
 }
-"""Labels of a camera's own detections. Each is wanted where all labels of its group are."""
+"""Labels that name only a group, such as those of a camera's own detections. Each is wanted where
+all labels of its group are."""
+SEEN_LABELS = (*KIND_OF, *CAMERA_GROUPS)
+"""All labels that analysis can give an object."""
+
+
+def kind_of_label(label: str) -> str:
+    """The kind of a label; that of a group is the group itself."""
+    return KIND_OF.get(label, label)
+
+
+def label_precision(label: str) -> int:
+    """How much a label tells: 0 for an unknown thing, 1 for a group, 2 for a class."""
+    return 0 if label == UNKNOWN else 1 if label in CAMERA_GROUPS else 2
+
+
+def final_label(labels: Sequence[str]) -> str:
+    """The label of an object that had these in turn: the last of the most precise ones."""
+    return max(reversed(labels), key=label_precision)

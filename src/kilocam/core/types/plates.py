@@ -17,7 +17,7 @@ from pydantic import Field
 
 from kilocam.core.types.object_classes import OBJECT_GROUPS, VEHICLE
 
-PLATE_LABELS = frozenset(OBJECT_GROUPS[VEHICLE])
+PLATE_LABELS = frozenset({VEHICLE, *OBJECT_GROUPS[VEHICLE]})
 """The objects whose plates are read. Detectors take some cars for trains or boats."""
 MIN_KEY_LENGTH, MAX_KEY_LENGTH = 2, 10
 MIN_READ_LENGTH = 5

@@ -14,6 +14,7 @@ from kilocam.core import Gap, Span
 from kilocam.core.languages import translate, translate_count, translate_noun
 from kilocam.core.spans import merge_spans
 from kilocam.core.types.analysis_results import SPEECH, TEXT
+from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.ask.caller_data import AnalysisCoverage, CallerData, ToolRefused
 from kilocam.events.ask.coverage_text import (
@@ -217,7 +218,8 @@ def describe_disabled_classes(
     labels = _WORD_CLASSES if labels is None else labels
     for each in disabled:
         label, start, end = each.label, each.start_us, each.end_us
-        if (labels and label not in labels) or start >= to_us or end <= from_us:
+        is_asked = label in labels if labels else label != UNKNOWN
+        if not is_asked or start >= to_us or end <= from_us:
             continue
         first, last = times.get(label, (start, end))
         times[label] = (max(from_us, min(first, start)), min(to_us, max(last, end)))

@@ -11,6 +11,7 @@ from datetime import UTC, datetime, tzinfo
 from typing import Any, Protocol
 
 from kilocam.core.names import NamedCamera
+from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events.ask.plan import Intent
 from kilocam.events.ask.public_plan import Plan
 from kilocam.events.errors import EventsError
@@ -24,13 +25,15 @@ _FIELDS = frozenset({
     "intent", "classes", "cameras", "from", "to", "words", "hours", "min_seconds", "versus", "unit",
     "fewest",
 })  # fmt: skip
+_CLASSES = [each for each in (*CLASS_GROUPS, CYCLIST) if each != UNKNOWN]
+"""A model would take "an unknown man" for the class of unknown things."""
 _INSTRUCTIONS = f"""\
 Turn a question about surveillance cameras into one JSON object. Write nothing else.
 intent: "find", "any" (yes or no), "count", "most at once", "first", "last", "when", "how long", \
 "which camera", "colour", "quote" (what was said or written), "summary", "busiest", "compare", \
 "cameras" (their state), "coverage" (gaps in recording), "look now" (the state of a thing), \
 "alert" (tell me when it happens), or "none" if these fields cannot express all of the question.
-classes: of the subject only, from {json.dumps([*CLASS_GROUPS, CYCLIST])}.
+classes: of the subject only, from {json.dumps(_CLASSES)}.
 cameras: ids of the cameras that it names.
 from, to: its time, written like "now"; null if it names none, and for an alert.
 words: what a picture must show beside the class, in English: ["red"], ["without", "a", "helmet"].

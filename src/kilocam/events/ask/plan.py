@@ -19,7 +19,7 @@ from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
 from kilocam.events.rules.hits import HitCount
 from kilocam.events.rules.track_rules import RuleHit
-from kilocam.events.search.query_parser import CLASS_GROUPS
+from kilocam.events.search.query_parser import CLASS_GROUPS, stored_labels
 from kilocam.events.types import Event
 
 PRESENT_US = 30_000_000
@@ -228,7 +228,7 @@ class QuestionPlan:
 
     def matches_hit(self, hit: RuleHit | HitCount) -> bool:
         """Whether a rule's hit, or a count of hits, has the class and direction of the question."""
-        return (not self.labels or hit.label in self.labels) and (
+        return (not self.labels or hit.label in stored_labels(self.labels)) and (
             not self.direction or hit.direction == self.direction
         )
 

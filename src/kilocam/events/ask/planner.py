@@ -18,6 +18,7 @@ from kilocam.events.ask.answers.pictures import answer_by_pictures, judge_pictur
 from kilocam.events.ask.answers.rule_questions import answer_rule, find_rule
 from kilocam.events.ask.answers.single_events import answer_about_event, with_neighbour
 from kilocam.events.ask.answers.summaries import BLINDING_FAULTS, summarise
+from kilocam.events.ask.answers.unknown_things import add_unknown_things
 from kilocam.events.ask.answers.unmatched_words import (
     describe_unmatched_words,
     find_similar_spelling,
@@ -88,7 +89,8 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
         plan = replace(plan, labels=(label,), words=(), description="", unseen="", is_name=False)
         found = replace(found, plan=plan)
     elif judged := await judge_pictures(finder, found_by_plan, pictures_s):
-        return answer_by_pictures(finder, judged, found.events if plan.words else ())
+        reply = answer_by_pictures(finder, judged, found.events if plan.words else ())
+        return await add_unknown_things(finder, judged.matches, reply)
     if not found.has_all and plan.intent is Intent.FIRST:
         raise UnsupportedQuestion(
             translate(
@@ -102,6 +104,7 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
         found = replace(found, events=newest, has_all=True)
     _refuse_several(found)
     reply = await _describe_events(finder, await finder.with_coverage(found, found.events))
+    reply = await add_unknown_things(finder, found, reply)
     if plan.description and (found.events or reply.refused):
         return replace(reply, missing_model=await _find_missing_model(finder, plan))
     return reply
@@ -152,7 +155,12 @@ async def _answer_rule(finder: EventFinder, plan: QuestionPlan, rule: CameraRule
         finder.data, plan, rule,
         from_us=from_us, to_us=to_us, now_us=finder.now_us, added_us=finder.added_us,
     )  # fmt: skip
-    return finder.covered_reply(text, cited, coverage, 1, (from_us, to_us))
+    reply = finder.covered_reply(text, cited, coverage, 1, (from_us, to_us))
+    found = PlanResult(
+        plan=replace(plan, cameras=(rule.camera,)), events=cited, has_all=True, where="", when="",
+        from_us=from_us, to_us=to_us,
+    )  # fmt: skip
+    return reply if cited else await add_unknown_things(finder, found, reply)
 
 
 async def _describe_events(finder: EventFinder, found: PlanResult) -> Reply:

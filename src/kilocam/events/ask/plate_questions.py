@@ -106,7 +106,7 @@ def describe_plates(events: Sequence[Event]) -> str:
 
 def _plan(text: str, mention: PlateMention, parse: Parse) -> QuestionPlan:
     words = re.findall("[a-z]+", mention.rest())
-    names_vehicle = any(class_of(word) in (VEHICLE, *PLATE_LABELS) for word in words)
+    names_vehicle = any(class_of(word) in PLATE_LABELS for word in words)
     plan = parse(mention.rest("" if names_vehicle else VEHICLE))
     typed = text[len(mention.before) : len(text) - len(mention.after)].strip('" ')
     if mention.is_certain:

@@ -122,4 +122,6 @@ class Reply:
     """The model of the catalogue that could judge the rest of the question."""
     sections: tuple[SummarySection, ...] = ()
     pictures: tuple[CurrentPicture, ...] = ()
+    unknown_things: tuple[str, ...] = ()
+    """Ids of the cited events that are no matches, but may be: no model could tell what moved."""
     silent_regions: Sequence[str] = ()

@@ -14,6 +14,7 @@ from operator import itemgetter
 from kilocam.core import CameraKey, Clock, Window
 from kilocam.core.types.analysis_results import BackfillRange, BackfillResult, Contribution
 from kilocam.core.types.geometry import Box, iou
+from kilocam.core.types.object_classes import SEEN_LABELS, UNKNOWN
 from kilocam.database import (
     DatabaseUnavailable,
     Row,
@@ -120,7 +121,7 @@ class BackfillQueue:
         """Replace the results of an earlier backfill by the new objects, and return these."""
         (tenant, camera), labels = backfill_range.key, sorted(backfill_range.labels)
         span = (tenant, camera, backfill_range.start_us, backfill_range.end_us)
-        kinds = sorted({each for label in labels for each in similar_labels(label)})
+        kinds = sorted({each for label in labels for each in _labels_of_same_object(label)})
         new = exclude_known_objects(
             result.objects, await transaction.fetch(_SQL["live_objects"], *span, kinds)
         )
@@ -188,8 +189,12 @@ def _positions(rows: Sequence[Row]) -> list[_Position]:
     return sorted((at, row["label"], box) for row in rows for at, _, box in row["sights"])
 
 
+def _labels_of_same_object(label: str) -> tuple[str, ...]:
+    return SEEN_LABELS if label == UNKNOWN else similar_labels(label)
+
+
 def _is_known(contribution: Contribution, positions: Sequence[_Position], within_us: int) -> bool:
-    kinds = similar_labels(contribution.label)
+    kinds = _labels_of_same_object(contribution.label)
     for mine in contribution.boxes:
         first = bisect_left(positions, mine.at_us - within_us, key=itemgetter(0))
         for at, label, box in islice(positions, first, None):

@@ -13,11 +13,11 @@ from kilocam.core import Clock
 from kilocam.core.cache import Cache
 from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.object_classes import CAMERA_GROUPS
+from kilocam.core.types.object_classes import CAMERA_GROUPS, SEEN_LABELS
 from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.database import Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
-from kilocam.events.backfill.disabled_classes import OBJECT_LABELS, SPAN_US
+from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.charts.heat_map import count_tracks
 from kilocam.events.charts.hours import (
     ChartHour,
@@ -122,11 +122,11 @@ class ChartService:
     ) -> HeatMap:
         """The heat map of the one camera of `scope`, without the areas that are `hidden`."""
         bounds = hour_bounds(day, zone)
-        labels = stored_labels(scope.labels) or OBJECT_LABELS
+        labels = stored_labels(scope.labels) or SEEN_LABELS
         async with self._reading:
             rows = await self._fetch(
                 "tracks", scope.tenant, scope.cameras[0], bounds[0], bounds[-1],
-                sorted(OBJECT_LABELS.intersection(labels)), scope.zone, scope.line,
+                sorted({*SEEN_LABELS} & {*labels}), scope.zone, scope.line,
                 MAX_TRACKS, MAX_TRACK_POINTS,
             )  # fmt: skip
         return HeatMap(

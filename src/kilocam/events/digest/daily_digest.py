@@ -16,6 +16,7 @@ from itertools import pairwise
 
 from kilocam.core import Clock, Span, SystemClock, merge_spans
 from kilocam.core.types.analysis_results import TEXT, SkipReason
+from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.units import HOUR_US
 from kilocam.database import Row, TenantDatabase, Transaction, repeat_on_primary
@@ -205,8 +206,9 @@ class DigestService:
             left_out = await transaction.fetch(_SQL["left_out"], tenant, middles)
             hours = _analysed_parts(watched, bounds, now_us)
             unsought = {(middles.index(row["start_us"]), row["label"]) for row in left_out}
+            named = [row for row in seen if row["label"] != UNKNOWN]
             # In a thread: a thousand cameras have tens of thousands of counts.
-            found = await asyncio.to_thread(lambda: find_anomalies(_series(seen, hours, unsought)))
+            found = await asyncio.to_thread(lambda: find_anomalies(_series(named, hours, unsought)))
             shown = await _shown(transaction, tenant, found[:MAX_ANOMALIES], bounds)
         compared = {part // _PARTS for parts in hours.values() for part in parts if part < _TODAY}
         return Digest(

@@ -12,7 +12,7 @@ from typing import Self
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.core.types.object_classes import ANIMAL, KIND_OF, VEHICLE
+from kilocam.core.types.object_classes import ANIMAL, VEHICLE, kind_of_label
 
 NEUTRAL_TEXTS: Mapping[str, tuple[str, ...]] = {
     "person": ("a person", "eine Person", "una persona", "一个人", "a man", "a woman"),
@@ -50,10 +50,10 @@ class Description:
         """Embed a description of objects with some labels; `encode_text` should have a cache."""
         vector = np.array(await encode_text(text), np.float32)
         by_kind = {}
-        for kind in sorted({KIND_OF[label] for label in labels}) if logit_scale else ():
+        for kind in sorted({kind_of_label(label) for label in labels}) if logit_scale else ():
             texts = NEUTRAL_TEXTS.get(kind, _OTHER_NEUTRAL_TEXTS)
             by_kind[kind] = np.array([await encode_text(each) for each in texts], "f").mean(0)
-        neutral = {label: by_kind.get(KIND_OF[label], np.zeros_like(vector)) for label in labels}
+        neutral = {each: by_kind.get(kind_of_label(each), np.zeros_like(vector)) for each in labels}
         return cls(vector, neutral, logit_scale)
 
     @property

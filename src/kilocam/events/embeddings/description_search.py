@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Protocol
 
 from kilocam.core import Clock
-from kilocam.core.types.object_classes import KIND_OF
+from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.database import TenantDatabase
 from kilocam.events.embeddings.description_scores import Description
 from kilocam.events.embeddings.nearest_vectors import NearestVectors
@@ -60,7 +60,7 @@ class DescriptionSearch:
     async def prepare(self, tenant: str, text: str, wanted: EventFilter) -> RankPictures | None:
         """Embed the text and request missing embeddings; None if there is no model for it."""
         model = self._missing.embedder.description_model()
-        labels = [each for each in stored_labels(wanted.labels) or KIND_OF if each in KIND_OF]
+        labels = [e for e in stored_labels(wanted.labels) or SEEN_LABELS if e in SEEN_LABELS]
         if not model or not labels:
             return None
         to_us = self._clock.wall_us() if wanted.to_us is None else wanted.to_us

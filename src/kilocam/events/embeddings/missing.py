@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from kilocam.core import Clock
 from kilocam.core.cache import Cache
-from kilocam.core.types.object_classes import KIND_OF
+from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
@@ -137,7 +137,7 @@ class _DayQuery:
         listed: int = MAX_LISTED,
     ) -> MissingEmbeddings:
         end_us = day_us + DAY_US
-        labels = [each for each in stored_labels(wanted.labels) or KIND_OF if each in KIND_OF]
+        labels = [e for e in stored_labels(wanted.labels) or SEEN_LABELS if e in SEEN_LABELS]
         rows = await self.transaction.fetch(
             _SQL["without_embedding"], self.tenant, self.model, list(wanted.cameras) or None,
             labels, max(day_us, wanted.from_us or day_us), min(end_us, wanted.to_us or end_us),

@@ -10,7 +10,6 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from kilocam.core.types.object_classes import KIND_OF
 from kilocam.database import TenantDatabase
 from kilocam.events.embeddings.camera_means import (
     CameraMeans,
@@ -176,7 +175,7 @@ class SameObjectSearch:
         large = embedder.description_model()
         small = "" if examples.keys() - {large} else embedder.appearance_model()
         models = {small, large} - {"", *examples}
-        if models and event.label in KIND_OF:
+        if models and event.shows_object:
             for model in models:
                 await self._missing.order_one(tenant, model, event).wait(EXAMPLE_WAIT_S)
             async with read_vectors(self._database, tenant) as vectors:
@@ -185,7 +184,7 @@ class SameObjectSearch:
             problem = next(filter(None, map(self._missing.problem, sorted(models))), "")
             raise NoEmbedding(
                 "Only people, animals and things can be compared."
-                if event.label not in KIND_OF
+                if not event.shows_object
                 else f"There is nothing to compare: {problem or 'its picture was not analysed'}."
             )
         return examples

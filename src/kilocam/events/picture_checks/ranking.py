@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from typing import NamedTuple, Self
 
-from kilocam.core.types.object_classes import KIND_OF
 from kilocam.database import TenantDatabase
 from kilocam.events.embeddings.description_scores import Description, Floats
 from kilocam.events.embeddings.description_search import TextModel
@@ -59,7 +58,7 @@ class EventRanking:
     async def begin(self, text: str, events: Sequence[Event]) -> None:
         """Score the events that have an embedding, and order the others' in the given order."""
         # Embeddings are made of pictures without masks.
-        events = [e for e in events if e.label in KIND_OF and e.id not in self._pictures.masks]
+        events = [e for e in events if e.shows_object and e.id not in self._pictures.masks]
         model, texts = self.model, self._texts
         if not (model and text and events):
             return

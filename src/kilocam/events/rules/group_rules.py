@@ -11,7 +11,7 @@ from itertools import pairwise
 from kilocam.core.types.camera_rules import Crowd, LeftObject, Rule, Zone
 from kilocam.core.types.geometry import contains
 from kilocam.core.units import MINUTE_US
-from kilocam.events.rules.track_rules import RuleHit, rule_labels
+from kilocam.events.rules.track_rules import RuleHit, has_label, rule_labels
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint
 
 GROUP_RULE_KINDS = ("crowd", "left_object")
@@ -62,7 +62,7 @@ def _stays(track: ObjectTrack, zone: Zone, labels: frozenset[str]) -> Iterator[l
     """Runs of positions in the zone."""
     run: list[TrackPoint] = []
     for seen in track.points:
-        inside = (not labels or seen.label in labels) and contains(zone.polygon, seen.foot)
+        inside = has_label(labels, seen.label) and contains(zone.polygon, seen.foot)
         if run and (not inside or seen.at_us - run[-1].at_us > MAX_UNSEEN_US):
             yield run
             run = []

@@ -16,6 +16,7 @@ from uuid import UUID
 
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.camera_rules import Rule, Zone
+from kilocam.core.types.object_classes import final_label
 from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
@@ -308,16 +309,21 @@ def _group_hits(
 
 
 def build_tracks(rows: Iterable[Row]) -> list[ObjectTrack]:
-    """Build tracks from rows sorted by event and window; a track has its last label."""
+    """Build tracks from rows sorted by event and window; a track has the class of its event.
+
+    That class also stands for the less precise labels that the object had before.
+    """
     found = []
     for event, group in groupby(rows, key=lambda row: str(row["event"])):
         parts = list(group)
+        label = final_label([part["label"] for part in parts])
         points = (
-            TrackPoint(at_us=at, box=(box[0], box[1], box[2], box[3]), label=part["label"])
+            TrackPoint(at_us=at, box=(box[0], box[1], box[2], box[3]), label=own)
             for part in parts
+            for own in [final_label([label, part["label"]])]
             for at, _, box in part["sights"]
         )
-        found.append(build_track(event, parts[-1]["label"], points))
+        found.append(build_track(event, label, points))
     return found
 
 

@@ -57,7 +57,7 @@ order by id limit $6;
 
 -- name: hits
 -- A page of a camera's rule hits, newest first, after the last one of the page before. A negative
--- ordinal is no hit, but the rest of a visit that an earlier event began.
+-- ordinal is no hit, but the rest of a visit that an earlier event began, or that of an unknown thing.
 select rule, at as at_us, nullif(event, '00000000-0000-0000-0000-000000000000')::text as event,
   ordinal, kind, version, label, direction, value, uncertainty
 from rule_hit

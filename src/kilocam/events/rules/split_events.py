@@ -15,7 +15,7 @@ from typing import NamedTuple
 from kilocam.core import CameraKey
 from kilocam.core.types.appearances import SAME_APPEARANCE, appearance_distance
 from kilocam.core.types.geometry import Point, iou
-from kilocam.core.types.object_classes import KIND_OF
+from kilocam.core.types.object_classes import kind_of_label
 from kilocam.core.units import SECOND_US
 from kilocam.database import Row, Transaction
 from kilocam.database.named_queries import load_queries
@@ -111,7 +111,7 @@ def _link(tail: Sequence[Row], head: Sequence[Row]) -> _Link | None:
 
 
 def _look_alike(tail: Sequence[Row], head: Sequence[Row]) -> bool:
-    kinds = {KIND_OF.get(row["label"], row["label"]) for row in (tail[-1], head[0])}
+    kinds = {kind_of_label(row["label"]) for row in (tail[-1], head[0])}
     last, first = ([row["appearance"] for row in e if row["appearance"]] for e in (tail, head))
     pairs = product(last[-_COMPARED_APPEARANCES:], first[:_COMPARED_APPEARANCES])
     return len(kinds) == 1 and any(appearance_distance(*e) <= SAME_APPEARANCE for e in pairs)

@@ -14,9 +14,10 @@ from statistics import median
 
 from kilocam.core.types.camera_rules import Line, Loitering, Rule, Speed, Zone
 from kilocam.core.types.geometry import Point, contains
+from kilocam.core.types.object_classes import UNKNOWN, final_label
 from kilocam.events.rules.line_crossing import line_crossings
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
-from kilocam.events.search.query_parser import labels_of_class
+from kilocam.events.search.query_parser import stored_labels
 
 SPEED_SPAN_US = 4_000_000
 """Speed is measured over this time: long enough to average jitter, short enough for turns."""
@@ -30,8 +31,8 @@ _STUDENT_T_95 = (4.30, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23)
 """Student's t for 95 % and 2, 3, … degrees of freedom; the last value serves for all more."""
 KMH_PER_METRE_PER_SECOND = 3.6
 CONTINUED_VISIT = -1
-"""The ordinal of the rest of a visit that an earlier event of the object began. It gives its event
-the zone and the stay, but is neither counted nor listed."""
+"""The ordinal of the rest of a visit that an earlier event of the object began, and of the visit
+of an unknown thing. It gives its event the zone and the stay, but is neither counted nor listed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,8 +58,13 @@ class RuleHit:
 
 
 def rule_labels(rule: Rule) -> frozenset[str]:
-    """The labels that a rule applies to; empty: all."""
-    return frozenset(label for word in rule.classes for label in labels_of_class(word))
+    """The labels that a rule applies to; empty: see `has_label`."""
+    return frozenset(stored_labels(rule.classes))
+
+
+def has_label(labels: frozenset[str], label: str) -> bool:
+    """Whether a rule with these labels applies. One without any leaves unknown things out."""
+    return label in labels if labels else label != UNKNOWN
 
 
 def zones_by_name(rules: Iterable[Rule]) -> Mapping[str, Zone]:
@@ -68,10 +74,12 @@ def zones_by_name(rules: Iterable[Rule]) -> Mapping[str, Zone]:
 
 def find_hits(track: ObjectTrack, rule: Rule, zones: Mapping[str, Zone]) -> list[RuleHit]:
     """The hits of one object, sorted by time; none for group rules."""
-    labels = rule_labels(rule)
-    if labels and track.label not in labels:
-        return []
     found = (hit for hit in _hits(track, rule, zones) if rule.schedule.holds(hit.at_us))
+    if not has_label(rule_labels(rule), track.label):
+        if track.label == UNKNOWN and isinstance(rule.test, Zone):
+            # It may be of any class, so its event gets the zone, by visits that are not counted.
+            return [replace(hit, ordinal=CONTINUED_VISIT) for hit in found]
+        return []
     return [replace(hit, ordinal=ordinal) for ordinal, hit in enumerate(found)]
 
 
@@ -83,11 +91,13 @@ def find_joined_hits(
         return find_hits(parts[0], rule, zones)
     event_at = {seen.at_us: part.event for part in parts for seen in part.points}
     times, hits = sorted(event_at), []
-    whole = build_track("", parts[-1].label, (seen for part in parts for seen in part.points))
+    label = final_label([part.label for part in parts])
+    whole = build_track("", label, (seen for part in parts for seen in part.points))
     counts = Counter[str]()
     for hit in find_hits(whole, rule, zones):
         event = event_at[times[bisect_right(times, hit.at_us) - 1]]
-        hits.append(replace(hit, event=event, ordinal=counts[event]))
+        ordinal = hit.ordinal if hit.ordinal == CONTINUED_VISIT else counts[event]
+        hits.append(replace(hit, event=event, ordinal=ordinal))
         counts[event] += 1
         if isinstance(rule.test, Zone):
             hits += _continued_visits(hit, (part for part in parts if part.event != event))

@@ -13,6 +13,7 @@ from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.query_parser import (
     COLOURS,
     TEXT_AND_AUDIO_CLASSES,
+    UNKNOWN_THING,
     SearchQuery,
     class_noun,
     class_of,
@@ -76,6 +77,7 @@ _NOT_FUTURE = re.compile(
     r".*\b\w{3,}ed\b"
 )
 """With these words, "tell me when" asks about the past or the present."""
+ALL_THAT_MOVES = f"people, vehicles, animals or {UNKNOWN_THING}"
 _DURATION = re.compile(r"\b(?:for|than|over) (?:\w+ ){1,3}(?:second|sec|minute|min|hour)s?\b")
 _STORED_WORDS = frozenset(SIGNAL_LABELS).union(*map(split_name, FAULT_LABELS))
 """Words of events that are no objects, and that can be found by their class."""
@@ -106,10 +108,9 @@ def plain_condition(condition: str, *, is_request: bool) -> str:
     for at in range(0, len(parts), 2):
         parts[at] = re.sub(r"\b(?:enters?|entering)\b(?= \w)", "in", parts[at])
         if is_request:
+            parts[at] = re.sub(r"\b(?:some|any)thing moves\b", ALL_THAT_MOVES, parts[at])
             parts[at] = re.sub(
-                r"\b(?:movements?|motion|(?:some|any)thing moves)\b",
-                "people, vehicles or animals",
-                parts[at],
+                r"\b(?:movements?|motion)\b", "people, vehicles or animals", parts[at]
             )
     return '"'.join(parts)
 

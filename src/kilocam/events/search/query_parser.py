@@ -42,7 +42,15 @@ CLASS_GROUPS = {**OBJECT_GROUPS, TEXT: (TEXT,), SPEECH: (SPEECH,), SOUND: (SOUND
 """Classes and groups that a question can name, with their labels."""
 CYCLIST = "cyclist"
 """Named like a class: bicycles that moved with a person on or beside them."""
+UNKNOWN_THING = "unknown-thing"
+"""The noun of the class `UNKNOWN`, whose name alone is an adjective: "unknown people"."""
+_UNKNOWN_THINGS = re.compile(
+    r"\b(?:unknown|unidentified|unrecogni[sz](?:ed|able)) (?:moving )?(?:thing|object|movement)s?\b"
+    r"|\b(?:some|any)thing (?:unknown|unidentified|unrecogni[sz](?:ed|able))\b"
+    r"|(?<!\bdid )(?<!\bhas )(?<!\bhad )\bsomething moved\b|^unknowns?$"
+)
 _SYNONYMS = {
+    UNKNOWN_THING: UNKNOWN,
     "people": "person", "man": "person", "men": "person", "woman": "person", "women": "person",
     "human": "person", "somebody": "person", "someone": "person", "anybody": "person",
     "anyone": "person", "walker": "person", "pedestrian": "person", "child": "person",
@@ -68,7 +76,7 @@ OBJECT_CLASSES = tuple(OBJECT_GROUPS)
 _SPELL_CHECKED = [
     word
     for word in (*CLASS_GROUPS, CYCLIST, *_SYNONYMS)
-    if _SYNONYMS.get(word) not in TEXT_AND_AUDIO_CLASSES and word != UNKNOWN
+    if _SYNONYMS.get(word, word) != UNKNOWN and _SYNONYMS.get(word) not in TEXT_AND_AUDIO_CLASSES
 ]
 """Words whose misspellings are recognised; "spraying" is not "saying"."""
 _NOT_CLASSES = ("beard", "coat")
@@ -222,9 +230,8 @@ def asks_for_cyclists(labels: Sequence[str]) -> bool:
 
 def similar_labels(label: str) -> tuple[str, ...]:
     """Return all labels of the groups of this label; detectors confuse them."""
-    return tuple(
-        sorted({each for of in CLASS_GROUPS.values() if label in of for each in of} | {label})
-    )
+    groups = [name for name, of in CLASS_GROUPS.items() if label in of]
+    return tuple(sorted({label, *stored_labels([label, *groups])}))
 
 
 def labels_of_class(word: str) -> tuple[str, ...]:
@@ -277,11 +284,13 @@ def parse_query(
     zones, unquoted = extract_zones(unquoted, zone_names, named)
     places = find_cameras(unquoted, named, has_meaning)
     rest, from_us, to_us = parse_time_expression(correct_spelling(places.text), now_us, zone)
-    words = _words(rest)
+    words = _words(name_unknown_things(rest))
     labels: dict[str, None] = {}
     class_words: dict[str, None] = {}
     search_words: dict[str, None] = {}
     text_classes = {class_of(word) for word in words} & set(TEXT_AND_AUDIO_CLASSES)
+    if text_classes:  # somebody may have said "something moved"
+        words = _words(rest)
     topics = topic_words(rest) if text_classes else ()
     for word in words:
         known = class_of(word)
@@ -312,6 +321,11 @@ def parse_query(
         class_words=tuple(class_words)[:_MAX_WORDS],
         description=_description(words),
     )
+
+
+def name_unknown_things(text: str) -> str:
+    """Write "unidentified objects" and "something moved" as the one word of their class."""
+    return _UNKNOWN_THINGS.sub(UNKNOWN_THING, text)
 
 
 def _description(words: Sequence[str]) -> str:
@@ -387,8 +401,8 @@ def class_of(word: str) -> str | None:
     """Return the class of a word: by name, plural, synonym or a small misspelling."""
     for form in (word, word.removesuffix("s"), word.removesuffix("es"), re.sub("ies$", "y", word)):
         known = _SYNONYMS.get(form, form)
-        if known == UNKNOWN:
-            return None  # an adjective: "unknown people", "unknown plates"
+        if form == UNKNOWN:
+            return None
         if known in CLASS_GROUPS or known == CYCLIST:
             return known
     if len(word) < 5 or word in STOP_WORDS:

@@ -11,6 +11,7 @@ from enum import StrEnum
 
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.analysis_results import Contribution, TimedBox
+from kilocam.core.types.object_classes import label_precision
 from kilocam.database import Row, Transaction
 from kilocam.events.columns import encode_attributes, load_event_queries
 from kilocam.events.partitions import earliest_row_us
@@ -136,13 +137,21 @@ async def _rebuild_events(
     left = {row["id"] for row in after}
     if gone := [row for row in before if row["id"] not in left]:
         await _withdraw(transaction, tenant, gone)
+    precision = {row["id"]: label_precision(row["label"]) for row in before}
+    if named := [r["id"] for r in after if label_precision(r["label"]) > precision.get(r["id"], 2)]:
+        await _drop_picture_results(transaction, tenant, named)
     return after
+
+
+async def _drop_picture_results(transaction: Transaction, tenant: str, ids: Sequence[str]) -> None:
+    """Delete embeddings, which are found by their label, and the answers of the vision model."""
+    await transaction.execute(_SQL["drop_likeness"], tenant, ids, None, earliest_row_us(ids))
+    await transaction.execute(_SQL["drop_picture_checks"], tenant, ids, earliest_row_us(ids))
 
 
 async def _withdraw(transaction: Transaction, tenant: str, gone: Sequence[Row]) -> None:
     ids = [row["id"] for row in gone]
-    await transaction.execute(_SQL["drop_likeness"], tenant, ids, None, earliest_row_us(ids))
-    await transaction.execute(_SQL["drop_picture_checks"], tenant, ids, earliest_row_us(ids))
+    await _drop_picture_results(transaction, tenant, ids)
     await transaction.execute(
         _SQL["withdraw"], tenant, ids,
         *([row[name] for row in gone] for name in ("start_us", "camera", "label")), _classes(gone),
@@ -150,7 +159,7 @@ async def _withdraw(transaction: Transaction, tenant: str, gone: Sequence[Row]) 
 
 
 def _classes(events: Sequence[Row]) -> dict[str, list[str]]:
-    """By id: all classes that an event has had."""
+    """By id: all classes that an event has had; the present one is the last."""
     return {row["id"]: [*row["former_classes"], row["label"]] for row in events}
 
 

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 
 from kilocam.core.ids import EventSource
 from kilocam.core.types.analysis_results import SOUND, TEXT
-from kilocam.core.types.object_classes import KIND_OF, THING_KINDS
+from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
 from kilocam.core.units import SECOND_US
 from kilocam.events import stored_labels
 from kilocam.events.rules.stays import ZoneVisits
@@ -37,7 +37,7 @@ class SensorStates:
         """Apply a new version of an event."""
         self._until_us.pop((item.camera, item.id), None)
         still = bool(item.body.get("still"))
-        is_parked = still and KIND_OF.get(item.label, item.label) in THING_KINDS
+        is_parked = still and kind_of_label(item.label) in THING_KINDS
         if item.withdrawn or is_parked or now_us - item.end_us >= RECENT_S * SECOND_US:
             return
         until_us = now_us + (STILL_S if still else MOVING_S) * SECOND_US

@@ -1,6 +1,7 @@
 """Selection of events for captions."""
 
 from collections import Counter
+from dataclasses import replace
 
 from kilocam.analysis.captions.event_queue import CaptionQueue, CaptionQueueOptions
 from kilocam.analysis.interfaces import AnalysisSummary
@@ -176,3 +177,15 @@ def test_drop_removes_the_cameras_of_a_partition() -> None:
     assert timed.queue.idle
     timed.queue.put_back(chosen)
     assert timed.queue.idle
+
+
+def test_unknown_thing_is_met_once_when_it_gets_a_class() -> None:
+    captions = CaptionQueueInSeconds()
+    captions.looked(0, replace(contribution("a", 0, 0.1, 0.3, opens=True), label="unknown"))
+    assert captions.queue.idle
+    captions.looked(2, contribution("a", 2, 0.5, 0.7))
+    chosen = captions.queue.choose(20 * S)
+    assert chosen is not None
+    assert chosen.label == "person"
+    captions.looked(20, contribution("a", 20, 0.5, 0.7))
+    assert captions.counts["met"] == 1

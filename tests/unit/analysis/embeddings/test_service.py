@@ -245,3 +245,13 @@ async def test_missing_model_is_reported() -> None:
         scenario.add_object(0)
         await scenario.until(lambda: scenario.service.problem == "model eye: missing")
         await scenario.counted(wished=1, failed=1)
+
+
+def test_unknown_thing_is_embedded_again_when_it_gets_a_class() -> None:
+    saving = QueueWithSavedRequests()
+    scores = []
+    for label, score in (("unknown", 0.4), ("dog", 0.35), ("unknown", 0.9), ("dog", 0.36)):
+        seen = replace(_seen(0, score), label=label)
+        saving.queue.add(EmbeddingRequest(window=_window(), contribution=seen))
+        scores += saving.take_all()
+    assert scores == [0.4, 0.35]

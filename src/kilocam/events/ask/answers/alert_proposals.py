@@ -31,7 +31,8 @@ async def propose_alert(finder: EventFinder, plan: QuestionPlan, limit_s: float)
         replace(plan, from_us=from_us, to_us=to_us, words=words, labels=plan.candidate_labels)
     )
     # An event gives one alert, when it is new.
-    found = replace(found, events=[each for each in found.events if each.start_us >= from_us])
+    new = (each for each in found.events if each.start_us >= from_us)
+    found = replace(found, events=[e for e in new if plan.labels or not e.is_unknown_thing])
     parts = [
         translate(
             "Proposed alert: {what}.", what=join_parts(describe_subject(found.plan, 2), found.where)

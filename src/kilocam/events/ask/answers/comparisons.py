@@ -10,6 +10,7 @@ from kilocam.core.units import DAY_US, HOUR_US, SECOND_US
 from kilocam.events.ask.answers.counts import count_events, total_count
 from kilocam.events.ask.answers.event_finder import EventFinder
 from kilocam.events.ask.answers.pictures import describe_check, judge_pictures
+from kilocam.events.ask.answers.unknown_things import add_unknown_things
 from kilocam.events.ask.coverage import measure_recorded_us
 from kilocam.events.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.events.ask.plan_result import MAX_CITATIONS, PlanResult
@@ -110,7 +111,8 @@ async def find_busiest(finder: EventFinder, plan: QuestionPlan, limit_s: float) 
     counts = await count_events(finder.data, found, bounds)
     if not counts:
         text, cited = format_answer(found)
-        return finder.make_reply(found, join_parts(text, note), cited)
+        reply = finder.make_reply(found, join_parts(text, note), cited)
+        return await add_unknown_things(finder, found, reply)
     by_camera = plan.unit == "camera"
     totals = Counter(dict.fromkeys(_watched_parts(finder, found, bounds), 0))
     for each in counts:

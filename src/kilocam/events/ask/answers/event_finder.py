@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import tzinfo
 
-from kilocam.core.types.object_classes import KIND_OF, THING_KINDS
+from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
 from kilocam.core.units import DAY_US
 from kilocam.events.ask.caller_data import CallerData, CameraState
 from kilocam.events.ask.coverage import (
@@ -226,7 +226,7 @@ class EventFinder:
 
 def _active_us(plan: QuestionPlan, event: Event) -> int:
     """A parked thing gives an alert only when it comes."""
-    is_parked = event.still and KIND_OF.get(event.label) in THING_KINDS
+    is_parked = event.still and kind_of_label(event.label) in THING_KINDS
     return event.start_us if is_parked and plan.intent is Intent.ALERT else event.end_us
 
 

@@ -9,7 +9,6 @@ from dataclasses import dataclass, replace
 
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.types.model_states import VISION_MODEL
-from kilocam.core.types.object_classes import KIND_OF
 from kilocam.events.ask.answers.event_finder import EventFinder
 from kilocam.events.ask.caller_data import ToolRefused
 from kilocam.events.ask.plan import Intent, QuestionPlan
@@ -135,7 +134,7 @@ async def _find_candidates(
     return replace(
         found,
         plan=replace(found.plan, looks=(), body_styles=(), motion=(), together=(), description=""),
-        events=[each for each in found.events if each.label in KIND_OF],
+        events=[each for each in found.events if each.shows_object],
     )
 
 

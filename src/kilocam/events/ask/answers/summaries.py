@@ -11,6 +11,7 @@ from kilocam.core.units import SECOND_US
 from kilocam.events.ask.answers.camera_status import describe_fault
 from kilocam.events.ask.answers.counts import count_events, total_count
 from kilocam.events.ask.answers.event_finder import EventFinder
+from kilocam.events.ask.answers.unknown_things import add_unknown_things
 from kilocam.events.ask.caller_data import PAGE_SIZE
 from kilocam.events.ask.plan import QuestionPlan
 from kilocam.events.ask.plan_result import PlanResult
@@ -56,19 +57,24 @@ async def summarise(finder: EventFinder, plan: QuestionPlan) -> Reply:
         from_us=found.from_us, to_us=found.to_us,
     )  # fmt: skip
     counts = await count_events(finder.data, found, (found.from_us or 0, found.to_us))
+    totals = _describe_totals(found, counts)
+    doubts = await add_unknown_things(finder, found, finder.make_reply(found, totals.text, ()))
     parts = [
         await _find_gaps(finder, found, wanted),
         await _find_unusual(finder, found),
         await _find_alerts(finder, wanted),
         None if plan.labels or plan.unusual else await _find_speech(finder, wanted),
-        _describe_totals(found, counts),
+        replace(totals, text=doubts.answer),
         await _find_incidents(finder, found, wanted, counts),
     ]
     sections = tuple(each for each in parts if each is not None)
     cited = {event.id: event for each in sections for event in each.events}
     reply = finder.make_reply(found, "\n".join(each.text for each in sections), ())
     citations = finder.data.cite(sort_by_time(list(cited.values()), found.from_us or 0))
-    return replace(reply, sections=sections, citations=citations)
+    return replace(
+        reply, sections=sections, citations=(*citations, *doubts.citations),
+        unknown_things=doubts.unknown_things,
+    )  # fmt: skip
 
 
 async def _find_gaps(

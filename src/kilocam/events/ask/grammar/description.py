@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events.ask.grammar import lexicon
 from kilocam.events.ask.grammar.lexicon import ARTICLES, LINKS, PREPOSITIONS, kind_of, singular
 from kilocam.events.ask.grammar.noun_phrases import (
@@ -87,6 +88,8 @@ def _subject_noun(word: str) -> str:
     one = singular(word)
     if one in ("kid", "staff"):
         return "child" if one == "kid" else "worker"
+    if kind_of(word) == UNKNOWN:
+        return "object"
     is_specific = _needs_picture(word) or one in ("man", "scooter")
     return one if is_specific else kind_of(word) or word
 

@@ -3,6 +3,8 @@
 import re
 
 from kilocam.events.ask.grammar.lexicon import GARMENTS, kind_of
+from kilocam.events.search.alert_requests import ALL_THAT_MOVES
+from kilocam.events.search.query_parser import name_unknown_things
 from kilocam.events.search.time_parser import NUMBERS
 
 Replacements = tuple[tuple[re.Pattern[str], str], ...]
@@ -132,8 +134,8 @@ _OWNER = r"(?:an?|the|my|our|his|her|their|any)"
 _DESCRIPTIONS = compile_replacements(
     (r"\b(?:licen[cs]e|number|registration) plate", "plate"),
     (r"(?<=[\w~]) who\b", ""), (r"(?<=[a-z])/(?=[a-z])", " or "), (r" & ", " and "),
-    (r"\b(?:movements?|motion|(?:any|some)thing mov(?:e[sd]?|ing))\b",
-     "people, vehicles or animals"),
+    (r"\b(?:any|some)thing (?:is |was )?mov(?:e[sd]?|ing)\b", ALL_THAT_MOVES),
+    (r"\b(?:movements?|motion)\b", "people, vehicles or animals"),
     (r"\b(?:next|close) to\b|\bin front of\b", "near"), (r"\bon top of\b", "on"),
     (r"\bon top\b", "on the roof"),
     (r"\b(?:the|my|our) (?:house|home|property|premises|building|site|place|area)\b"
@@ -200,4 +202,6 @@ def replace_idioms(text: str, *, is_question: bool) -> str:
     text = _HOW_MUCH.sub(lambda of: f"how many {of[1]}" if kind_of(of[1]) else of[0], text)
     topic = re.search(r"\b(?:sa(?:id|ys?|ying)|mention\w*|reads)\b|$", text)
     at = topic.start() if topic else len(text)  # what was said stays as it is
-    return f"{replace_all(_DESCRIPTIONS, text[:at])} {text[at:]}".strip()
+    return (
+        f"{replace_all(_DESCRIPTIONS, name_unknown_things(text[:at].strip()))} {text[at:]}".strip()
+    )

@@ -8,6 +8,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
+from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events.ask.grammar import lexicon
 from kilocam.events.ask.grammar.description import describe, split_unseen
 from kilocam.events.ask.grammar.lexicon import LINKS, kind_of, labels_of, singular
@@ -22,7 +23,13 @@ from kilocam.events.ask.grammar.refusals import NO_RELATION, refusal
 from kilocam.events.ask.plan import FOOTAGE_INTENTS, MAX_SEARCH_WORDS, Intent, QuestionPlan
 from kilocam.events.ask.vocabulary import CAMERA_WORDS, CLOTHING_WORDS, MOTION_WORDS, PERSON_WORDS
 from kilocam.events.search.alert_requests import SOUND_WORDS
-from kilocam.events.search.query_parser import COLOURS, CYCLIST, class_of, similar_labels
+from kilocam.events.search.query_parser import (
+    COLOURS,
+    CYCLIST,
+    UNKNOWN_THING,
+    class_of,
+    similar_labels,
+)
 
 QUOTED = re.compile(r'"([^"]{1,100})"')
 TOPIC_MARK = "about"
@@ -129,7 +136,7 @@ def _with_subject(words: list[str], plan: QuestionPlan) -> list[str]:
     is_wild = lexicon.WILD_ANIMALS.intersection(map(singular, words))
     if not plan.labels or (is_wild and plan.class_names == ("animal",)):
         return words
-    nouns = " or ".join(plan.class_names).split()
+    nouns = " or ".join(UNKNOWN_THING if e == UNKNOWN else e for e in plan.class_names).split()
     if subjects := find_subjects(words):
         at, named = subjects[0], set(labels_of(words[subjects[0]]))
         if named.intersection(plan.labels):

@@ -20,11 +20,14 @@ def add_silent_regions(
         return reply
     reply = replace(reply, coverage=join_parts(note, reply.coverage), missing_model="")
     needs_events = reply.plan is not None and reply.plan.intent not in _WITHOUT_EVENTS
-    if needs_events and not (reply.citations or reply.pictures):
+    has_matches = len(reply.citations) > len(reply.unknown_things)
+    if needs_events and not (has_matches or reply.pictures):
         may_answer = any(each not in without_plates for each in regions)
         advice = translate("Ask again later, or name other cameras.") if may_answer else ""
         text = join_parts(translate("I can't tell."), note, advice)
-        return replace(reply, answer=text, refused=True, sections=())
+        return replace(
+            reply, answer=text, refused=True, sections=(), citations=(), unknown_things=()
+        )
     if not reply.sections:
         return replace(reply, answer=join_parts(reply.answer, note))
     gaps = join_parts(note, *(each.text for each in reply.sections if each.kind == "gaps"))

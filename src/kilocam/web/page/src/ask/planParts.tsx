@@ -56,6 +56,7 @@ const CLASSES: Option[] = [
   ["bicycle", t("Bicycles")],
   ["dog", t("Dogs")],
   ["cat", t("Cats")],
+  ["unknown", t("Unknown things")],
   ["speech", t("Speech")],
   ["text", t("Text in the picture")],
 ];

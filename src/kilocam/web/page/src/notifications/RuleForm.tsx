@@ -37,6 +37,7 @@ const CLASSES: Option[] = [
   ["person", t("People")],
   ["vehicle", t("Vehicles")],
   ["animal", t("Animals")],
+  ["unknown", t("Unknown things")],
   ["motion", t("The camera’s motion alarm")],
   ["line", t("The camera’s line alarm")],
   ["input", t("The camera’s alarm input")],
@@ -192,7 +193,7 @@ export function RuleForm({
       {trigger === "event" && (
         <Choices
           name="classes"
-          label={t("Objects (none chosen: all)")}
+          label={t("Objects (none chosen: all recognised ones)")}
           options={classes.map(classOption)}
           initial={rule.classes ?? ["person"]}
         />

@@ -15,7 +15,7 @@ import { titleZone } from "../rules/useZoneTitle";
 import { useExternalClasses } from "../events/useExternalClasses";
 import { useLoad } from "../ui/useLoad";
 
-const CLASSES = ["person", "vehicle", "animal", "bicycle", "speech"];
+const CLASSES = ["person", "vehicle", "animal", "bicycle", "unknown", "speech"];
 
 type Given = { filters: Filters; change: (changed: Partial<Filters>) => void; classes: string[] };
 

@@ -94,7 +94,7 @@ function Tools({ draft, draw }: Given) {
 function ClassField({ kind, rule }: Draft) {
   const initial = rule ? (rule.classes ?? []).join() : (USUAL_CLASS[kind] ?? "");
   const any = kind === "left_object" ? className("bag", 2) : t("Any object");
-  const options = [...new Set(["", "person", "vehicle", "person,vehicle", "animal", initial])].map(
+  const options = [...new Set(["", "person", "vehicle", "person,vehicle", "animal", "unknown", initial])].map(
     (value): Option => [value, value ? value.split(",").map((each) => className(each, 2)).join(", ") : any],
   );
   return <Field name="classes" label={t("Of what")} {...{ options, initial }} />;

@@ -33,6 +33,7 @@ const CLASSES: Option[] = [
   ["person", t("People")],
   ["person,vehicle", t("People and vehicles")],
   ["person,vehicle,animal", t("People, vehicles and animals")],
+  ["person,vehicle,cycle,animal,bag", t("All but unknown things")],
 ];
 const ENABLED: Option[] = [
   ["true", t("On")],

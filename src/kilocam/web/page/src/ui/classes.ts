@@ -29,6 +29,7 @@ const CLASSES = new Map<string, [ClassFamily, icons.LucideIcon, one: string, sev
   ["backpack", ["other", icons.Backpack, t("Backpack"), t("Backpacks")]],
   ["suitcase", ["other", icons.Luggage, t("Suitcase"), t("Suitcases")]],
   ["handbag", ["other", icons.Luggage, t("Handbag"), t("Handbags")]],
+  ["unknown", ["other", icons.CircleQuestionMark, t("Something moved"), t("Unknown things")]],
   ["text", ["other", icons.ScanText, t("Text"), t("Texts")]],
   ["speech", ["other", icons.Speech, t("Speech"), t("Spoken sentences")]],
   ["sound", ["other", icons.AudioLines, t("Noise"), t("Noises")]],
@@ -49,6 +50,7 @@ export const className = (label: string, count = 1): string =>
 
 /** `3 people`. German nouns keep their capitals. */
 export function countClass(label: string, count: number): string {
-  const name = className(label, count);
+  const name = label === "unknown" && count === 1 ? t("Unknown thing") : className(label, count);
+  if (label === "unknown") return `${count.toLocaleString(language)} ${name[0]!.toLowerCase()}${name.slice(1)}`;
   return `${count.toLocaleString(language)} ${language === "de" ? name : name.toLowerCase()}`;
 }
