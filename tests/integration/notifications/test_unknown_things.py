@@ -54,17 +54,17 @@ async def test_it_is_found_and_cited_but_is_no_person(api):
     assert answer["unknown_things"] == [each["event_id"] for each in answer["citations"]] == [id_]
 
 
-async def test_seen_thing_is_unseen_again_when_it_gets_a_class(api):
+async def test_review_shows_it_on_request_and_as_unseen_when_it_gets_a_class(api):
     ann = await api.user("Ann", role="admin")
 
-    async def unseen():
-        cards = ok(await ann.get("/v1/incidents?unseen=true&days=2"))["items"]
+    async def unseen(label=""):
+        cards = ok(await ann.get(f"/v1/incidents?unseen=true&days=2&class={label}"))["items"]
         return [each["class"] for card in cards for each in card["classes"]]
 
     id_ = await see(api, 0, 0, "unknown")
-    assert await unseen() == ["unknown"]
+    assert (await unseen(), await unseen("unknown")) == ([], ["unknown"])
     ok(await ann.post("/v1/seen", json={"events": [id_]}))
     await see(api, 0, 1, "unknown")
-    assert await unseen() == []
+    assert await unseen("unknown") == []
     await see(api, 0, 2, "person")
     assert await unseen() == ["person"]

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from kilocam.core.types.analysis_results import TEXT
+from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.events.types import Event
 
@@ -26,7 +27,7 @@ class Selection:
     since: int = 0
     """Only events that arrived in this transaction or later."""
     labels: frozenset[str] = frozenset()
-    """Empty: all."""
+    """Empty: all but unknown things, which must not ask for attention."""
     zones: frozenset[str] = frozenset()
     only_unseen: bool = False
     neighbours: Mapping[str, frozenset[str]] = field(default_factory=dict)
@@ -34,9 +35,10 @@ class Selection:
     @property
     def parameters(self) -> tuple[object, ...]:
         """$1 to $8 of the queries with the fragment `selected`."""
+        left_out = LEFT_OUT if self.labels else (*LEFT_OUT, UNKNOWN)
         return (
             self.tenant, self.from_us, self.to_us, sorted(self.labels) or None,
-            sorted(self.zones) or None, self.as_of, self.since, LEFT_OUT,
+            sorted(self.zones) or None, self.as_of, self.since, left_out,
         )  # fmt: skip
 
 

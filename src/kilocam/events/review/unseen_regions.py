@@ -7,6 +7,7 @@ event is seen is decided by the fragment `seen_by` alone.
 from collections.abc import Iterator
 from dataclasses import replace
 
+from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.database import Row, Transaction
 from kilocam.events.review.ranges import SQL
 from kilocam.events.review.types import Selection
@@ -21,7 +22,7 @@ async def find_unseen_regions(transaction: Transaction, selection: Selection) ->
     marks = await transaction.fetch(SQL["whole_marks"], *span, sorted(selection.zones) or None)
     if not selection.labels and any(mark["classes"] for mark in marks):
         rows = await transaction.fetch(SQL["stored_classes"], *span)
-        selection = replace(selection, labels=frozenset(row["class"] for row in rows))
+        selection = replace(selection, labels=frozenset(row["class"] for row in rows) - {UNKNOWN})
     regions = [selection]
     for mark in marks:
         divided = [part for region in regions for part in _divide(region, mark)]
