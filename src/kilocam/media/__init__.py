@@ -46,6 +46,7 @@ from kilocam.media.media_file import (
     decode_pictures,
     encode_media,
     open_media,
+    open_raw_video,
 )
 from kilocam.media.mp4 import Mp4Spool, Mp4Writer
 from kilocam.media.mp4_boxes import LONGEST_SAMPLE
@@ -164,6 +165,7 @@ __all__ = [
     "mime_type",
     "mp4_audio_format",
     "open_media",
+    "open_raw_video",
     "open_residual_decoder",
     "open_video_decoder",
     "pattern_media",

@@ -150,6 +150,27 @@ def open_media(
     return _built(path.name, cache, f"{_identity(path)} {encoding}", write)
 
 
+def open_raw_video(path: Path, fps: Fraction) -> FileTrack:
+    """Read a raw H.264 or H.265 stream unchanged; it has no times, so `fps` gives them.
+
+    Raises:
+        ConfigError: the file cannot be read, is no such stream, or has reordered pictures.
+    """
+    with _open(path, path.name) as container:
+        if container.format.name not in ("h264", "hevc"):
+            raise _unreadable(path.name, "it is no raw H.264 or H.265")
+        stream = container.streams.video[0]
+        if stream.codec_context.has_b_frames:
+            raise ConfigError(f"video file {path.name}: has B-frames; put it into an MP4 file")
+        try:
+            packets = [p for p in container.demux() if p.size]
+            for number, packet in enumerate(packets):
+                packet.pts, packet.dts, packet.time_base = number, number, 1 / fps
+            return _video_track(stream, packets, Fraction(0))
+        except (av.FFmpegError, BitstreamError) as error:
+            raise _unreadable(path.name, str(error)) from None
+
+
 def encode_media(
     name: str,
     pictures: Iterable[PictureArray],

@@ -2,6 +2,7 @@
 
 import dataclasses
 import json
+import signal
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -171,6 +172,24 @@ def sight(*, folder: Path, as_json: bool) -> None:
         return
     for name, figures in results:
         click.echo(format_figures(name, figures))
+
+
+@bench.command(epilog="\b\nExample:\n  kilocam bench visits films --only door,yard")
+@click.argument("folder", type=click.Path(exists=True, file_okay=False, path_type=Path))
+@click.option("--only", metavar="FILMS", default="", help="Names of films, with commas.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+def visits(*, folder: Path, only: str, as_json: bool) -> None:
+    """Play labelled films as cameras, and count the visits that get an event.
+
+    FOLDER has the films and their labels.json. They are played in real time to a temporary Kilocam.
+    """
+    from kilocam.bench.visits.programme import Pace
+    from kilocam.bench.visits.run import measure_visits
+
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # stops the temporary Kilocam too
+    names = [name.strip() for name in only.split(",") if name.strip()]
+    report = measure_visits(folder, names, Pace(), lambda line: click.echo(line, err=True))
+    click.echo(json.dumps(report.as_json()) if as_json else report.as_text())
 
 
 def _show(figures: Mapping[str, object], *, as_json: bool) -> None:

@@ -1,0 +1,168 @@
+"""Starts a Kilocam of its own, plays the films to it as cameras, and follows its events."""
+
+import asyncio
+import os
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+from kilocam.bench.cpu_usage import ProcessUsage, UsageMeter
+from kilocam.bench.recorder_process import process, wait_until
+from kilocam.bench.visits.event_log import EventLog
+from kilocam.bench.visits.labels import read_film_set
+from kilocam.bench.visits.programme import CutFilm, Pace, cut_film, plan_takes
+from kilocam.bench.visits.report import VisitReport
+from kilocam.bench.visits.scoring import PlayedFilm, score_visits
+from kilocam.client import ApiError, AsyncClient, Client
+from kilocam.core import KilocamError
+from kilocam.core.data_dir import DataDir
+from kilocam.simulate import CameraGroup, SimulatedFleet, Simulator
+
+_START_S = 900.0
+"""The first start downloads models."""
+_SPARE_S = 30.0
+"""Further footage, so that no camera begins its takes again before the end."""
+_STAGGER_S = 2.0
+"""The key frames of the cameras are spread over this time."""
+_OWN_VARIABLES = ("KILOCAM_CACHE", "KILOCAM_BUILT_IN_CACHE", "KILOCAM_ANALYSIS__")
+"""Other settings of the environment could name the database of a real installation."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Server:
+    pid: int
+    url: str
+    token: str
+    detector: str
+
+
+def measure_visits(
+    folder: Path, only: Sequence[str], pace: Pace, progress: Callable[[str], None]
+) -> VisitReport:
+    """Play the films of a folder, or those that `only` names.
+
+    Raises:
+        ConfigError: labels or films are faulty.
+        KilocamError: Kilocam does not start, or stops answering.
+    """
+    film_set = read_film_set(folder)
+    films = [cut_film(folder, film) for film in film_set.select(only)]
+    fleet, starts_s = _compose_fleet(films, pace)
+    length_s = _last_end_s(films, starts_s) + pace.tail_s
+    progress("Starting Kilocam.")
+    log = EventLog()
+    with _running_server() as server:
+        progress(f"Playing the films for {length_s:.0f} s.")
+        epochs_s, usage = asyncio.run(_play(server, fleet, log, pace.lead_s, length_s))
+    played = [
+        PlayedFilm(
+            labels=film.labels,
+            takes=[
+                (epoch_s + start_s, epoch_s + start_s + take_s)
+                for start_s, take_s in zip(starts, film.take_lengths_s, strict=True)
+            ],
+        )
+        for film, starts, epoch_s in zip(films, starts_s, epochs_s, strict=True)
+    ]
+    events = log.events({_camera_id(n): film.labels.name for n, film in enumerate(films)})
+    return VisitReport(
+        score=score_visits(played, events, since_s=min(epochs_s) + pace.lead_s),
+        labels=film_set.labels,
+        detector=server.detector,
+        film_count=len(films),
+        seconds=usage.wall_s,
+        cpu_s=usage.cpu_s,
+    )
+
+
+def _compose_fleet(
+    films: Sequence[CutFilm], pace: Pace
+) -> tuple[SimulatedFleet, list[list[float]]]:
+    """A camera for each film, and the times in its footage at which its takes start."""
+    due_s = plan_takes([film.take_lengths_s for film in films], pace)
+    length_s = _last_end_s(films, due_s) + pace.tail_s + _SPARE_S
+    groups, starts_s = [], []
+    for number, film in enumerate(films):
+        footage, starts = film.compose(due_s[number], length_s)
+        groups.append(CameraGroup(source=footage, phase_s=_STAGGER_S * number / len(films)))
+        starts_s.append(starts)
+    return SimulatedFleet(groups=groups), starts_s
+
+
+def _last_end_s(films: Sequence[CutFilm], starts_s: Sequence[Sequence[float]]) -> float:
+    pairs = zip(films, starts_s, strict=True)
+    return max(starts[-1] + film.take_lengths_s[-1] for film, starts in pairs)
+
+
+def _camera_id(number: int) -> str:
+    return f"cam{number}"
+
+
+async def _play(
+    server: _Server, fleet: SimulatedFleet, log: EventLog, lead_s: float, length_s: float
+) -> tuple[list[float], ProcessUsage]:
+    """Returns when each camera's footage began, and Kilocam's CPU time after the lead."""
+    async with AsyncClient(server.url, server.token) as client, Simulator(fleet) as simulator:
+        epochs_s = [camera.timeline.epoch_us / 1e6 for camera in simulator.cameras]
+        cursor = (await client.poll_events(wait=0))["after"]
+        for number in range(len(epochs_s)):
+            await client.add_camera(id=_camera_id(number), url=simulator.url(number))
+        cursor = await _follow(client, cursor, log, until_s=min(epochs_s) + lead_s)
+        meter = UsageMeter([server.pid])
+        await _follow(client, cursor, log, until_s=max(epochs_s) + length_s)
+        return epochs_s, meter.stop()
+
+
+async def _follow(client: AsyncClient, cursor: str, log: EventLog, until_s: float) -> str:
+    while (left_s := until_s - time.time()) > 0:
+        changes = await client.poll_events(after=cursor, wait=round(min(left_s + 0.01, 10), 2))
+        cursor = changes["after"]
+        for event in changes["items"]:
+            log.add(event, time.time())
+    return cursor
+
+
+@contextmanager
+def _running_server() -> Iterator[_Server]:
+    """`kilocam up` without cameras in a temporary folder, once it has a detector."""
+    environment = {
+        name: value
+        for name, value in os.environ.items()
+        if not name.upper().startswith("KILOCAM_") or name.upper().startswith(_OWN_VARIABLES)
+    }
+    os.environ["no_proxy"] = "*"  # a proxy cannot reach this machine's loopback interface
+    with tempfile.TemporaryDirectory(prefix="kilocam-visits-") as name:
+        folder = Path(name)
+        folder.chmod(0o755)  # started by root, Postgres runs as another user
+        config, data, messages = folder / "kilocam.toml", DataDir(folder / "data"), folder / "log"
+        config.touch()
+        argv = [sys.executable, "-m", "kilocam", "up", "--config", str(config),
+                "--data", str(data.root), "--http", "127.0.0.1:0"]  # fmt: skip
+        with (
+            messages.open("wb") as log,
+            process(argv, stdout=subprocess.DEVNULL, stderr=log, env=environment) as running,
+        ):
+            try:
+                server = wait_until(lambda: _find_server(running, data), _START_S, "a detector")
+            except (ChildProcessError, TimeoutError) as error:
+                last_lines = "\n".join(messages.read_text(errors="replace").splitlines()[-5:])
+                raise KilocamError(f"Kilocam did not start ({error}):\n{last_lines}") from None
+            yield server
+
+
+def _find_server(running: "subprocess.Popen[bytes]", data: DataDir) -> _Server | None:
+    if running.poll() is not None:
+        raise ChildProcessError("kilocam up has ended")
+    with suppress(OSError, ApiError):
+        url, token = data.api_address.read_text().strip(), data.admin_token.read_text().strip()
+        with Client(url, token) as client:
+            for model in client.list_models()["items"]:
+                if model["role"] == "current":
+                    return _Server(running.pid, url, token, model["name"])
+    time.sleep(0.5)  # below the API's rate limit
+    return None
