@@ -2,25 +2,28 @@
 
 The analysis of each window reports which region changed. OCR runs on changed regions, the most
 overdue camera first. Changes without a moving object (a sign, a parcel) have priority. A region
-that looks as it did at the last OCR is skipped for a while.
+that looks as it did at the last OCR is skipped for a while, and so is motion that had no text.
 The queue has one request for each region of a camera: the first picture since its last change. Old
 requests expire. All outcomes are counted.
 """
 
 from collections import Counter, deque
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from kilocam.analysis.detection.motion_detection import Grey
 from kilocam.analysis.interfaces import AnalysisSummary
-from kilocam.analysis.ocr.camera_clock import remove_clock
+from kilocam.analysis.ocr.camera_clock import CameraClocks
 from kilocam.analysis.ocr.plate_lines import VehiclePlaces, remove_plates
-from kilocam.analysis.ocr.text_ends import WatchedTexts, extend_texts, looks_different
+from kilocam.analysis.ocr.scene_changes import TextlessMotion, looks_different
+from kilocam.analysis.ocr.text_ends import WatchedTexts, extend_texts
 from kilocam.analysis.ocr.text_starts import StartSearch
 from kilocam.analysis.ocr.text_tracker import TextTracker
 from kilocam.analysis.ocr.types import OcrOutcome
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import WHOLE_PICTURE, Box, enclosing_box, iou
+from kilocam.core.types.plates import PLATE_LABELS
 
 _S = 1_000_000
 MAX_BACKOFF_DOUBLINGS = 6
@@ -41,6 +44,8 @@ class OcrOptions:
     """Share of one core while detection is overloaded."""
     interval_us: int = 4 * _S
     """Between two OCR runs of a camera whose region changed."""
+    textless_object_interval_us: int = 10 * _S
+    """The same while only objects move on which OCR has found no text."""
     unchanged_interval_us: int = 60 * _S
     """Between two OCR runs of a camera whose region looks the same."""
     whole_picture_interval_us: int = 600 * _S
@@ -70,6 +75,10 @@ class OcrRequest:
     """Their plates are left to `PlateService`."""
     ending: tuple[Contribution, ...] = ()
     """If any, only these texts are looked for: it may be their last picture."""
+    background: Grey | None = None
+    """The last picture without a change before this one."""
+    is_check: bool = False
+    """It only shows whether known texts are a part of the background."""
     absent_us: int | None = None
     """Texts that are new in this picture came after that one."""
     starting: StartSearch | None = None
@@ -77,8 +86,8 @@ class OcrRequest:
 
     @property
     def is_for_known_texts(self) -> bool:
-        """Whether it only corrects the times of events."""
-        return bool(self.ending or self.starting)
+        """Whether it is about events that exist."""
+        return bool(self.ending or self.starting or self.is_check)
 
 
 @dataclass(slots=True)
@@ -97,6 +106,13 @@ class _Camera:
     """Consecutive failures."""
     paused_until_us: int = 0
     vehicles: VehiclePlaces = field(default_factory=VehiclePlaces)
+    clocks: CameraClocks = field(default_factory=CameraClocks)
+    textless_motion: TextlessMotion = field(default_factory=TextlessMotion)
+    textless_objects: frozenset[str] = frozenset()
+    """Events of the objects that were in the last picture read, if it had no text of theirs."""
+    background: Grey | None = None
+    """The newest small grey picture without a change."""
+    has_stored_texts: bool = False
     watched: WatchedTexts = field(default_factory=WatchedTexts)
     unread: AnalysisSummary | None = None
     """The newest window without a request. A second result for a window replaces the first."""
@@ -121,20 +137,29 @@ class OcrQueue:
             camera = self._cameras[summary.key] = _Camera(TextTracker(summary.key), now_us)
         if now_us < camera.paused_until_us:
             return False
-        camera.texts.update_background(summary.window.start_us, summary.changed)
+        doubtful = camera.texts.update_background(summary.window.start_us, summary.changed)
+        checked = region_around(enclosing_box(doubtful), self._options) if doubtful else None
         vehicles = camera.vehicles.update(summary.objects, summary.window.start_us)
         if summary.changed is None and summary.grey is not None:
-            camera.absent_us = summary.window.start_us
+            camera.absent_us, camera.background = summary.window.start_us, summary.grey
         region = self._region(summary, camera, now_us)
         if region is None or not self._is_due(camera, summary, region, now_us):
             has_request = self._request_ending(camera, summary, now_us)
             camera.unread = summary
-            return has_request
+            if checked is not None:
+                check = OcrRequest(
+                    summary=summary, region=checked, requested_us=now_us, vehicles=vehicles,
+                    background=camera.background, is_check=True,
+                )  # fmt: skip
+                self._add_request(camera, check)
+                camera.unread = None
+            return has_request or checked is not None
         request = OcrRequest(
             summary=summary,
-            region=region,
+            region=region if checked is None else enclosing_box([region, checked]),
             requested_us=now_us,
             vehicles=vehicles,
+            background=camera.background,
             absent_us=camera.absent_us if _needs_start_search(summary) else None,
         )
         self._add_request(camera, request)
@@ -226,14 +251,20 @@ class OcrQueue:
             search = request.starting.narrow(outcome)
             self._request_start(camera, summary, search, now_us)
             return search.contributions if search.present_us < request.starting.present_us else ()
-        lines = remove_clock(outcome.lines, outcome.at_us, request.region)
+        lines = camera.clocks.remove(outcome.lines, outcome.at_us, request.region)
         contributions = camera.texts.add_lines(
             summary.window.start_us,
             outcome.at_us,
             remove_plates(lines, request.vehicles),
             region=request.region,
             changed=summary.changed,
+            grey=summary.grey,
+            background=request.background,
+            vehicles=request.vehicles,
         )
+        if request.is_check:
+            return contributions
+        _learn_textless(camera, request, outcome.at_us)
         if summary.changed is not None and summary.grey is not None:
             still_there = self._cancel_endings(camera, outcome)
             camera.watched.add([*still_there, *contributions], summary.grey)
@@ -256,6 +287,16 @@ class OcrQueue:
                 self._counts["replaced"] += 1
                 found += each.ending
         return found
+
+    def lacks_stored_texts(self, key: CameraKey) -> bool:
+        """Whether `adopt` must come before the camera's first result."""
+        return key in self._cameras and not self._cameras[key].has_stored_texts
+
+    def adopt(self, key: CameraKey, stored: Sequence[Contribution]) -> None:
+        """Continue the events that were stored before this process had the camera."""
+        if self.lacks_stored_texts(key):
+            self._cameras[key].texts.adopt(stored)
+            self._cameras[key].has_stored_texts = True
 
     def failed(self, request: OcrRequest, now_us: int) -> None:
         """Record a failure. The camera's interval doubles with each consecutive failure."""
@@ -292,12 +333,36 @@ class OcrQueue:
     def _is_due(self, camera: _Camera, summary: AnalysisSummary, region: Box, now_us: int) -> bool:
         if camera.read_us is None:
             return True
+        options, waited_us = self._options, (now_us - camera.read_us) >> camera.failures
+        if waited_us < options.interval_us:
+            return False
         # Without a change the region is the whole picture, and its own interval has passed.
-        if summary.changed is None or looks_different(camera.grey, summary.grey, region):
-            interval_us = self._options.interval_us
-        else:
-            interval_us = self._options.unchanged_interval_us
-        return now_us - camera.read_us >= interval_us << camera.failures
+        if summary.changed is None or waited_us >= options.unchanged_interval_us:
+            return True
+        if not looks_different(camera.grey, summary.grey, region):
+            return False
+        if not summary.has_moving_object:
+            return not camera.textless_motion.explains(summary.grey, region) or any(
+                looks_different(camera.grey, summary.grey, place)
+                for place in camera.texts.unsettled_places
+            )
+        moving = {each.event_id for each in summary.objects if not each.still}
+        is_known = bool(moving) and moving <= camera.textless_objects
+        return not is_known or waited_us >= options.textless_object_interval_us
+
+
+def _learn_textless(camera: _Camera, request: OcrRequest, at_us: int) -> None:
+    """Remember what moved in a picture, if it brought no text."""
+    summary = request.summary
+    if camera.texts.has_visiting_text(at_us):
+        camera.textless_objects = frozenset()
+        return
+    # The lettering of a vehicle may be legible for a moment only.
+    camera.textless_objects = frozenset(
+        each.event_id for each in summary.objects if each.label not in PLATE_LABELS
+    )
+    if summary.grey is not None and not summary.has_moving_object:
+        camera.textless_motion.learn(summary.grey, request.region, at_us)
 
 
 def _needs_start_search(summary: AnalysisSummary) -> bool:

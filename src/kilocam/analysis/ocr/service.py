@@ -3,7 +3,7 @@
 import asyncio
 import logging
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import ClassVar, Protocol
 
@@ -14,14 +14,19 @@ from kilocam.analysis.ocr.request_queue import (
     OcrQueue,
     OcrRequest,
 )
+from kilocam.analysis.ocr.text_tracker import MAX_AGE_US, MAX_TEXTS
 from kilocam.analysis.ocr.types import OcrOutcome, OcrTask
 from kilocam.analysis.pictures import PieceSource
 from kilocam.analysis.retry import FAILED, Retry, read_footage
 from kilocam.analysis.throttled_service import ThrottledService
-from kilocam.core import Clock, Window
+from kilocam.core import CameraKey, Clock, Window
 from kilocam.core.types.analysis_results import Contribution, ResultRejected
 
 _log = logging.getLogger(__name__)
+
+
+StoredTexts = Callable[[CameraKey, int, int], Awaitable[Sequence[Contribution]]]
+"""Loads up to a number of a camera's text events that had not ended at a time."""
 
 
 class OcrStorage(Protocol):
@@ -47,6 +52,8 @@ class OcrService(ThrottledService[OcrRequest]):
     clock: Clock
     options: OcrOptions = field(default_factory=OcrOptions)
     is_on: CameraSwitch = always_on
+    stored_texts: StoredTexts | None = None
+    """Without it, a sign gets a new event after a restart."""
     counts: Counter[str] = field(default_factory=Counter)
     """Requests (`wished`) end as `replaced`, `expired`, `unreadable`, `failed`, `refused`,
     `off` or `read`, unless their camera moves to another process. `kept` counts stored results;
@@ -89,6 +96,9 @@ class OcrService(ThrottledService[OcrRequest]):
             self.counts["off"] += 1
             self._queue.pause(request.summary.key, self.clock.monotonic_us())
             return 0
+        if not await self._adopt_stored_texts(request):
+            self.counts["failed"] += 1
+            return 0
         try:
             outcome = await self._run_ocr(request)
         except FootageError:
@@ -108,6 +118,17 @@ class OcrService(ThrottledService[OcrRequest]):
             return outcome.cost_us
         self._queue.failed(request, self.clock.monotonic_us())
         return None
+
+    async def _adopt_stored_texts(self, request: OcrRequest) -> bool:
+        """Load the texts of a camera that is new in this process; False if that fails."""
+        key, since_us = request.summary.key, request.summary.window.start_us - MAX_AGE_US
+        if self.stored_texts is None or not self._queue.lacks_stored_texts(key):
+            return True
+        loading = self.stored_texts(key, since_us, MAX_TEXTS)
+        stored = await self._retry.attempt("loading OCR text", loading)
+        if stored is not FAILED:
+            self._queue.adopt(key, stored)
+        return stored is not FAILED
 
     async def _run_ocr(self, request: OcrRequest) -> OcrOutcome:
         summary = request.summary

@@ -7,18 +7,13 @@ read once more. The small grey pictures only choose that picture: they cannot te
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-import numpy as np
-
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Grey
-from kilocam.analysis.ocr.text_tracker import MAX_AGE_US, match_score
+from kilocam.analysis.detection.motion_detection import Grey
+from kilocam.analysis.ocr.scene_changes import looks_different
+from kilocam.analysis.ocr.text_matching import match_score
+from kilocam.analysis.ocr.text_tracker import MAX_VISIT_GAP_US
 from kilocam.analysis.ocr.types import OcrOutcome
-from kilocam.analysis.pictures import box_slices
 from kilocam.core.types.analysis_results import Contribution
-from kilocam.core.types.geometry import Box
 
-MIN_CHANGE, MIN_CHANGED_CELLS = 12, 3
-"""A region looks different if this many cells of the small picture differ by this many grey levels.
-A cell is the mean of dozens of pixels, so noise of sigma 6 does not reach the limit."""
 MAX_WATCHED_TEXTS = 8
 """Per camera; each is compared in every analysed window."""
 
@@ -39,7 +34,7 @@ class WatchedTexts:
         """Remove and return the texts whose place looks different in this picture."""
         changed = []
         for text, read_in in list(self._by_event.values()):
-            if at_us - text.best.at_us > MAX_AGE_US:
+            if at_us - text.best.at_us > MAX_VISIT_GAP_US:
                 del self._by_event[text.event_id]
             elif looks_different(read_in, grey, text.best.box):
                 del self._by_event[text.event_id]
@@ -54,13 +49,3 @@ def extend_texts(texts: Sequence[Contribution], outcome: OcrOutcome) -> tuple[Co
         for text in texts
         if any(match_score(line, text.text, text.best.box) for line in outcome.lines)
     )
-
-
-def looks_different(before: Grey | None, now: Grey | None, region: Box) -> bool:
-    """Whether a region differs between two pictures, apart from a change of overall brightness."""
-    if before is None or now is None:
-        return True
-    part = box_slices(region, WIDTH, HEIGHT)
-    difference = now.astype(np.int16) - before
-    difference -= np.int16(np.median(difference))
-    return int((np.abs(difference[part]) > MIN_CHANGE).sum()) >= MIN_CHANGED_CELLS

@@ -14,12 +14,14 @@ from datetime import date
 
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.analysis_results import (
+    TEXT,
     AudioProgress,
     CaptionReservation,
     Contribution,
     ResultRejected,
+    TimedBox,
 )
-from kilocam.database import DatabaseError, TenantDatabase
+from kilocam.database import DatabaseError, Row, TenantDatabase
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_storage_errors
 from kilocam.events.partitions import earliest_row_us
@@ -31,6 +33,7 @@ from kilocam.events.store.contributions import (
 )
 
 _SQL = load_event_queries()
+_OCR_SQL = load_event_queries("kilocam.events.store", "ocr_texts.sql")
 _PLATE_SQL = load_event_queries("kilocam.events.store", "plates.sql")
 
 
@@ -52,6 +55,27 @@ class EnrichmentStore:
         with map_storage_errors():
             async with self._database.for_tenant(window.tenant) as transaction:
                 await replace_contributions(transaction, window, ContributionKind.OCR, texts)
+
+    async def load_ocr_texts(self, key: CameraKey, since_us: int, limit: int) -> list[Contribution]:
+        """A camera's text events that had not ended at a time: lasting ones first, then the newest.
+
+        Each has a box at its start and at its end. A tenant that does not exist has none.
+        """
+        rows: Sequence[Row] = ()
+        with suppress(ResultRejected), map_storage_errors():
+            async with self._database.for_tenant(key.tenant) as transaction:
+                at = (key.tenant, key.camera, since_us, limit)
+                rows = await transaction.fetch(_OCR_SQL["recent_texts"], *at)
+        return [
+            Contribution(
+                event_id=row["id"], opens=False, label=TEXT, still=False, text=row["text"],
+                boxes=[
+                    TimedBox(at_us=row[name], box=tuple(row["box"]), score=row["score"])
+                    for name in ("start", "ends")
+                ],
+            )
+            for row in rows
+        ]  # fmt: skip
 
     async def audio_progress(self, key: CameraKey) -> tuple[AudioProgress, ...]:
         """The audio ranges of a camera that are being transcribed, sorted by time.

@@ -200,7 +200,10 @@ async def enrichment_services(
             stack.push_async_exit(descriptions.pool)
             pools.append(descriptions.pool)
         yield Enrichments(
-            OcrService(footage, ocr_pool, store, clock, is_on=switches.reads_text),
+            OcrService(
+                footage, ocr_pool, store, clock, is_on=switches.reads_text,
+                stored_texts=store.load_ocr_texts,
+            ),
             PlateService(footage, ocr_pool, store, clock, switches.reads_plates, switches.masks),
             AudioService(
                 sound, audio_pool, store, clock, transcribes=switches.transcribes,

@@ -64,6 +64,20 @@ async def test_each_kind_replaces_only_its_own_contributions(
     assert await texts(env) == ["", ""]
 
 
+async def test_recent_texts_are_loaded_with_lasting_ones_first(
+    env: EventsFixture, enrichments: EnrichmentStore
+) -> None:
+    await env.windows.write(make_result(0, make_contribution(0, 0)))
+    for at, opened_in, words in (0, 0, "EXIT"), (1, 1, "OLD"), (200, 0, "EXIT"), (201, 201, "VAN"):
+        await enrichments.save_ocr_text(window_at(at), [text(at, opened_in, words)])
+    since_us = window_at(100).start_us
+    sign, van = await enrichments.load_ocr_texts(GATE, since_us, 5)
+    assert (sign.event_id, sign.text, van.text) == (text(0, 0, "").event_id, "EXIT", "VAN")
+    assert sign.boxes == [*text(0, 0, "").boxes, *text(200, 0, "").boxes]
+    assert await enrichments.load_ocr_texts(GATE, since_us, 1) == [sign]
+    assert await enrichments.load_ocr_texts(FOREIGN, since_us, 5) == []
+
+
 async def test_event_has_its_best_ocr_text(
     env: EventsFixture, enrichments: EnrichmentStore
 ) -> None:

@@ -5,6 +5,7 @@ from collections import Counter
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from unittest.mock import AsyncMock
 
 import numpy as np
 import pytest
@@ -343,6 +344,22 @@ async def test_text_is_stored_with_its_window() -> None:
         assert task.window == window
         assert (seen.label, seen.text, seen.best.box) == ("text", "EXIT", SIGN)
         await scenario.until(lambda: scenario.service.counts["read"] == 1)
+
+
+@pytest.mark.asyncio
+async def test_stored_event_is_continued_once_the_database_answers() -> None:
+    async with _running() as first:
+        first.looked()
+        await first.until(lambda: bool(first.storage.saved))
+    [(_, stored)] = first.storage.saved
+    async with _running() as second:
+        second.service.stored_texts = AsyncMock(side_effect=[ConnectionRefusedError(), stored])
+        second.looked()
+        await second.until(lambda: second.service.counts["failed"] == 1)
+        second.service.looked(_summary(now_us() / S + 40))
+        await second.until(lambda: bool(second.storage.saved))
+    [(_, (continued,))] = second.storage.saved
+    assert (continued.event_id, continued.opens) == (stored[0].event_id, False)
 
 
 @pytest.mark.asyncio
