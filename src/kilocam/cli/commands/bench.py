@@ -175,7 +175,7 @@ def sight(*, folder: Path, as_json: bool) -> None:
 
 
 @bench.command(epilog="\b\nExample:\n  kilocam bench visits films --only door,yard")
-@click.argument("folder", type=click.Path(exists=True, file_okay=False, path_type=Path))
+@click.argument("folder", type=click.Path(file_okay=False, path_type=Path))
 @click.option("--only", metavar="FILMS", default="", help="Names of films, with commas.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 def visits(*, folder: Path, only: str, as_json: bool) -> None:
