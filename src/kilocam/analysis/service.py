@@ -7,6 +7,7 @@ this service.
 """
 
 import asyncio
+import logging
 from collections import Counter
 from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import aclosing, suppress
@@ -48,9 +49,11 @@ from kilocam.bus import (
 )
 from kilocam.core import CameraKey, Clock, GopRef
 from kilocam.core.token_bucket import TokenBucket
-from kilocam.core.types.analysis_effort import Effort
+from kilocam.core.types.analysis_effort import Effort, EffortReport
 from kilocam.core.types.analysis_results import Contribution, ResumePoint, SkipReason, StageCount
 from kilocam.core.types.sub_streams import MAX_KEY_FRAME_DISTANCE_US
+
+_log = logging.getLogger(__name__)
 
 KEY_FRAME_ARRIVAL_US = 4_000_000
 """A key frame older than this should have been stored already, so a missing one is an error."""
@@ -211,6 +214,15 @@ class AnalysisService:
             whole_windows=self._writer.whole_windows,
             retries=dict(self._retry.retries),
             last_error=self._writer.last_error,
+        )
+
+    def effort_report(self) -> EffortReport:
+        """How closely the cameras of the leased partitions are watched."""
+        return EffortReport(
+            effort=self._scheduler.effort,
+            highest=self._options.scheduler.effort,
+            partitions=tuple(self._partitions),
+            left_to_cameras=self._scheduler.left_to_cameras(),
         )
 
     def recheck_duty(self, key: CameraKey) -> None:
@@ -447,7 +459,7 @@ class AnalysisService:
 
     async def _measure_load(self) -> None:
         """The backlog takes whatever time is idle, so its part of the time is no load."""
-        options = self._options
+        options, effort = self._options, self._scheduler.effort
         while True:
             busy_s, began_us = options.busy_s(), self._clock.monotonic_us()
             self._cost_us.clear()
@@ -455,7 +467,11 @@ class AnalysisService:
             now_us = self._clock.monotonic_us()
             live_share = 1 - self._cost_us[WindowQueue.BACKLOG] / max(1, self._cost_us.total())
             worker_s = options.scheduler.workers * max(1, now_us - began_us) / 1e6
-            self._scheduler.record_load(live_share * (options.busy_s() - busy_s) / worker_s, now_us)
+            load = live_share * (options.busy_s() - busy_s) / worker_s
+            self._scheduler.record_load(load, now_us)
+            if self._scheduler.effort is not effort:
+                effort = self._scheduler.effort
+                _log.info("effort is %s now; the workers are %.0f %% busy", effort, 100 * load)
 
     def _next_job(self, now_us: int) -> ScheduledWindow | None:
         most = max(1, self._options.scheduler.workers - 1)

@@ -891,6 +891,13 @@ class HealthProblemOut(TypedDict):
     since: str
 
 
+class CameraEffortOut(TypedDict):
+    effort: str
+    cause: str
+    text: str
+    cameras: list[str]
+
+
 class HealthUsageOut(TypedDict):
     cpu_share: float
     used_bytes: int
@@ -902,6 +909,7 @@ class HealthOut(TypedDict):
     count: int
     areas: list[HealthAreaOut]
     problems: list[HealthProblemOut]
+    effort: list[CameraEffortOut]
     version: str
     usage: HealthUsageOut | None
 

@@ -35,6 +35,22 @@ def test_all_is_well_only_while_the_server_says_so(
     expect(page.get_by_test_id("area-cameras")).to_contain_text("Not checked")
 
 
+def test_health_says_how_closely_cameras_are_watched(phone: Page, system: RunningSystem) -> None:
+    pretend_cameras(phone, system, 3)
+    effort = [
+        {"effort": "medium", "cause": "load", "text": "", "cameras": ["wall-0", "wall-1"]},
+        {"effort": "full", "cause": "highest", "text": "", "cameras": ["wall-2"]},
+    ]
+    given = phone.request.get(f"{system.url}/v1/health").json() | {"effort": effort}
+    phone.route("**/v1/health*", lambda route: route.fulfill(json=given))
+    phone.goto(f"{system.url}/#/health")
+    expect(phone.get_by_test_id("effort").locator("details")).to_have_text(
+        [re.compile("no time for more.*Camera 0, Camera 1"), re.compile("all the time.*Camera 2")]
+    )
+    assert phone.evaluate(WIDER) == []
+    assert find_serious_faults(phone) == []
+
+
 def test_500_dead_cameras_do_not_hide_a_frozen_one(phone: Page, system: RunningSystem) -> None:
     pretend_cameras(phone, system, 501)
     dead = {"area": "cameras", "kind": "offline", "cause": "timed_out", "since": SINCE}

@@ -316,8 +316,10 @@ class _Analysis:
     ) -> None:
         self._residuals = residuals
         self._task = task
-        self.continued, progress = _continued(task) or (None, None)
+        continued = _continued(task)
+        self.continued = continued[0] if continued else None
         """The results of the first analysis of the window that is continued."""
+        progress = continued[1] if continued else None
         self._previous: WindowFindings | None = None
         self._analysed_us = progress.analysed_us if progress else 0
         self.decoded_us = progress.decoded_us if progress else 0

@@ -56,5 +56,6 @@ class PictureCursor:
             self._stages.count("decode", started_ns, passed=self._next is not None)
         if self._next is None or self._next.at_us >= end_us:
             return None
-        picture, self._next, self.passed_us = self._next, None, self._next.at_us
+        picture, self._next = self._next, None
+        self.passed_us = picture.at_us
         return picture

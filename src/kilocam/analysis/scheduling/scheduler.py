@@ -128,6 +128,11 @@ class Scheduler:
         """Window counts of each camera."""
         return {key: camera.counts for key, camera in self._cameras.items()}
 
+    def left_to_cameras(self) -> frozenset[CameraKey]:
+        """The cameras whose own detector answers for their newest window."""
+        newest = ((key, camera.last_offered) for key, camera in self._cameras.items())
+        return frozenset(key for key, each in newest if each and each.left_to_camera)
+
     def baselines(self) -> dict[CameraKey, ActivityBaseline]:
         """Activity baselines for a later scheduler.
 

@@ -1,6 +1,14 @@
 """The steps of effort: how closely analysis watches the cameras."""
 
+from dataclasses import dataclass
 from enum import StrEnum
+
+from kilocam.core.cache import Cache
+from kilocam.core.clock import Clock
+from kilocam.core.ids import SUBPARTITIONS, CameraKey, subpartitions_of, whole_partition
+
+REPORT_EVERY_S = 2.0
+_LIFETIME_US = 15_000_000
 
 
 class Effort(StrEnum):
@@ -28,3 +36,77 @@ class Effort(StrEnum):
 
 
 _RANKS = {each: rank for rank, each in enumerate(Effort)}
+
+
+class EffortCause(StrEnum):
+    """Why a camera is at its step."""
+
+    HIGHEST = "highest"
+    """There is no higher one."""
+    SETTING = "setting"
+    """`analysis.effort` allows no higher one."""
+    LOAD = "load"
+    """The machine has no time for a higher one."""
+    CAMERA = "camera"
+    """The camera's own detector decides what is analysed."""
+
+
+_STEP_TEXTS = {
+    Effort.FULL: "Watched all the time: about four pictures a second.",
+    Effort.HIGH: "One picture every 2 seconds, and four a second while something moves.",
+    Effort.MEDIUM: "One picture every few seconds, and four a second while something moves.",
+    Effort.LOW: "One picture every few seconds, and two a second while an object moves.",
+    Effort.MINIMAL: "Only key frames. Short visits can be missed.",
+}
+_CAUSE_TEXTS = {
+    EffortCause.SETTING: " The setting analysis.effort allows no more.",
+    EffortCause.LOAD: " The machine has no time for more.",
+}
+
+
+def describe_effort(effort: Effort, cause: EffortCause) -> str:
+    """One or two sentences for users."""
+    if cause is EffortCause.CAMERA:
+        return "The camera's own detector is in charge."
+    return _STEP_TEXTS[effort] + _CAUSE_TEXTS.get(cause, "")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class EffortReport:
+    """The step of one analysis process."""
+
+    effort: Effort
+    highest: Effort
+    partitions: tuple[int, ...]
+    left_to_cameras: frozenset[CameraKey] = frozenset()
+    """The cameras whose own detector answers for their newest window."""
+
+    @property
+    def cause(self) -> EffortCause:
+        """Of all other cameras."""
+        if self.effort is not self.highest:
+            return EffortCause.LOAD
+        return EffortCause.HIGHEST if self.effort is Effort.FULL else EffortCause.SETTING
+
+
+class EffortReports:
+    """The newest report about each partition, of the analysts of all machines."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._reports = Cache[int, EffortReport](2 * SUBPARTITIONS, clock)
+
+    def add(self, report: EffortReport) -> None:
+        """Replace earlier reports about the same cameras."""
+        for partition in report.partitions:
+            whole = whole_partition(partition)
+            for outdated in subpartitions_of(whole) if partition == whole else (whole,):
+                self._reports.drop(outdated)
+            self._reports.put(partition, report, lifetime_us=_LIFETIME_US)
+
+    def effort_of(self, key: CameraKey) -> tuple[Effort, EffortCause] | None:
+        """None if no analyst has reported the camera's partition recently."""
+        for partition in key.partition, *subpartitions_of(key.partition):
+            if key.is_in(partition) and (report := self._reports.get(partition)):
+                is_left = key in report.left_to_cameras
+                return report.effort, EffortCause.CAMERA if is_left else report.cause
+        return None

@@ -52,6 +52,7 @@ from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules
 from kilocam.installation.archive_footage import ArchiveFootage
 from kilocam.installation.archives import is_plain, open_archive, recorder_sockets
 from kilocam.installation.device_report_exchange import receive_device_reports
+from kilocam.installation.effort_exchange import send_effort_reports
 from kilocam.installation.installation import Installation
 from kilocam.installation.message_schemas import create_bus
 from kilocam.installation.model_manager import manage_models
@@ -291,6 +292,7 @@ class _AnalystProcess:
                 by_camera.run,
                 health.run,
                 partial(receive_device_reports, self._bus, devices, partial(_trigger, analyst)),
+                partial(send_effort_reports, self._bus, analyst.effort_report),
                 partial(save_thresholds_regularly, self._installation, self._child.name, analyst),
             ],
         )
@@ -393,6 +395,8 @@ async def _report(
         state = f"waiting: {bus.problem}" if bus.problem else f"analysing {status.cameras} cameras"
         if status.key_frames_only:
             state += ", key frames only: the machine is overloaded"
+        elif status.effort is not Effort.FULL:
+            state += f", effort {status.effort}"
         if status.last_error:
             state += f"; all recent analyses failed: {status.last_error}"
         state = "; ".join(filter(None, [state, *problems()]))

@@ -74,6 +74,11 @@ def _show_misses(metrics: Metrics, analyst: AnalysisService) -> None:
 
 def _show_load(metrics: Metrics, analyst: AnalysisService) -> None:
     metrics.watch_gauge(
+        "effort",
+        "How closely cameras are watched: 4 full, 3 high, 2 medium, 1 low, 0 minimal.",
+        lambda: analyst.status().effort.rank,
+    )
+    metrics.watch_gauge(
         "gate_level",
         "Share of the quiet windows that are skipped undecoded; it rises with the load.",
         lambda: analyst.status().gate_level,

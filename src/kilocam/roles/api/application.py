@@ -146,7 +146,7 @@ async def build_application(
         feed=stores.feed, judge=judge, tenants=stores.fleet.tenant_ids, on_alert=notifications.wake,
     )  # fmt: skip
     overview = health_operations(
-        installation, stores, health, models=model_manager,
+        installation, stores, health, models=model_manager, efforts=server.efforts,
         model_report=lambda: read_model_status(installation.data.run, server.models),
     )  # fmt: skip
     subjects: Sequence[OperationGroup] = (

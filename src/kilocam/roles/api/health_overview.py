@@ -6,6 +6,7 @@ from functools import partial
 
 from kilocam.api.operations.cameras import CameraStatusSource
 from kilocam.api.operations.health.camera_checks import CameraChecks
+from kilocam.api.operations.health.camera_effort import list_efforts
 from kilocam.api.operations.health.failure_checks import FailureChecks
 from kilocam.api.operations.health.findings import Audience, HealthCheck, HealthFinding
 from kilocam.api.operations.health.overview import HealthOperations
@@ -14,6 +15,7 @@ from kilocam.api.operations.health.system_checks import SystemChecks
 from kilocam.api.operations.health.wall import WallOperations
 from kilocam.api.operations.model_catalogue import ModelSource
 from kilocam.core import Clock, SystemClock
+from kilocam.core.types.analysis_effort import EffortReports
 from kilocam.database import TenantDatabase
 from kilocam.database.shard_health import shard_problem
 from kilocam.events.store.active_cameras import load_active_cameras
@@ -35,6 +37,7 @@ def health_operations(
     *,
     models: ModelSource,
     model_report: Callable[[], Awaitable[str | None]],
+    efforts: EffortReports | None = None,
     clock: Clock | None = None,
 ) -> HealthOperations:
     """The operation behind the page Health; `statuses` must have the cameras' faults."""
@@ -59,7 +62,8 @@ def health_operations(
         system.machines if installation.is_shared else None,
         clock,
     )
-    overview = HealthOperations(checks, failures, fleet, system.storage, clock)
+    efforts_of = partial(list_efforts, statuses, efforts or EffortReports(clock))
+    overview = HealthOperations(checks, failures, fleet, system.storage, clock, efforts=efforts_of)
     overview.add(site_check(stores.regions, overview.health))
     return overview
 

@@ -31,6 +31,7 @@ from kilocam.fleet import (
     Fleet,
 )
 from kilocam.installation.device_report_exchange import receive_device_reports
+from kilocam.installation.effort_exchange import receive_effort_reports
 from kilocam.installation.installation import API_NAME, Installation
 from kilocam.installation.message_schemas import create_bus
 from kilocam.media.hwaccel import DecoderSelector, try_devices
@@ -109,6 +110,7 @@ async def main(child: RoleProcess) -> None:
             stores.users.run(),
             TokenRevoker(stores.fleet.tokens, stores.sessions).run(),
             receive_device_reports(bus, server.devices),
+            receive_effort_reports(bus, server.efforts),
             stores.audit_log.run(),
             stores.operations.worker.run(),
             application.notifications.run(),

@@ -9,6 +9,7 @@ from kilocam.api.operations.sites import FootageReceiver
 from kilocam.api.peers import ApiPeers
 from kilocam.bus import PeerGroup
 from kilocam.core import RetryDelay, SystemClock
+from kilocam.core.types.analysis_effort import EffortReports
 from kilocam.core.types.device_reports import DeviceReports
 from kilocam.database import TenantDatabase
 from kilocam.evidence import BucketClips, ClipCopies, ClipFiles, ClipStore, DatabaseClips
@@ -34,6 +35,8 @@ class ApiServer:
     """The processes that add and remove models on other machines."""
     devices: DeviceReports = field(default_factory=lambda: DeviceReports(SystemClock()))
     """The ONVIF devices of all machines."""
+    efforts: EffortReports = field(default_factory=lambda: EffortReports(SystemClock()))
+    """How closely the analysts of all machines watch their cameras."""
     is_first: bool = True
     """Whether it is the first API process of its machine, which always runs."""
 

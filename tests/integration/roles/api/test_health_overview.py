@@ -13,6 +13,8 @@ from kilocam.api.catalogue import Caller
 from kilocam.api.operations.health import wall
 from kilocam.api.operations.health.overview import HealthIn
 from kilocam.core import format_time, now_us, parse_time
+from kilocam.core.ids import subpartitions_of
+from kilocam.core.types.analysis_effort import Effort, EffortReport, EffortReports
 from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import CameraFaultStore
@@ -55,10 +57,10 @@ def report(api, cameras=None, *, warning="", roles=("recorder",), ready=True):
     (run / "status.json").write_text(json.dumps(status))
 
 
-def start_server(api, clock, model_problem="", machines=()):
+def start_server(api, clock, model_problem="", machines=(), efforts=None):
     models = json.dumps({"items": [], "problem": model_problem})
     return health_operations(
-        api.installation, api.stores, api.application.health, clock=clock,
+        api.installation, api.stores, api.application.health, clock=clock, efforts=efforts,
         models=SimpleNamespace(machines=lambda: asyncio.sleep(0, machines)),
         model_report=lambda: asyncio.sleep(0, models),
     )  # fmt: skip
@@ -88,6 +90,29 @@ async def test_each_user_sees_only_own_problems(api):
         own = ok(await client.get("/v1/health"))
         assert (own["count"], own["problems"][0]["kind"], own["usage"]) == (1, kind, None)
         assert not any(e in str(own) for e in ("yard", "north", "2 days", "/path", "machines"))
+
+
+async def test_health_says_how_closely_each_camera_is_watched(api):
+    clock = FakeClock(T0)
+    report(api)
+    efforts = EffortReports(clock)
+    server = start_server(api, clock, efforts=efforts)
+
+    async def shown(caller=OWNER):
+        found = (await server.health(caller, HealthIn())).effort
+        return [(each.effort, each.cause, each.cameras) for each in found]
+
+    assert await shown() == []
+    efforts.add(EffortReport(effort=Effort.HIGH, highest=Effort.HIGH, partitions=tuple(range(64))))
+    assert await shown() == [("high", "setting", ["gate", "yard"])]
+    parts = subpartitions_of(YARD.partition)
+    efforts.add(EffortReport(effort=Effort.LOW, highest=Effort.FULL, partitions=tuple(parts)))
+    assert await shown() == [("low", "load", ["yard"]), ("high", "setting", ["gate"])]
+    assert "no time" in (await server.health(OWNER, HealthIn())).effort[0].text
+    viewer = replace(OWNER, principal=replace(OWNER.principal, cameras=frozenset({"gate"})))
+    assert await shown(viewer) == [("high", "setting", ["gate"])]
+    clock.advance(60 * S)
+    assert await shown() == []
 
 
 async def test_retries_and_restarts_do_not_move_the_start_of_a_problem(api):

@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -14,6 +14,7 @@ from pydantic import Field
 from kilocam import __version__
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.mask_access import redact_urls_for
+from kilocam.api.operations.health.camera_effort import CameraEffortOut
 from kilocam.api.operations.health.failure_checks import FailureChecks, without_consequences
 from kilocam.api.operations.health.findings import (
     OFF,
@@ -42,7 +43,7 @@ _AreaState = Literal["well", "problems", "unchecked", "off"]
 class HealthIn(ApiModel):
     """How much to tell."""
 
-    brief: Annotated[bool, Field(description="Leave out `problems` and `usage`.")] = False
+    brief: Annotated[bool, Field(description="Leave out `problems`, `effort` and `usage`.")] = False
 
 
 class HealthProblemOut(ApiModel):
@@ -90,6 +91,9 @@ class HealthOut(ApiModel):
     ]
     areas: list[HealthAreaOut]
     problems: list[HealthProblemOut]
+    effort: Annotated[
+        list[CameraEffortOut], Field(description="How closely the cameras that record are watched.")
+    ]
     version: str
     usage: Annotated[HealthUsageOut | None, Field(description="Only for the owner's operators.")]
 
@@ -104,11 +108,14 @@ class HealthOperations:
         fleet: Fleet,
         storage: ReportReader[StorageReport],
         clock: Clock,
+        *,
+        efforts: Callable[[Caller], Awaitable[list[CameraEffortOut]]],
     ) -> None:
         self._checks = list(checks)
         self._failures = failures
         self._fleet = fleet
         self._storage = storage
+        self._efforts = efforts
         self._clock = clock
         self._results = SharedResults[list[HealthFinding]](_MAX_RESULTS, clock)
         self._usage = SharedResults[HealthUsageOut](1, clock)
@@ -152,6 +159,7 @@ class HealthOperations:
             count=len({each.kind if area == "analysis" else each.key for area, each in problems}),
             areas=areas,
             problems=[] if given.brief else [_problem_out(caller, *each) for each in problems],
+            effort=[] if given.brief else await self._efforts(caller),
             version=__version__,
             usage=usage,
         )

@@ -1,6 +1,7 @@
 // Health: "All is well", or what is wrong, since when, and the way to its repair.
 import { Cpu, HardDrive } from "lucide-preact";
 import { AREAS, ProblemList } from "./ProblemList";
+import { EffortList } from "./EffortList";
 import { HealthOut } from "../operations";
 import { STATE_ICONS, useFullHealth, verdictOf } from "./useHealth";
 import { formatBytes } from "../format";
@@ -37,6 +38,7 @@ export function HealthPage() {
               <Area key={name} name={name} state={trouble && state === "well" ? "unchecked" : state} />
             ))}
           </ul>
+          <EffortList {...data} />
           <Figures {...data} />
         </>
       )}
