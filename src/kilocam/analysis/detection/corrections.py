@@ -70,11 +70,15 @@ class CameraCorrections:
                 removed.append((each, Verdict.DISMISSED))
                 continue
             corrected = each if label == each.label else replace(each, label=label)
-            if any(_is_ignored(corrected, area) for area in self.areas):
+            if self.ignores(corrected):
                 removed.append((corrected, Verdict.IGNORED_AREA))
             else:
                 kept.append(corrected)
         return kept, removed
+
+    def ignores(self, found: Detection) -> bool:
+        """Whether an object is in an area that is ignored for its class."""
+        return any(_is_ignored(found, area) for area in self.areas)
 
     def correct_tracks(self, tracker: Tracker, at_us: int) -> None:
         """Keep real objects from continuing corrected events; call it before each update.

@@ -181,10 +181,10 @@ def normalise(given: Floats) -> Floats:
     return scaled
 
 
-def square_around(box: Box, width: int, height: int) -> Box:
+def square_around(box: Box, width: int, height: int, factor: float = SQUARE_SIDE) -> Box:
     """A square with a box and its surroundings, as far as a picture of width x height has room."""
     x, y, w, h = box
-    side = SQUARE_SIDE * max(w * width, h * height)
+    side = factor * max(w * width, h * height)
     wide, high = min(1.0, side / width), min(1.0, side / height)
     left = min(max(x + (w - wide) / 2, 0.0), 1 - wide)
     top = min(max(y + (h - high) / 2, 0.0), 1 - high)

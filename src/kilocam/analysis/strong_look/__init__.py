@@ -1,1 +1,1 @@
-"""A second look with a slow, strong detector, where motion shows no object."""
+"""A second look with slow, strong models: at motion without an object, and at unknown things."""

@@ -1,10 +1,12 @@
 """Decides which camera gets the next strong look. Pure: callers pass the time in."""
 
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.core import CameraKey, Window
+from kilocam.core.types.analysis_results import Contribution
 
 MAX_WAIT_US = 20_000_000
 """The events around an older picture are not in memory for much longer, so it is dropped."""
@@ -30,6 +32,7 @@ class _Camera:
     looked_us: int
     misses: int = 0
     has_found: bool = False
+    doubtful: Sequence[Contribution] = ()
 
 
 class StrongLookQueue:
@@ -60,11 +63,18 @@ class StrongLookQueue:
         self._cameras[key].looked_us = now_us
         return self._waiting.pop(key)
 
-    def note_result(self, key: CameraKey, *, has_found: bool) -> None:
-        """Record whether a look has found an object."""
+    def note_result(
+        self, key: CameraKey, *, has_found: bool, doubtful: Sequence[Contribution] = ()
+    ) -> None:
+        """Record whether a look has found an object, and those that the next one must confirm."""
         if (camera := self._cameras.get(key)) is not None:
-            camera.has_found = has_found
+            camera.has_found = has_found or (bool(doubtful) and not camera.doubtful)
+            camera.doubtful = doubtful
             camera.misses = 0 if has_found else min(camera.misses + 1, MAX_MISSES)
+
+    def doubtful(self, key: CameraKey) -> Sequence[Contribution]:
+        """The objects of the camera's last look that got no event."""
+        return self._cameras[key].doubtful
 
     def knows(self, key: CameraKey) -> bool:
         """Whether a camera had a request under the present lease of its partition."""

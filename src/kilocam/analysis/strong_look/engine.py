@@ -1,25 +1,35 @@
-"""Runs the strong detector on a key frame, in a worker process."""
+"""Runs the strong detector on a key frame or on a crop, in a worker process."""
 
+import math
 import time
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Self
 
+from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.picture_detection import add_appearances, add_colours, changed_share
 from kilocam.analysis.detection.plugins import Detector, detector_pixels
 from kilocam.analysis.detection.tiling import is_same_object
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
+from kilocam.analysis.embeddings.types import ObjectEmbeddingTask
 from kilocam.analysis.models.manifest import STRONG_MODEL, load_model
 from kilocam.analysis.pictures import Picture, PictureSource, StoredPieces, picture_at
 from kilocam.core import CameraKey, Detection
+from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.object_classes import KIND_OF, THING_KINDS
 
 MIN_MOTION_SHARE = 0.5
 """Share of a box that must be unexplained motion, because only its cause is searched for ..."""
 MIN_NIGHT_MOTION_SHARE = 0.1
 """... but at night, most of a person or an animal is as dark as the background."""
+CROP_SIDE = 2.0
+"""Of the longer side of a box: the detector was trained on objects with their surroundings."""
+CROP_CELLS, _CELL = 10, 32
+"""A crop is enlarged or reduced to so many of the network's cells a side."""
+MIN_CROP_OVERLAP = 0.4
+"""Of an object with the box that was asked about; with less it is a neighbour."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -29,6 +39,7 @@ class StrongLookTask:
     key: CameraKey
     motion: UnexplainedMotion
     footage: StoredPieces
+    corrections: CameraCorrections = NO_CORRECTIONS
 
     @property
     def what(self) -> str:
@@ -38,7 +49,7 @@ class StrongLookTask:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StrongLookOutcome:
-    """The objects that the first detector missed, best first, and the CPU time."""
+    """The objects that the first detector missed or that fill a box, best first; the CPU time."""
 
     found: Sequence[Detection]
     aspect: float
@@ -65,16 +76,21 @@ class StrongLookEngine:
 
         return cls(DetrDetector(load_model(STRONG_MODEL, models)), PictureReader())
 
-    def look(self, task: StrongLookTask) -> StrongLookOutcome:
-        """Decode the picture of a task and search it.
+    def look(self, task: StrongLookTask | ObjectEmbeddingTask) -> StrongLookOutcome:
+        """Decode the picture of a task, and search its motion or its box.
 
         Raises:
             FootageError: the picture cannot be decoded.
         """
         started_ns = time.process_time_ns()
-        picture = picture_at(self._pictures, task.footage, task.motion.at_us, task.what)
+        if isinstance(task, StrongLookTask):
+            picture = picture_at(self._pictures, task.footage, task.motion.at_us, task.what)
+            found, _ = task.corrections.apply(self.find_missed(picture, task.motion), picture)
+        else:
+            picture = picture_at(self._pictures, task.footage, task.at_us, task.what)
+            found = self.find_in_box(picture, task.box)
         return StrongLookOutcome(
-            found=self.find_missed(picture, task.motion),
+            found=found,
             aspect=picture.width / picture.height,
             cost_us=(time.process_time_ns() - started_ns) // 1000,
         )
@@ -90,6 +106,23 @@ class StrongLookEngine:
             if changed_share(cells, each.box) >= _min_motion_share(each, motion)
             and not any(is_same_object(each, other) for other in motion.found)
         ]
+
+    def find_in_box(self, picture: Picture, box: Box) -> list[Detection]:
+        """The objects that fill a box. The detector sees only a crop, in a fifth of the time."""
+        from kilocam.analysis.embeddings.image_model import crop, square_around  # as in `load`
+
+        x, y, w, h = area = square_around(box, picture.width, picture.height, CROP_SIDE)
+        aspect = w * picture.width / (h * picture.height)
+        width, height = (
+            _CELL * max(1, round(CROP_CELLS * math.sqrt(ratio))) for ratio in (aspect, 1 / aspect)
+        )
+        found = []
+        for each in self._detector.detect(
+            crop(picture, area, width, height), aspect, picture.at_us
+        ):
+            left, top, wide, high = each.box
+            found.append(replace(each, box=(x + left * w, y + top * h, wide * w, high * h)))
+        return [each for each in found if iou(each.box, box) >= MIN_CROP_OVERLAP]
 
 
 def _min_motion_share(found: Detection, motion: UnexplainedMotion) -> float:

@@ -66,8 +66,8 @@ class AnalysisSettings(Section):
     canary_least: Annotated[DurationUs, AfterValidator(_within_a_year)] = parse_duration("1d")
     """Shortest trial before the canary can be promoted; 365 days at most."""
     strong_share: Annotated[float, Field(ge=0, le=64)] | None = None
-    """Cores for a second look with `detr-resnet-50` where motion shows no object, if that model is
-    installed. 0 switches it off. Default: 0.25 for each 4 cores."""
+    """Cores for a second look at unknown things and at motion without an object, if `siglip2-base`
+    or `detr-resnet-50` is installed. 0 switches it off. Default: 0.25 for each 4 cores."""
     ocr_share: _Cores | None = None
     """Cores for reading text in pictures. Default: 0.25 for each 4 cores."""
     plate_share: _Cores | None = None

@@ -73,7 +73,11 @@ from kilocam.roles.analyst.machine_share import (
 from kilocam.roles.analyst.metrics import show_analysis_metrics
 from kilocam.roles.analyst.picture_health import picture_health_service
 from kilocam.roles.analyst.skipped_windows import SkippedWindowAnalysis
-from kilocam.roles.analyst.strong_look import show_strong_look_metrics, strong_look_workers
+from kilocam.roles.analyst.strong_look import (
+    find_embedder,
+    show_strong_look_metrics,
+    strong_look_workers,
+)
 from kilocam.roles.analyst.worker import analysis_worker_command, installation_worker_command
 from kilocam.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
@@ -263,6 +267,7 @@ class _AnalystProcess:
             core_share=self._limits.shares.divide(1).strong_look,
             labels=by_camera.labels_of,
             is_installed=partial(is_installed, STRONG_MODEL, models_directory()),
+            find_embedder=partial(find_embedder, enrichments, settings.likeness),
         )  # fmt: skip
         analyst = AnalysisService(
             source=BusWindowSource(self._bus, leases),

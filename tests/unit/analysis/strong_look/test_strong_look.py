@@ -69,7 +69,7 @@ class Parts:
         at_us, look = task.motion.at_us, bytes([20] * 18)
         box = (0.2 + 0.05 * at_us / S, 0.4, 0.05, 0.2)
         found = [
-            Detection(label="person", score=0.45, box=box, at_us=at_us, appearance=look),
+            Detection(label="person", score=0.95, box=box, at_us=at_us, appearance=look),
             Detection(label="dog", score=0.9, box=RIGHT, at_us=at_us),
         ]
         return StrongLookOutcome(found=found, aspect=16 / 9, cost_us=1)

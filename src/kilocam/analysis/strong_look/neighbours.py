@@ -1,0 +1,27 @@
+"""Finds the events beside a box, so that the strong look makes no second event of one object."""
+
+from collections.abc import Iterable
+
+from kilocam.core.types.analysis_results import Contribution
+from kilocam.core.types.geometry import Box, intersection
+
+MAX_APART_US = 3_000_000
+"""An event that was not seen for longer says nothing about a picture, unless it stands still."""
+MIN_SHARED = 0.2
+"""Of the smaller box."""
+
+
+def events_beside(
+    known: Iterable[Contribution], box: Box, at_us: int, margin: float
+) -> list[Contribution]:
+    """The events in a box or its margin at a time; the margin is a share of the box's sides."""
+    x, y, w, h = box
+    around = (x - margin * w, y - margin * h, w * (1 + 2 * margin), h * (1 + 2 * margin))
+    beside = []
+    for each in known:
+        nearest = min(each.boxes, key=lambda one: abs(one.at_us - at_us))
+        smaller = min(w * h, nearest.box[2] * nearest.box[3])
+        is_present = each.still or abs(nearest.at_us - at_us) <= MAX_APART_US
+        if is_present and intersection(around, nearest.box) >= MIN_SHARED * smaller:
+            beside.append(each)
+    return beside
