@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from kilocam.core import Detection
-from kilocam.core.types.object_classes import ANIMAL, CAMERA_GROUPS, KIND_OF
+from kilocam.core.types.object_classes import ANIMAL, CAMERA_GROUPS, kind_of_label
 
 NO_SCORE, CLEAR_SCORE = 0.7, 0.95
 """An opinion gives a kind no vote at the first score, and a whole one at the second."""
@@ -21,22 +21,17 @@ Opinion = Mapping[str, float]
 """One model's score of each label, for one picture."""
 
 
-def kind_of(label: str) -> str:
-    """The kind of a label, which may be the name of a kind."""
-    return KIND_OF.get(label, label)
-
-
 def kind_scores(opinion: Opinion) -> dict[str, float]:
     """The sum of the scores of each kind."""
     scores = defaultdict[str, float](float)
     for label, score in opinion.items():
-        scores[kind_of(label)] += score
+        scores[kind_of_label(label)] += score
     return dict(scores)
 
 
 def detector_opinion(found: Sequence[Detection]) -> Opinion:
     """The opinion of DETR's objects in a box, best first. It calls a deer a cow or a dog."""
-    return {ANIMAL if kind_of(e.label) == ANIMAL else e.label: e.score for e in found[:1]}
+    return {ANIMAL if kind_of_label(e.label) == ANIMAL else e.label: e.score for e in found[:1]}
 
 
 def is_undecided(opinion: Opinion) -> bool:
@@ -48,7 +43,9 @@ def is_undecided(opinion: Opinion) -> bool:
 def contradicts(opinion: Opinion, label: str) -> bool:
     """Whether a crop clearly shows another kind. That it shows nothing is common in the dark."""
     scores = kind_scores(opinion).items()
-    return any(score >= CONTRADICTING_SCORE for kind, score in scores if kind != kind_of(label))
+    return any(
+        score >= CONTRADICTING_SCORE for kind, score in scores if kind != kind_of_label(label)
+    )
 
 
 @dataclass(slots=True)
@@ -83,7 +80,7 @@ class ClassVotes:
         """The label that is clear, unless it may be one that is not enabled (None: all are)."""
         if (kind := self.kind) is None:
             return None
-        scores = {e: score for e, score in self._label_scores.items() if kind_of(e) == kind}
+        scores = {e: score for e, score in self._label_scores.items() if kind_of_label(e) == kind}
         label = max(scores, key=scores.__getitem__)
         if kind in CAMERA_GROUPS and scores[label] < MIN_LABEL_SHARE * sum(scores.values()):
             label = kind

@@ -11,12 +11,11 @@ from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.tiling import is_same_object
 from kilocam.analysis.pictures import TOLERANCE_US
-from kilocam.analysis.strong_look.class_votes import kind_of
 from kilocam.analysis.strong_look.neighbours import events_beside
 from kilocam.core import Detection, Window
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import intersection
-from kilocam.core.types.object_classes import DETECTOR_LABELS, THING_KINDS
+from kilocam.core.types.object_classes import DETECTOR_LABELS, THING_KINDS, kind_of_label
 
 CLEAR_SCORE = 0.9
 """One look with this score opens an event. Below it, two looks must show that the object walks."""
@@ -73,7 +72,7 @@ def is_confirmed(new: Contribution, doubtful: Sequence[Contribution], aspect: fl
 
 
 def _is_thing(event: Contribution) -> bool:
-    return kind_of(event.label) in THING_KINDS
+    return kind_of_label(event.label) in THING_KINDS
 
 
 def _has_walked(earlier: Contribution, later: Contribution, aspect: float) -> bool:
@@ -81,7 +80,7 @@ def _has_walked(earlier: Contribution, later: Contribution, aspect: float) -> bo
     low, high = sorted((one[3], other[3]))
     distance = math.hypot((other[0] - one[0]) * aspect, other[1] - one[1])
     return (
-        kind_of(earlier.label) == kind_of(later.label)
+        kind_of_label(earlier.label) == kind_of_label(later.label)
         and 0 < gap_us <= MAX_GAP_US
         and high <= MAX_HEIGHT_RATIO * low
         and not intersection(one, other)

@@ -26,7 +26,6 @@ from kilocam.analysis.strong_look.class_votes import (
     contradicts,
     detector_opinion,
     is_undecided,
-    kind_of,
 )
 from kilocam.analysis.strong_look.crop_classifier import CropClassifier
 from kilocam.analysis.strong_look.engine import StrongLookOutcome, StrongLookTask
@@ -42,6 +41,7 @@ from kilocam.core.types.analysis_results import (
     ResultRejected,
     TimedBox,
 )
+from kilocam.core.types.object_classes import kind_of_label
 
 _log = logging.getLogger(__name__)
 _READ_US = 600_000
@@ -228,7 +228,7 @@ class StrongLookService(ThrottledService[StrongLookRequest | OpinionRequest]):
         # The thing may be the shadow of an object with an event, or leaves before a parked car.
         others = (e for e in self.states.objects_near(key, box.at_us) if e.event_id != event_id)
         beside = events_beside(others, box.box, box.at_us, _CROP_MARGIN)
-        event.votes.add(opinions, without={kind_of(each.label) for each in beside})
+        event.votes.add(opinions, without={kind_of_label(each.label) for each in beside})
         label = event.votes.label(self.labels(key))
         if label is None or not self._unknown.is_unknown(event_id):
             return
