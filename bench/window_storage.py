@@ -3,7 +3,8 @@
     python -m bench.window_storage
 
 Generated windows of 2 s are stored by Kilocam's writer in a real Postgres, and folded by its
-maintenance. Their times and costs are random. Rows, indexes and TOAST count.
+maintenance. Their times and costs are random. Rows, indexes and TOAST count. A busy window
+has four pictures, each with an area of motion and two boxes; these are counted apart.
 
 The exit status is 1 if a folded day takes more than 1 MB.
 """
@@ -11,13 +12,18 @@ The exit status is 1 if a folded day takes more than 1 MB.
 import asyncio
 import random
 import sys
+from collections.abc import Sequence
+from dataclasses import replace
 
-from bench.harness.day_of_windows import random_windows, write_windows
+from bench.harness.day_of_windows import AnyWindow, random_windows, write_windows
 from bench.harness.postgres import Installation, PostgresServer, running_postgres
 from bench.harness.report import Check, at_most, parse_options, print_checks
 from bench.harness.sample_windows import NOW_US, VERSION
 
+from kilocam.analysis import WindowResult, event_id
 from kilocam.core import CameraKey
+from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
+from kilocam.core.types.geometry import Box
 from kilocam.core.units import DAY_US
 from kilocam.database import ControlDatabase
 from kilocam.events import PartitionMaintenance, WindowWriter
@@ -25,15 +31,38 @@ from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATION
 
 _LIMIT_BYTES = 1_000_000
 _BUSY_SHARES = (0.03, 0.3, 1.0)
+_WINDOW_TABLES = ("window_state_", "window_state_folded_")
 _DAY_BYTES = """
   select sum(pg_total_relation_size(name || day))
-  from unnest(array['window_state_', 'window_state_folded_']) name,
+  from unnest($2::text[]) name,
     to_char($1::timestamptz at time zone 'UTC', 'YYYYMMDD') day"""
 
 
-async def _day_bytes(control: ControlDatabase, day_us: int) -> int:
+def _with_pictures(chance: random.Random, result: AnyWindow) -> AnyWindow:
+    if not isinstance(result, WindowResult):
+        return result
+    window = result.window
+    if result.changed is None:
+        return replace(result, pictures=[AnalysedPicture(window.start_us)])
+
+    def box() -> Box:
+        return chance.random() / 2, chance.random() / 2, chance.random() / 4, chance.random() / 2
+
+    event = event_id(window.key, window.start_us, 0)
+    return replace(result, pictures=[
+        AnalysedPicture(at_us, (box(),), True, (
+            JudgedBox("person", chance.random(), box(), Verdict.EVENT, event),
+            JudgedBox("car", chance.random(), box(), Verdict.LOW_SCORE),
+        ))
+        for at_us in range(window.start_us, window.start_us + 2_000_000, 500_000)
+    ])  # fmt: skip
+
+
+async def _day_bytes(
+    control: ControlDatabase, day_us: int, tables: Sequence[str] = _WINDOW_TABLES
+) -> int:
     async with control.all_tenants() as transaction:
-        return int(await transaction.fetchval(_DAY_BYTES, day_us))
+        return int(await transaction.fetchval(_DAY_BYTES, day_us, list(tables)))
 
 
 async def _measure(server: PostgresServer, cameras: int, busy_share: float) -> list[Check]:
@@ -45,16 +74,18 @@ async def _measure(server: PostgresServer, cameras: int, busy_share: float) -> l
         for number in range(cameras):
             key = CameraKey("default", f"entrance-{number}")
             windows = random_windows(chance, key, day_us, day_us + DAY_US, busy_share)
-            await write_windows(writer, windows)
+            await write_windows(writer, [_with_pictures(chance, each) for each in windows])
         before = await _day_bytes(control, day_us)
         maintenance = PartitionMaintenance(control, pausing=False)
         for _ in range(2):  # the second run frees the space
             await maintenance.run(day_us + 2 * DAY_US, day_us)
         after = await _day_bytes(control, day_us)
+        pictures = await _day_bytes(control, day_us, ["window_pictures_"])
     name = f"bytes for each camera and day, {busy_share:.0%} busy"
     return [
         Check(f"{name}, before", before // cameras),
         at_most(f"{name}, folded", after // cameras, _LIMIT_BYTES),
+        Check(f"{name}, pictures", pictures // cameras),
     ]
 
 

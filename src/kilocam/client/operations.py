@@ -8,6 +8,7 @@ from kilocam.client.schemas import (
     ActiveHours,
     AdjacentEventOut,
     AlertList,
+    AnalysisDetailsOut,
     AnalysisOut,
     ApiServerList,
     AreaSearchOut,
@@ -986,6 +987,12 @@ class ClientOperations:
         body: bytes,
     ) -> PlateImport:
         """Add the plates of a CSV file or a text to a list."""
+
+    @operation("GET", "/v1/cameras/{id}/analysis")
+    def get_analysis_details(
+        self, *, id: str, from_: str, to: str, windows: bool = ...
+    ) -> AnalysisDetailsOut:
+        """Get the tracks, motion and boxes of a moment, and why no event opened."""
 
     @operation("GET", "/v1/timeline")
     def get_timeline(

@@ -1246,6 +1246,35 @@ class PlateImport(TypedDict):
     problem: NotRequired[str]
 
 
+ObjectTrackOut = TypedDict(
+    "ObjectTrackOut", {"event_id": str, "class": str, "sights": list[SightOut]}
+)
+JudgedBoxOut = TypedDict(
+    "JudgedBoxOut",
+    {"class": str, "score": float, "box": list[float], "verdict": str, "event_id": str},
+)
+
+
+class AnalysedPictureOut(TypedDict):
+    at: str
+    motion: list[list[float]]
+    detector_ran: bool
+    boxes: list[JudgedBoxOut]
+
+
+class AnalysedWindowOut(TypedDict):
+    start: str
+    end: str
+    outcome: str
+    pictures: list[AnalysedPictureOut] | None
+
+
+class AnalysisDetailsOut(TypedDict):
+    tracks: list[ObjectTrackOut]
+    windows: list[AnalysedWindowOut]
+    masked: bool
+
+
 TimelineMarkOut = TypedDict(
     "TimelineMarkOut", {"camera": str, "class": str, "start": str, "end": str, "events": int}
 )

@@ -6,14 +6,14 @@ such a window requests the partition through the outbox (`request_partitions`).
 """
 
 import logging
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, date, datetime, timedelta
 from functools import lru_cache, partial
 
 from kilocam.core import parse_timed_id
 from kilocam.core.ids import MAX_BEFORE_ID_US
-from kilocam.core.units import DAY_US
+from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import (
     HOME,
     SYSTEM,
@@ -30,8 +30,10 @@ _SQL = load_event_queries()
 
 PARTITIONED_TABLES = (
     "window_state", "window_count", "stage_count", "contribution", "event", "rule_hit", "likeness",
-    "withdrawal", "unsought", "window_state_folded", "picture_check",
+    "withdrawal", "unsought", "window_state_folded", "picture_check", "window_pictures",
 )  # fmt: skip
+KEEP_PICTURES_US = 7 * DAY_US
+"""How long the motion and the boxes of analysed pictures are stored at least."""
 DAYS_BEHIND = 1
 """Windows arrive up to an hour late, and a tracked object may have begun earlier."""
 DAYS_AHEAD = 4
@@ -141,12 +143,29 @@ async def drop_partitions(control: ControlDatabase, before_us: int) -> list[str]
     Raises:
         StatementTimeout: some tables are in use. The others are dropped; try again later.
     """
+    dropped = await _drop_days(control, PARTITIONED_TABLES, before_us)
+    for location in await control.schema_locations():
+        await delete_in_batches(
+            partial(control.all_tenants, location),
+            _SQL["drop_old_marks"],
+            before_us // DAY_US * DAY_US,
+        )
+    return dropped
+
+
+async def drop_old_pictures(control: ControlDatabase, now_us: int) -> None:
+    """Drop the days of `window_pictures` that are no longer kept; raises like `drop_partitions`."""
+    # Writers go by the database's clock, which may be a little behind.
+    await _drop_days(control, ["window_pictures"], max(0, now_us - KEEP_PICTURES_US - HOUR_US))
+
+
+async def _drop_days(control: ControlDatabase, tables: Sequence[str], before_us: int) -> list[str]:
     before = day_of(before_us).date().isoformat()
     dropped: list[str] = []
     busy: StatementTimeout | None = None
     for location in await control.schema_locations():
         async with control.all_tenants(location) as transaction:
-            rows = await transaction.fetch(_SQL["old_days"], list(PARTITIONED_TABLES), before)
+            rows = await transaction.fetch(_SQL["old_days"], list(tables), before)
         for name in [row["name"] for row in rows]:
             try:
                 async with control.all_tenants(location) as transaction:
@@ -155,16 +174,10 @@ async def drop_partitions(control: ControlDatabase, before_us: int) -> list[str]
             except StatementTimeout as error:
                 busy = error
                 break
-            _log.info("%s is older than any footage and was dropped", name)
+            _log.info("%s is past its retention and was dropped", name)
             dropped.append(name)
     if busy is not None:
         raise busy
-    for location in await control.schema_locations():
-        await delete_in_batches(
-            partial(control.all_tenants, location),
-            _SQL["drop_old_marks"],
-            before_us // DAY_US * DAY_US,
-        )
     return dropped
 
 

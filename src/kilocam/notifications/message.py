@@ -74,7 +74,7 @@ def compose_message(
     )
     link, picture = f"/#/camera/{camera}" if camera else "/", ""
     if notification.event:
-        link += f"?at={format_time(at_us - _LEAD_US)}"
+        link += f"?at={format_time(at_us - _LEAD_US)}&event={notification.event}"
         picture = f"/v1/cameras/{camera}/snapshot.jpg?at={format_time(at_us)}&width=640"
     return NotificationMessage(
         title=notification.rule_name, body=" · ".join(filter(None, parts)), link=link,

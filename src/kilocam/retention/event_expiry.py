@@ -15,6 +15,7 @@ from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.database import ControlDatabase, delete_in_batches
 from kilocam.database.named_queries import load_queries
 from kilocam.events import create_partitions, drop_partitions
+from kilocam.events.partitions import drop_old_pictures
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.record import BootTimeClock, OldestFootage, RetentionClock
 
@@ -80,6 +81,7 @@ class EventRetention:
             stored.append(await self._elsewhere(age_clock_us))
         oldest_us = min([expired_us, *(each - _FILE_US for each in stored if each is not None)])
         dropped = await drop_partitions(self._control, max(0, oldest_us))
+        await drop_old_pictures(self._control, min(now_us, age_clock_us))
         before_us = age_clock_us - _ALERTS_US
         await delete_in_batches(self._control.all_tenants, _SQL["drop_old_alerts"], before_us)
         self._done_us = now_us

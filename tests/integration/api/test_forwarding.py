@@ -88,6 +88,10 @@ async def test_footage_equals_that_at_the_site_and_has_the_masks_of_both(linked)
     assert (await ann.get(f"{HERE}/passages", params=area)).status_code == 403
     passed = ok(await centre.admin().get(f"{HERE}/passages", params=area))["items"]
     assert [each["camera"] for each in passed] == ["north-gate"]
+    span = {"from": format_time(T0), "to": format_time(T0 + 2_000_000)}
+    details = ok(await centre.admin().get(f"{HERE}/analysis", params=span))
+    assert [each["event_id"] for each in details["tracks"]] == [passed[0]["id"]]
+    assert ok(await ann.get(f"{HERE}/analysis", params=span))["masked"]
 
 
 async def test_viewers_share_a_stream_until_their_access_ends(linked, monkeypatch):

@@ -21,6 +21,7 @@ from kilocam.analysis.detection.tracked_object import LOST_STILL_US, REJOIN_US
 from kilocam.analysis.errors import FootageAwayError, FootageError, WorkerError, WorkerStartError
 from kilocam.analysis.scheduling.scheduler import WINDOW_US
 from kilocam.core import Window
+from kilocam.core.types.analysed_pictures import AnalysedPicture
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import kind_of_label
@@ -62,7 +63,10 @@ class LateAnalysis:
             self._found.append(outcome.findings)
             with suppress(FootageError, WorkerError):
                 await self._join_next(window, following, state)
-        return [replace(each, objects=self._renamed(each.objects)) for each in self._found]
+        return [
+            replace(each, objects=self._renamed(each.objects), pictures=self._relinked(each))
+            for each in self._found
+        ]
 
     async def _analyse(self, window: Window, state: DetectionState) -> AnalysisOutcome:
         at_us, near = window.start_us, DetectionStateStore()
@@ -98,6 +102,15 @@ class LateAnalysis:
             replace(each, event_id=id_, opens=each.opens and id_ == each.event_id)
             for id_, each in by_id.items()
         )
+
+    def _relinked(self, findings: WindowFindings) -> tuple[AnalysedPicture, ...]:
+        return tuple(
+            picture._replace(boxes=tuple(
+                box._replace(event_id=self._joined.get(box.event_id, box.event_id))
+                for box in picture.boxes
+            ))
+            for picture in findings.pictures
+        )  # fmt: skip
 
 
 def _is_same(one: Contribution, other: Contribution) -> bool:

@@ -14,6 +14,11 @@ from kilocam.api.forwarding.segments import SiteSegments
 from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
 from kilocam.api.operations.files.stored_files import while_masks_hold
 from kilocam.api.operations.footage import FootageOut, GapOut, RangeIn, SpanOut, span_out
+from kilocam.api.operations.player.analysis_details import (
+    AnalysisDetailsIn,
+    AnalysisDetailsOut,
+    redact_details,
+)
 from kilocam.api.problems import Problem
 from kilocam.api.sites.links import LinkedSite, SiteSilent
 from kilocam.core import KilocamError, Span, now_us, parse_time
@@ -63,6 +68,16 @@ class SiteFootage:
             there = await self._calls.call(caller, site, operation, given)
             return there.model_copy(update={"restream_urls": []})  # they hold only at the site
         return await operation.call(caller, given)
+
+    async def analysis_details(
+        self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: AnalysisDetailsIn
+    ) -> object:
+        """The site's answer, under this server's masks too. Only a region keeps its tracks."""
+        if site.events != "stay" and not given.windows:
+            return await operation.call(caller, given)
+        _, view = await self._cameras.view(caller, given.id)
+        there: AnalysisDetailsOut = await self._calls.call(caller, site, operation, given)
+        return redact_details(there, view.hidden)
 
     async def media(
         self, operation: AnyOperation, caller: Caller, site: LinkedSite, given: Any

@@ -53,6 +53,7 @@ def forward_to_sites(
         (footage.ranges, "get_footage"),
         (footage.media, "get_playlist get_snapshot get_still get_crop get_clip get_timelapse"),
         (footage.streams, "get_streams"),
+        (footage.analysis_details, "get_analysis_details"),
         (at_site, "get_pipeline get_device get_card find_sub_stream"),
         (at_site, "get_controls move_camera stop_camera go_home"),
         (at_site, "list_presets save_preset go_to_preset remove_preset"),

@@ -1,7 +1,8 @@
 """Deletes the enrichments of a camera when its retention ends before their day is dropped.
 
 Partitions hold all cameras, so they stay as long as the longest retention. Transcripts, OCR text,
-plates, captions, embeddings and picture checks repeat what the footage showed, and must go with it.
+plates, captions, embeddings, picture checks and the pictures of windows repeat what the footage
+showed, and must go with it.
 """
 
 from collections import defaultdict
@@ -98,3 +99,4 @@ class EnrichmentExpiry:
                     await transaction.execute(_SQL["delete_plates"], *where)
                     await transaction.execute(_SQL["delete_embeddings"], *where)
                     await transaction.execute(_SQL["delete_picture_checks"], *where)
+                    await transaction.execute(_SQL["delete_window_pictures"], *where)

@@ -41,3 +41,8 @@ where likeness.tenant = each.tenant and likeness.camera = each.camera and start 
 -- Deletes a vision model's answers about some cameras' pictures of [$3, $4).
 delete from picture_check checked using unnest($1::text[], $2::text[]) each (tenant, camera)
 where checked.tenant = each.tenant and checked.camera = each.camera and at >= $3 and at < $4;
+
+-- name: delete_window_pictures
+-- Deletes the motion and the boxes of some cameras' windows of [$3, $4).
+delete from window_pictures stored using unnest($1::text[], $2::text[]) each (tenant, camera)
+where stored.tenant = each.tenant and stored.camera = each.camera and start >= $3 and start < $4;

@@ -1,4 +1,4 @@
-"""Saves windows of one tenant, without their objects, in the caller's transaction."""
+"""Saves windows of one tenant with their pictures, but no objects, in the caller's transaction."""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -7,6 +7,7 @@ from kilocam.core.ids import whole_partition
 from kilocam.core.types.analysis_results import OfferedWindow, SkippedWindow, WindowResult
 from kilocam.database import Transaction, integer_array, text_array
 from kilocam.events.columns import load_event_queries
+from kilocam.events.store.window_pictures import save_pictures
 
 _SQL = load_event_queries()
 
@@ -29,6 +30,7 @@ async def save_new_windows(
     known: list[WindowResult] = []
     for each in results:
         (new if (each.window.camera, each.window.start_us) in saved else known).append(each)
+    await save_pictures(transaction, new, replaces=False)
     return new, known
 
 
@@ -47,6 +49,7 @@ async def replace_windows(
     lost: defaultdict[tuple[str, int], list[str]] = defaultdict(list)
     for row in await transaction.fetch_many(_SQL["put_analysed_window"], map(_values, results)):
         lost[row["camera"], row["start_us"]].append(row["id"])
+    await save_pictures(transaction, results, replaces=True)
     return [(each, lost[each.window.camera, each.window.start_us]) for each in results]
 
 

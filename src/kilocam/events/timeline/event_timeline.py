@@ -1,21 +1,29 @@
-"""Reads the events of a few cameras as marks, one after the other, and by where they passed."""
+"""Reads the events of a few cameras as marks, one by one, by where they passed, and as tracks."""
 
+from bisect import bisect_left
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 
 from kilocam.core import CameraKey, Span
+from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.geometry import Box
-from kilocam.database import TenantDatabase, Transaction
+from kilocam.core.units import SECOND_US
+from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_event_errors
 from kilocam.events.search.query_parser import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.ranking import earliest_event_start, filter_parameters, use_custom_plans
+from kilocam.events.store.window_pictures import StoredWindow, load_stored_windows
 from kilocam.events.types import Event, EventFilter, event_from_row
 
 _SQL = load_event_queries("kilocam.events.timeline")
 MAX_CONTRIBUTIONS = 100_000
 """One search of an area reads so many, which are 55 hours of one object."""
+_AROUND_US = 45 * SECOND_US
+"""An object that stands still has a position in this time before and after any moment."""
+_MAX_TRACK_ROWS = 10_000
+"""Contributions in one answer of tracks: a hundred objects that move all the time."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,6 +44,15 @@ class AreaPassages:
     found: Sequence[tuple[Event, int]]
     since_us: int
     """Passages before this time may be missing."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ObjectTrack:
+    """Positions of an event's object, in order of time."""
+
+    event_id: str
+    label: str
+    sights: Sequence[TimedBox]
 
 
 class EventTimeline:
@@ -85,9 +102,41 @@ class EventTimeline:
             since_us=rows[limit - 1]["at_us"] if len(rows) > limit else since_us,
         )
 
+    async def tracks(self, key: CameraKey, span: Span) -> list[ObjectTrack]:
+        """Return the positions of objects in a range, and their nearest one on each side of it."""
+        async with self._for(key.tenant) as transaction:
+            rows = await transaction.fetch(
+                _SQL["tracks"], *key, span.start_us - _AROUND_US, span.end_us + _AROUND_US,
+                list(TEXT_AND_AUDIO_CLASSES), _MAX_TRACK_ROWS,
+            )  # fmt: skip
+        return [
+            ObjectTrack(event_id=row["id"], label=row["label"], sights=sights)
+            for row in rows
+            if (sights := _sights_around(row, span))
+        ]
+
+    async def windows(self, key: CameraKey, span: Span) -> list[StoredWindow]:
+        """Return the analysed and the skipped windows of a range, in order of time."""
+        async with self._for(key.tenant) as transaction:
+            return await load_stored_windows(transaction, key, span)
+
     @asynccontextmanager
     async def _for(self, tenant: str) -> AsyncIterator[Transaction]:
         with map_event_errors():
             async with self._database.for_tenant(tenant) as transaction:
                 await use_custom_plans(transaction)
                 yield transaction
+
+
+def _sights_around(track: Row, span: Span) -> list[TimedBox]:
+    """Empty if the track is over before the range, or begins after it."""
+    # A camera's own detections and its faults have the whole picture as their box.
+    sights = sorted(each for window in track["windows"] for each in window if min(each[2][2:]) < 1)
+    times = [at_us for at_us, _, _ in sights]
+    first, last = bisect_left(times, span.start_us), bisect_left(times, span.end_us + 1)
+    if first == len(times) or last == 0:
+        return []
+    return [
+        TimedBox(at_us=at_us, score=score, box=tuple(box))
+        for at_us, score, box in sights[max(0, first - 1) : last + 1]
+    ]

@@ -65,3 +65,18 @@ select {{event_columns}}, at_us from passage, lateral (
   select * from event where tenant = $1 and id = passage.event order by start desc limit 1
 ) each
 order by at_us desc;
+
+-- name: tracks
+-- The positions of camera $2 in the windows from $3 to $4, without classes $5; at most $6 rows. The
+-- class is that of the event as it is now.
+with near as (
+  select event, start, sights from contribution
+  where tenant = $1 and camera = $2 and start >= $3 and start < $4 and label <> all($5)
+  order by start limit $6
+), track as (
+  select event, jsonb_agg(sights order by start) as windows from near group by event
+)
+select track.event::text as id, class as label, windows from track, lateral (
+  select class from event where tenant = $1 and id = track.event order by start desc limit 1
+) each
+order by 1;

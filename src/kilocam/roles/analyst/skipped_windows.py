@@ -129,6 +129,7 @@ class SkippedWindowAnalysis:
                 window=each.window, version=versions.get(each.window.start_us, PIPELINE_VERSION),
                 partition=each.window.key.partition, position=_SETTLED, objects=each.objects,
                 looked_us=self.backfill.clock.wall_us(), changed=each.changed, stages=each.stages,
+                pictures=each.pictures,
             )
             for each in found
         ]  # fmt: skip

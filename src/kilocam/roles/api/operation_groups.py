@@ -30,6 +30,7 @@ from kilocam.api.operations.long.fetch_footage import FetchOperations
 from kilocam.api.operations.long.states import StateOperations
 from kilocam.api.operations.models import ModelOperations
 from kilocam.api.operations.outputs import OutputOperations
+from kilocam.api.operations.player.analysis_details import AnalysisDetailOperations
 from kilocam.api.operations.player.timeline import TimelineOperations
 from kilocam.api.operations.privacy import PrivacyOperations
 from kilocam.api.operations.retention import RetentionOperations
@@ -176,6 +177,7 @@ async def event_operations(
         FootageOperations(stores.playback, cameras, zone_of, exports),
         exports,
         TimelineOperations(EventTimeline(database), cameras, stores.regions),
+        AnalysisDetailOperations(EventTimeline(database), cameras),
         StreamOperations(fleet, stores.statuses, stores.streams, installation.settings.rtsp),
         TokenOperations(fleet, stores.sessions),
         models,

@@ -10,7 +10,7 @@ from tests.integration.roles.analyst.test_backfill import Dying, S, env
 from kilocam.analysis import PIPELINE_VERSION, BackfillService
 from kilocam.analysis.backfill.service import BackfillOptions
 from kilocam.bus import StreamPosition
-from kilocam.core import Window
+from kilocam.core import CameraKey, Span, Window
 from kilocam.core.types.analysis_results import SkippedWindow, SkipReason
 from kilocam.core.units import DAY_US
 from kilocam.events import (
@@ -20,7 +20,9 @@ from kilocam.events import (
     EventQueries,
     WindowWriter,
 )
+from kilocam.events.store import window_pictures
 from kilocam.events.store.partition_maintenance import PartitionMaintenance
+from kilocam.events.timeline.event_timeline import EventTimeline
 from kilocam.operations import NewOperation, OperationKind, OperationStore, OperationWorker
 from kilocam.record import Archive
 from kilocam.roles.analyst.skipped_windows import SkippedWindowAnalysis
@@ -70,7 +72,10 @@ async def events(env):
     return (await EventQueries(env.database).events("default", EventFilter())).items
 
 
-async def test_folded_and_missing_windows_are_analysed_once_despite_a_crash(env, tmp_path):
+async def test_folded_and_missing_windows_are_analysed_once_despite_a_crash(
+    env, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(window_pictures, "KEEP_PICTURES_US", 20_000 * DAY_US)  # the footage is old
     keys, store = env.street.keys_us, OperationStore(env.database)
     await skip(env, SkipReason.OVERLOAD, T0 - 296 * S, keys[0], keys[1])  # the first has no footage
     await skip(env, SkipReason.AWAY, keys[2])  # five windows without a row follow
@@ -101,6 +106,11 @@ async def test_folded_and_missing_windows_are_analysed_once_despite_a_crash(env,
     }  # fmt: skip
     assert await windows(env) == (10, 9, {"overload": 1})
     assert not await missing("default", ["street"], keys[1], T0 + 60 * S)
+    late = Span(start_us=keys[1], end_us=keys[7])
+    details = await EventTimeline(env.database).windows(CameraKey("default", "street"), late)
+    marked = {b.event_id for each in details for p in each.pictures for b in p.boxes if b.event_id}
+    assert marked
+    assert marked <= {each.id for each in found}
     continued = [each for each in found if each.id in {event.id for event in live}]
     assert sum(each.label == "person" and each.start_us < keys[6] for each in continued) >= 2
     again = await analyst(env, tmp_path).finish("default", await order(env))

@@ -134,6 +134,11 @@ export type PlateListDetails = { id: string; name: string; count: number; entrie
 export type PlateColumn = { title: string; role: "plate" | "name" | "allowed" | "blocked" | "from" | "until" | "period" | "ignore" | "unclear"; examples: Array<string>; };
 export type LeftOutPlate = { line: number; plate: string; reason: "allowed" | "blocked" | "expired" | "no_plate"; };
 export type PlateImport = { id: string; name: string; count: number; entries: Array<ListedPlate>; inactive_entries?: Array<ListedPlate>; columns?: Array<PlateColumn>; left_out?: Array<LeftOutPlate>; problem?: string; };
+export type ObjectTrackOut = { event_id: string; class: string; sights: Array<SightOut>; };
+export type JudgedBoxOut = { class: string; score: number; box: Array<number>; verdict: string; event_id: string; };
+export type AnalysedPictureOut = { at: string; motion: Array<Array<number>>; detector_ran: boolean; boxes: Array<JudgedBoxOut>; };
+export type AnalysedWindowOut = { start: string; end: string; outcome: string; pictures: Array<AnalysedPictureOut> | null; };
+export type AnalysisDetailsOut = { tracks: Array<ObjectTrackOut>; windows: Array<AnalysedWindowOut>; masked: boolean; };
 export type TimelineMarkOut = { camera: string; class: string; start: string; end: string; events: number; };
 export type TimelineOut = { silent_regions?: Array<string>; items: Array<TimelineMarkOut>; };
 export type AdjacentEventOut = { silent_regions?: Array<string>; event: EventOut | null; };
@@ -320,6 +325,7 @@ export type Operations = {
   put_plate_list: [{ id: string; name: string; entries?: Array<ListedPlate> | null; }, PlateListDetails];
   remove_plate_list: [{ id: string; }, null];
   import_plates: [{ id: string; name?: string; replace?: boolean; dry_run?: boolean; columns?: string; take?: "allowed" | "blocked"; date_order?: "dmy" | "mdy" | "ymd" | null; body: Blob; }, PlateImport];
+  get_analysis_details: [{ id: string; from: string; to: string; windows?: boolean; }, AnalysisDetailsOut];
   get_timeline: [{ camera: string; class?: string; from: string; to: string; steps?: number; }, TimelineOut];
   get_adjacent_event: [{ camera: string; class?: string; from: string; direction?: "next" | "previous"; }, AdjacentEventOut];
   search_area: [{ id: string; from: string; to: string; part: string; limit?: number; }, AreaSearchOut];
@@ -509,6 +515,7 @@ export const ROUTES = {
   put_plate_list: ["PUT", "/v1/plate-lists/{id}"],
   remove_plate_list: ["DELETE", "/v1/plate-lists/{id}"],
   import_plates: ["POST", "/v1/plate-lists/{id}/import"],
+  get_analysis_details: ["GET", "/v1/cameras/{id}/analysis"],
   get_timeline: ["GET", "/v1/timeline"],
   get_adjacent_event: ["GET", "/v1/timeline/adjacent"],
   search_area: ["GET", "/v1/cameras/{id}/passages"],

@@ -23,6 +23,7 @@ import { SavedOut } from "../operations";
 import { isOperator, useCameraName, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { language, t } from "../i18n";
+import { linkToEvent } from "../player/address";
 
 /** `query`: what is looked for now, and may be saved; without `showsAll`, only its alert is shown. */
 export function AlertList({ query, showsAll }: { query: string; showsAll: boolean }) {
@@ -113,7 +114,7 @@ export function AlertList({ query, showsAll }: { query: string; showsAll: boolea
         </p>
       )}
       {matches.slice(0, opened ? undefined : 1).map(({ id, search, event, not_checked }) => (
-        <a key={id} class="unmatched" href={`#/camera/${event.camera}?at=${event.start}`}>
+        <a key={id} class="unmatched" href={linkToEvent(event)}>
           {search}: {t("{0} at {1}", withoutPlace(event, nameOf), nameOf(event.camera))},{" "}
           {formatWhen(Date.parse(event.start))} {not_checked && <NotChecked />}
         </a>

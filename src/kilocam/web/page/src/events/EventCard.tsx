@@ -11,6 +11,7 @@ import { formatWhen } from "../format";
 import { keepFootage } from "../evidence/KeepFootage";
 import { operates, useCameraName, useShared } from "../session";
 import { t } from "../i18n";
+import { linkToEvent } from "../player/address";
 import "./search.css";
 
 /** The server's names of colours are also those of CSS. */
@@ -126,7 +127,7 @@ function Facts({ card, title, words }: { card: Card; title: string; words?: stri
   const Icon = classIcon(label);
   return (
     <footer>
-      <a href={`#/camera/${camera}?at=${start}${words ? `&q=${encodeURIComponent(words)}` : ""}`}>
+      <a href={`${linkToEvent(card)}${words ? `&q=${encodeURIComponent(words)}` : ""}`}>
         <strong>{formatWhen(Date.parse(start))}</strong>
         <span class="dim separator"> · </span>
         <span class="dim">{useCameraName()(camera)}</span>

@@ -7,6 +7,7 @@ import { Stop } from "./stops";
 import { formatWhen } from "../format";
 import { useCameraName } from "../session";
 import { t } from "../i18n";
+import { linkToEvent } from "../player/address";
 
 const MINUTE_MS = 60_000;
 const REASONS = {
@@ -49,10 +50,10 @@ export function StopList({ stops, leaveOut }: { stops: Stop[]; leaveOut: LeaveOu
 type Given = { sighting: SightingOut; title: string; leaveOut: LeaveOut };
 
 function Sighting({ sighting, title, leaveOut }: Given) {
-  const { id, camera, start, reason } = sighting;
+  const { id, reason } = sighting;
   return (
     <div class="card sighting" data-reason={reason} data-testid="sighting">
-      <a class="picture" href={`#/camera/${camera}?at=${start}`}>
+      <a class="picture" href={linkToEvent(sighting)}>
         <span class="visually-hidden">{t("Play {0}", title)}</span>
         <EventPicture event={sighting} />
       </a>

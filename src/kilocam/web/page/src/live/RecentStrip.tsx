@@ -8,6 +8,7 @@ import { formatDay, formatMinute, formatWhen } from "../format";
 import { useCameraName, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
+import { linkToEvent } from "../player/address";
 
 const AGAIN_MS = 20_000; // each new picture costs the server a decoding
 const BUSY_AGAIN_MS = 60_000; // where all pictures would be new each time
@@ -63,7 +64,7 @@ export function RecentStrip({ cameras }: { cameras: Camera[] }) {
   return (
     <section class="wall-strip" aria-label={t("Latest events")} data-testid="recent">
       {recent.map((event) => (
-        <a key={event.id} class="card" href={`#/camera/${event.camera}?at=${event.start}`}>
+        <a key={event.id} class="card" href={linkToEvent(event)}>
           <div aria-hidden="true">
             <EventPicture event={event} />
           </div>

@@ -77,7 +77,7 @@ function Message({ markSeen, ...message }: NotificationOut & { markSeen: () => v
   const at = Date.parse(message.at);
   return (
     <li class="card alert-message" data-unseen={!acknowledged} data-testid="notification">
-      <a href={PAGES[kind] ?? `#/camera/${camera}${event_id && `?at=${iso(at - LEAD_MS)}`}`} onClick={markSeen}>
+      <a href={PAGES[kind] ?? `#/camera/${camera}${event_id && `?at=${iso(at - LEAD_MS)}&event=${event_id}`}`} onClick={markSeen}>
         <MessagePicture {...message} />
         <span class="alert-text">
           <b>{[describeKind(kind, label), nameOf(camera)].filter(Boolean).join(" · ")}</b>

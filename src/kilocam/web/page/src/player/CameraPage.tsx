@@ -11,6 +11,7 @@ import { AwayFootage } from "./AwayFootage";
 import { CameraFaults } from "./CameraFaults";
 import { EventPanel } from "./EventPanel";
 import { FetchFromSite } from "./FetchFromSite";
+import { WhyPanel } from "./objects/WhyPanel";
 import { OtherCameras } from "./OtherCameras";
 import { PlayerBar } from "./PlayerBar";
 import { PlayerHeader } from "./PlayerHeader";
@@ -48,6 +49,7 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
       <PlayerView {...{ player, listed }} />
       <div class="player-side">
         {clip && <ClipPanel {...{ player, clip }} />}
+        {player.explains && <WhyPanel player={player} />}
         {!several && <CameraFaults camera={camera} onSeek={player.playback.seek} />}
         {player.playback.isLive && !several && (
           <CameraControls id={id} isMasked={rules.rules.some((rule) => rule.kind === "mask")} />

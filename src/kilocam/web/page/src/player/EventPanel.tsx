@@ -129,7 +129,7 @@ function EventItem({ event, player: { playback, jumps, several } }: { event: Lis
   return useMemo(
     () => (
       <li data-testid="player-event" aria-current={isCurrent}>
-        <button title={event.title} onClick={() => jumps.show(at)}>
+        <button title={event.title} onClick={() => jumps.show(event)}>
           <QueuedPicture>
             <EventPicture event={event} />
           </QueuedPicture>

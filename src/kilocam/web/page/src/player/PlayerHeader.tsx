@@ -42,6 +42,15 @@ export function PlayerHeader({ player, silentSince }: { player: Player; silentSi
           onClick={player.toggleArea}
         />
       )}
+      {!several && (
+        <IconButton
+          icon={icons.CircleHelp}
+          label={t("Why?")}
+          showLabel={showLabel}
+          pressed={player.explains}
+          onClick={player.toggleWhy}
+        />
+      )}
       {player.maySave && (
         <IconButton
           icon={icons.Scissors}
@@ -54,6 +63,13 @@ export function PlayerHeader({ player, silentSince }: { player: Player; silentSi
       )}
       <Menu label={t("More")}>
         {!several && <CameraItems player={player} />}
+        <IconButton
+          icon={icons.Scan}
+          label={t("Mark all objects")}
+          showLabel
+          pressed={player.marksAll}
+          onClick={player.toggleObjects}
+        />
         <IconButton
           icon={icons.ZoomIn}
           label={t("Zoom the picture")}

@@ -40,6 +40,9 @@ export type Selection = {
   area: Box | null;
   label: string; // only events of this class
   isDrawing: boolean; // the area
+  event: string; // the id of the event whose object is marked
+  marksAll: boolean; // all objects are
+  explains: boolean; // "Why?"
 };
 export type Select = (change: Partial<Selection>) => void;
 
@@ -50,22 +53,32 @@ export function useSelection(query: URLSearchParams): [Selection, Select] {
     area: query.get("with") ? null : parseBox(query.get("box")),
     label: query.get("class") ?? "",
     isDrawing: false,
+    event: query.get("event") ?? "",
+    marksAll: query.get("objects") === "all",
+    explains: !query.get("with") && query.get("why") === "1",
   }));
-  const { clip, words, area, label } = selection;
+  const { clip, words, area, label, event, marksAll, explains } = selection;
   useAddress({
     clip: clip ? `${iso(clip.from)},${iso(clip.to)}` : "",
     q: words,
     box: area?.join() ?? "",
     class: label,
+    event,
+    objects: marksAll ? "all" : "",
+    why: explains ? "1" : "",
   });
   return [selection, (change) => setSelection((was) => ({ ...was, ...change }))];
 }
+
+/** The player at the start of an event, with its object marked. */
+export const linkToEvent = ({ id, camera, start }: { id: string; camera: string; start: string }): string =>
+  `#/camera/${camera}?at=${start}&event=${id}`;
 
 /** The present view with other cameras; `at` is null for live video. */
 export function linkToCameras([first, ...others]: string[], at: number | null): string {
   const kept = (location.hash.split("?")[1] ?? "")
     .split("&")
-    .filter((each) => /^(span|q|class|clip)=/.test(each));
+    .filter((each) => /^(span|q|class|clip|event|objects|why)=/.test(each));
   const query = [at && `at=${iso(at)}`, others.length && `with=${others}`, ...kept].filter(Boolean).join("&");
   return `#/camera/${first}${query && "?"}${query}`;
 }

@@ -13,6 +13,8 @@ const HELP: [string[], string][] = [
   [["+", "-"], t("Zoom the timeline")],
   [["z", "x"], t("Zoom the picture")],
   [["b"], t("Who passed here?")],
+  [["o"], t("Mark all objects")],
+  [["w"], t("Why?")],
   [["c"], t("Save a clip")],
   [["f"], t("Full screen")],
   [["l"], t("Live")],
@@ -39,11 +41,12 @@ export function toggleFullScreen(): void {
   else if (document.fullscreenEnabled) void document.querySelector(".player-view")?.requestFullscreen();
 }
 
-function cancel({ rules, area, isDrawing, clip, zoom, toggleArea, toggleClip }: Player): void {
+function cancel({ rules, area, isDrawing, clip, zoom, toggleArea, toggleClip, explains, toggleWhy }: Player): void {
   if (rules.draft) rules.draw(null);
   else if (clip) toggleClip();
   else if (area || isDrawing) toggleArea();
   else if (zoom.isZoomed) zoom.reset();
+  else if (explains) toggleWhy();
   else location.hash = "#/";
 }
 
@@ -69,6 +72,8 @@ export function usePlayerKeys(player: Player): void {
     z: () => enlarge(1.5),
     x: () => enlarge(1 / 1.5),
     b: player.toggleArea,
+    o: player.toggleObjects,
+    w: player.toggleWhy,
     c: player.toggleClip,
     f: toggleFullScreen,
     l: playback.goLive,

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { operates, useShared } from "../session";
 import { isDataSaverOn } from "../ui/DataSaver";
 import { MAX_CAMERAS, isCameraId, parseTime, useSelection } from "./address";
+import { useAnalysisDetails } from "./objects/useAnalysisDetails";
 import { useRules } from "../rules/useRules";
 import { usePictureZoom } from "./stage/usePictureZoom";
 import { useFootage } from "./timeline/footage";
@@ -11,6 +12,7 @@ import { useShownPeriod } from "./timeline/useShownPeriod";
 import { usePlayback } from "./usePlayback";
 
 const HALF_CLIP_MS = 30_000;
+const ANALYSED_MS = 10_000;
 
 export type Player = ReturnType<typeof usePlayer>;
 
@@ -43,7 +45,8 @@ export function usePlayer(id: string, query: URLSearchParams) {
   const footage = useFootage(ids, shown);
   const marks = useMarks(ids, shown);
   const hits = useHits(ids, shown, selection);
-  const jumps = useEventJumps(ids, playback, selection.label, hits.data?.items);
+  const jumps = useEventJumps(ids, playback, selection.label, (event) => select({ event }), hits.data?.items);
+  const details = useAnalysisDetails(ids, playback, selection);
   const toggleClip = () => {
     if (clip || !maySave) return select({ clip: null });
     const at = Math.floor(playback.now / 1000) * 1000;
@@ -53,9 +56,19 @@ export function usePlayer(id: string, query: URLSearchParams) {
   };
   const toggleArea = () =>
     select({ area: null, isDrawing: ids.length === 1 && !selection.isDrawing && !selection.area });
+  // Analysis is behind live video, so both switches go to a moment that it has seen.
+  const toggleObjects = () => {
+    if (playback.isLive && !selection.marksAll) playback.seek(Date.now() - ANALYSED_MS);
+    select({ marksAll: !selection.marksAll });
+  };
+  const toggleWhy = () => {
+    const explains = ids.length === 1 && !selection.explains;
+    if (playback.isLive && explains) playback.pauseAt(Date.now() - ANALYSED_MS);
+    select({ explains });
+  };
   return {
-    ...{ id, ids, camera, maySave, playback, shown, footage, marks, hits, jumps },
-    ...{ ...selection, clip, select, toggleClip, toggleArea },
+    ...{ id, ids, camera, maySave, playback, shown, footage, marks, hits, jumps, details },
+    ...{ ...selection, clip, select, toggleClip, toggleArea, toggleObjects, toggleWhy },
     several: ids.length > 1,
     video: useVideoState(),
     zoom: usePictureZoom(),

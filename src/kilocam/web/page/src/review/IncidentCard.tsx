@@ -3,7 +3,7 @@ import { Scissors, Check, Layers, Route, Sparkles } from "lucide-preact";
 import { ClassTallyOut, IncidentCardOut } from "../operations";
 import { EventPicture } from "../events/EventPicture";
 import { IconButton } from "../ui/IconButton";
-import { IncidentEvents, canFollow, playerLink } from "./IncidentEvents";
+import { IncidentEvents, canFollow, incidentLink, playerLink } from "./IncidentEvents";
 import { PlateLabel } from "../events/PlateLabel";
 import { Scope } from "./filters";
 import { classFamily, classIcon, className, countClass } from "../ui/classes";
@@ -52,7 +52,7 @@ export function IncidentCard(given: Given) {
     >
       <a
         class="incident-link"
-        href={playerLink(card.cameras, card.start)}
+        href={incidentLink(card)}
         onClick={() => seen || mark(card, true)}
       >
         <span class="incident-pictures">

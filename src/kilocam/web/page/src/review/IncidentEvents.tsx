@@ -1,7 +1,7 @@
 // The single events of an incident, in order of time.
 import { Route } from "lucide-preact";
 import { useState } from "preact/hooks";
-import { EventOut } from "../operations";
+import { EventOut, IncidentCardOut } from "../operations";
 import { EventPicture } from "../events/EventPicture";
 import { IconButton } from "../ui/IconButton";
 import { Scope } from "./filters";
@@ -9,10 +9,15 @@ import { api } from "../api";
 import { className } from "../ui/classes";
 import { formatMinute } from "../format";
 import { t } from "../i18n";
+import { linkToEvent } from "../player/address";
 import { useLoad } from "../ui/useLoad";
 
 export const playerLink = ([first, ...others]: string[], at: string): string =>
   `#/camera/${first}?at=${at}${others.length ? `&with=${others}` : ""}`;
+
+/** The player marks the object of the card's first picture. */
+export const incidentLink = ({ cameras, start, pictures: [best] }: IncidentCardOut): string =>
+  playerLink(cameras, start) + (best ? `&event=${best.id}` : "");
 
 /** Speech and a camera's own detections have no place in the picture. */
 export const canFollow = ({ box }: EventOut): boolean => box[2]! < 1 || box[3]! < 1;
@@ -31,7 +36,7 @@ export function IncidentEvents({ incident, scope, seen, leave }: Given) {
       <ul onClick={leave}>
         {data?.items.map((event) => (
           <li key={event.id} data-testid="incident-event">
-            <a href={playerLink([event.camera], event.start)}>
+            <a href={linkToEvent(event)}>
               <EventPicture event={{ ...event, title: "" }} />
               <b>{formatMinute(Date.parse(event.start))}</b> {className(event.class)}
               {event.text[0] && <q>{event.text[0]}</q>}

@@ -4,14 +4,14 @@ import { useState } from "preact/hooks";
 import { IconButton } from "../ui/IconButton";
 import { cardsOf, leftListing } from "./useIncidents";
 import { markOf, sendMark } from "./useMarks";
-import { playerLink } from "./IncidentEvents";
+import { incidentLink } from "./IncidentEvents";
 import { t } from "../i18n";
 import { useShared } from "../session";
 
 function findNext() {
   const listing = leftListing();
   const cards = listing ? cardsOf(listing) : [];
-  const index = cards.findIndex(({ cameras, start }) => playerLink(cameras, start) === location.hash);
+  const index = cards.findIndex((card) => incidentLink(card) === location.hash);
   const card = index < 0 ? undefined : cards[index + 1];
   return card && { card, scope: listing!.scope };
 }
@@ -23,7 +23,7 @@ export function NextIncident({ showLabel }: { showLabel: boolean }) {
   const { card, scope } = next;
   const open = () => {
     if (!markOf(card).seen) void sendMark(card, scope, true, session);
-    location.hash = playerLink(card.cameras, card.start);
+    location.hash = incidentLink(card);
   };
   return <IconButton icon={ChevronRight} label={t("Next incident")} showLabel={showLabel} onClick={open} />;
 }

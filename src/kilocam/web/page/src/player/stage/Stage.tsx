@@ -4,6 +4,7 @@ import { snapshotUrl } from "../../api";
 import { t } from "../../i18n";
 import { placeIn, useGestures, wheelFactor } from "../gestures";
 import { LatestPicture } from "../LatestPicture";
+import { ObjectBoxes } from "../objects/ObjectBoxes";
 import { RulesOverlay } from "../../rules/RulesOverlay";
 import { useStreamChoice } from "../streamChoice";
 import { Player } from "../usePlayer";
@@ -33,10 +34,10 @@ function useZoomHandlers({ zoom, rules, isDrawing }: Player, onTap: () => void) 
 }
 
 export function Stage({ player, listed, onTap }: Props) {
-  const { ids, several, zoom, video, rules, area, isDrawing } = player;
+  const { ids, several, zoom, video, rules, area, isDrawing, explains } = player;
   const { scrubbed } = player.playback;
   // Rules and boxes belong to the main stream, and the sub stream may show another part.
-  const isSub = video.sub && !zoom.isZoomed && !area && !isDrawing && !rules.draft;
+  const isSub = video.sub && !zoom.isZoomed && !area && !isDrawing && !explains && !rules.draft;
   const isReduced = isSub || (video.saves && !zoom.isZoomed);
   useStreamChoice(ids, isSub ? "sub" : isReduced ? undefined : "main");
   const columns = Math.ceil(Math.sqrt(ids.length));
@@ -62,6 +63,7 @@ export function Stage({ player, listed, onTap }: Props) {
             </div>
           )}
           {!several && !isSub && <RulesOverlay {...rules} />}
+          {!isSub && scrubbed === null && !rules.draft && <ObjectBoxes player={player} />}
           {(area || isDrawing) && !rules.draft && <AreaBox key={isDrawing} player={player} />}
         </div>
       </div>

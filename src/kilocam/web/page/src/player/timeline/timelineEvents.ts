@@ -18,6 +18,7 @@ const SAME_EVENT_MS = 4000; // so long after a jump, the next one counts from it
 
 export type Mark = Period & { camera: string; label: string; events: number };
 export type ListedEvent = Pictured & { id: string; at: string; end: string; class: string };
+type Target = Pick<ListedEvent, "id" | "at">;
 type Hits = { items: ListedEvent[]; note: string };
 
 /** The name of a CSS variable. */
@@ -76,28 +77,36 @@ export function useHits(ids: string[], shown: ShownPeriod, { area, words }: Sele
 }
 
 /** While there are `hits`, which are newest first, the jumps go through them. */
-export function useEventJumps(ids: string[], playback: Playback, label: string, hits?: ListedEvent[]) {
+export function useEventJumps(
+  ids: string[],
+  playback: Playback,
+  label: string,
+  onChoose: (id: string) => void,
+  hits?: ListedEvent[],
+) {
   const newest = useRef(playback);
   newest.current = playback;
   const last = useRef({ at: 0, seeks: -1, madeAt: 0 });
-  const show = (at: number) => {
+  const show = (event: Target) => {
+    const at = Date.parse(event.at);
+    onChoose(event.id);
     last.current = { at, seeks: newest.current.seeks + 1, madeAt: Date.now() };
     newest.current.seek(at - LEAD_MS);
   };
-  const find = async (direction: "next" | "previous", from: number): Promise<string | undefined> => {
-    if (hits && direction === "next") return hits.filter(({ at }) => Date.parse(at) >= from).at(-1)?.at;
-    if (hits) return hits.find(({ at }) => Date.parse(at) < from)?.at;
+  const find = async (direction: "next" | "previous", from: number): Promise<Target | undefined> => {
+    if (hits && direction === "next") return hits.filter(({ at }) => Date.parse(at) >= from).at(-1);
+    if (hits) return hits.find(({ at }) => Date.parse(at) < from);
     const wanted = { camera: ids.join(), class: label, from: iso(from), direction };
     const { event, silent_regions: silent } = await api("get_adjacent_event", wanted);
     if (!event && silent?.length) throw new Error(t("What happened in {0} is unknown", silent.join(", ")));
-    return event?.start;
+    return event ? { id: event.id, at: event.start } : undefined;
   };
   const jump = async (direction: "next" | "previous") => {
     const { at, seeks, madeAt } = last.current;
     const isAtEvent =
       seeks === playback.seeks && Math.min(playback.now - at, Date.now() - madeAt) < SAME_EVENT_MS;
     const found = await find(direction, (isAtEvent ? at : playback.now) + Number(direction === "next"));
-    if (found) show(Date.parse(found));
+    if (found) show(found);
     else if (hits) announce(t("No further hit in the time shown"));
     else announce(direction === "next" ? t("No later event") : t("No earlier event"));
   };

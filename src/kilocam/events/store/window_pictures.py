@@ -1,0 +1,139 @@
+"""Stores what analysis saw in the pictures of each window, for a week.
+
+Most analysed windows have one picture, at their start, without motion or boxes. They get no row
+here, because their row in `window_state` implies that picture. The others get one of deflated JSON.
+"""
+
+import json
+import zlib
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from kilocam.core import CameraKey, Span
+from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
+from kilocam.core.types.analysis_results import WindowResult
+from kilocam.core.types.geometry import Box
+from kilocam.core.units import SECOND_US
+from kilocam.database import Row, Transaction
+from kilocam.database.named_queries import load_queries
+from kilocam.events.partitions import KEEP_PICTURES_US
+
+_SQL = load_queries("kilocam.events.store", "window_pictures.sql")
+
+ANALYSED = "analysed"
+"""The outcome of a window that was not skipped."""
+MAX_BOXES = 40
+"""Of one picture; those with the highest scores are stored."""
+_SCALE = 1000
+"""Places and scores are stored in thousandths."""
+_SAME_PICTURE_US = 20_000
+_DEFLATE_BITS = -11
+"""No header, and a small history: setting up the usual one takes longer than compressing."""
+_VERDICTS = {each.value: each for each in Verdict}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StoredWindow:
+    """What became of a window."""
+
+    start_us: int
+    end_us: int
+    outcome: str
+    """`ANALYSED`, or a `SkipReason`."""
+    pictures: Sequence[AnalysedPicture] | None
+    """None if they are no longer kept, or an earlier release has analysed the window."""
+
+
+async def save_pictures(
+    transaction: Transaction, results: Sequence[WindowResult], *, replaces: bool
+) -> None:
+    """Save the pictures of one tenant's windows; with `replaces` some may have earlier ones."""
+    packed = {
+        (each.window.camera, each.window.start_us): None if is_quiet else _pack(each)
+        for each in results
+        if not (is_quiet := _is_implied(each)) or replaces
+    }
+    if packed:
+        await transaction.execute(
+            _SQL["put_window_pictures"], results[0].window.tenant,
+            [camera for camera, _ in packed], [start_us for _, start_us in packed],
+            list(packed.values()), KEEP_PICTURES_US // SECOND_US,
+        )  # fmt: skip
+
+
+async def load_stored_windows(
+    transaction: Transaction, key: CameraKey, span: Span
+) -> list[StoredWindow]:
+    """The windows that overlap a time range, in order of time."""
+    return [
+        StoredWindow(
+            start_us=row["start_us"], end_us=row["end_us"], pictures=_pictures_of(row),
+            outcome=ANALYSED if row["outcome"] == "looked" else row["outcome"],
+        )
+        for row in await transaction.fetch(
+            _SQL["analysed_windows"], *key, span.start_us, span.end_us
+        )
+    ]  # fmt: skip
+
+
+def _is_implied(result: WindowResult) -> bool:
+    """Whether `_pictures_of` needs no row."""
+    if len(result.pictures) != 1:
+        return not result.pictures
+    picture = result.pictures[0]
+    is_at_start = abs(picture.at_us - result.window.start_us) <= _SAME_PICTURE_US
+    return is_at_start and result.changed is None and not (picture.motion or picture.boxes)
+
+
+def _pictures_of(row: Row) -> Sequence[AnalysedPicture] | None:
+    if row["outcome"] != "looked":
+        return ()
+    if row["pictures"] is not None:
+        return _unpack(row["pictures"], row["start_us"])
+    seen, passed, _ = (row["stages"] or {}).get("detector", (0, 0, 0))
+    if row["has_change"] or passed:
+        return None
+    return (AnalysedPicture(row["start_us"], has_detector_run=seen > 0),)
+
+
+def _pack(result: WindowResult) -> bytes:
+    pictures = [
+        (
+            (picture.at_us - result.window.start_us) // 1000,
+            int(picture.has_detector_run),
+            [_scale_box(each) for each in picture.motion],
+            [
+                (each.label, each.verdict, each.event_id, round(float(each.score) * _SCALE),
+                 _scale_box(each.box))
+                for each in sorted(picture.boxes, key=lambda each: -each.score)[:MAX_BOXES]
+            ],
+        )
+        for picture in result.pictures
+    ]  # fmt: skip
+    packer = zlib.compressobj(wbits=_DEFLATE_BITS, memLevel=4)
+    return packer.compress(json.dumps(pictures, separators=(",", ":")).encode()) + packer.flush()
+
+
+def _unpack(packed: bytes, start_us: int) -> list[AnalysedPicture]:
+    return [
+        AnalysedPicture(
+            at_us=start_us + offset_ms * 1000,
+            motion=tuple(map(_unscale_box, motion)),
+            has_detector_run=bool(has_run),
+            boxes=tuple(
+                JudgedBox(label, score / _SCALE, _unscale_box(box), _VERDICTS[verdict], event_id)
+                for label, verdict, event_id, score, box in boxes
+                if verdict in _VERDICTS  # during an upgrade, a newer analyst may know more
+            ),
+        )
+        for offset_ms, has_run, motion, boxes in json.loads(zlib.decompress(packed, _DEFLATE_BITS))
+    ]
+
+
+def _scale_box(box: Box) -> list[int]:
+    return [round(float(each) * _SCALE) for each in box]
+
+
+def _unscale_box(numbers: Sequence[int]) -> Box:
+    x, y, width, height = (each / _SCALE for each in numbers)
+    return x, y, width, height

@@ -1,0 +1,20 @@
+// Where an object is between the pictures in which analysis found it.
+const HOLD_MS = 400; // a box stays so long beyond a picture that has no neighbour
+const JOIN_MS = 4500; // pictures further apart are joined only if the object has not moved
+
+export type Sight = { at: number; score: number; box: number[] };
+export type Track = { id: string; label: string; sights: Sight[] };
+
+const isSamePlace = (a: number[], b: number[]): boolean =>
+  [0, 1].every((axis) => Math.abs(a[axis]! - b[axis]!) < a[axis + 2]! / 3);
+
+/** Undefined where the place is not known. The score is that of the nearer picture. */
+export function sightAt({ sights }: Track, at: number): Sight | undefined {
+  const index = sights.findIndex((each) => each.at > at);
+  const [before, after] = index < 0 ? [sights.at(-1), undefined] : [sights[index - 1], sights[index]];
+  if (!before || !after || (after.at - before.at > JOIN_MS && !isSamePlace(before.box, after.box)))
+    return [before, after].find((each) => each && Math.abs(each.at - at) <= HOLD_MS);
+  const share = (at - before.at) / (after.at - before.at);
+  const box = before.box.map((value, n) => value + share * (after.box[n]! - value));
+  return { at, box, score: (share < 0.5 ? before : after).score };
+}

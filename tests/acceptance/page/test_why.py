@@ -1,0 +1,160 @@
+"""The boxes on the player's video, and the panel "Why?"."""
+
+import re
+from dataclasses import replace
+
+import pytest
+from bench.harness.accessibility import find_serious_faults
+from playwright.sync_api import Page, expect
+from tests.acceptance.page.screen import WIDER, eventually
+from tests.acceptance.page.shared_system import RunningSystem
+from tests.acceptance.page.test_timeline import button, open_paused, point
+
+from kilocam.analysis import (
+    Contribution,
+    SkippedWindow,
+    SkipReason,
+    TimedBox,
+    WindowResult,
+    event_id,
+)
+from kilocam.bus import StreamPosition
+from kilocam.core import Window
+from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
+from kilocam.events import WindowWriter
+
+S = 1_000_000
+AT_S = 3300
+"""Of the stored hour. A bear walks from there for 8 s, and a sheep stands beside it."""
+SHEEP = (0.7, 0.0, 0.2, 0.3)
+PLACE = """box => {
+    const video = document.querySelector("video");
+    const [frame, own] = [video, box].map(each => each.getBoundingClientRect());
+    const scale = Math.min(frame.width / video.videoWidth, frame.height / video.videoHeight);
+    const [width, height] = [scale * video.videoWidth, scale * video.videoHeight];
+    return [Number(video.dataset.now), [
+        (own.x - frame.x - (frame.width - width) / 2) / width,
+        (own.y - frame.y - (frame.height - height) / 2) / height,
+        own.width / width, own.height / height]];
+}"""
+
+
+def bear_after(seconds: float) -> tuple[float, ...]:
+    return (0.05 + seconds / 20, 0.4, 0.2, 0.4)
+
+
+@pytest.fixture(scope="module")
+def start_us(system: RunningSystem) -> int:
+    """After the walk come windows with doubtful boxes, motion, nothing, no details, overload."""
+    key, start_us = system.hour.key, system.hour.truth.spec.start_us + AT_S * S
+
+    def offered(after_s: int) -> dict:
+        at_us = start_us + after_s * S
+        window = Window(tenant=key.tenant, camera=key.camera, start_us=at_us, end_us=at_us + 2 * S)
+        position = StreamPosition(7, at_us)
+        return {
+            "window": window,
+            "version": "test",
+            "partition": key.partition,
+            "position": position,
+        }
+
+    def result(after_s: int, *boxes: JudgedBox, motion: tuple = (SHEEP,)) -> WindowResult:
+        at_us = start_us + after_s * S
+        objects = [
+            Contribution(event_id=each.event_id, opens=not after_s, label=each.label, still=False,
+                         boxes=[TimedBox(at_us=at_us, box=each.box, score=each.score)])
+            for each in boxes if each.event_id
+        ]  # fmt: skip
+        return WindowResult(
+            **offered(after_s), looked_us=at_us, objects=objects,
+            changed=motion[0] if motion else None,
+            pictures=[AnalysedPicture(at_us, motion, bool(motion), boxes)],
+        )  # fmt: skip
+
+    sheep = JudgedBox("sheep", 0.6, SHEEP, Verdict.EVENT, event_id(key, start_us, 1))
+    bear = JudgedBox("bear", 0.92, SHEEP, Verdict.EVENT, event_id(key, start_us, 0))
+    results = [
+        *(result(n, bear._replace(box=bear_after(n)), sheep) for n in range(0, 10, 2)),
+        result(10, JudgedBox("cat", 0.45, bear_after(0), Verdict.DOUBTFUL),
+               JudgedBox("person", 0.31, SHEEP, Verdict.SCENERY)),
+        result(12), result(14, motion=()), replace(result(16), pictures=()),
+    ]  # fmt: skip
+
+    async def write(database, _) -> None:
+        writer = WindowWriter(database, "test")
+        await writer.write_all(results)
+        await writer.skip([SkippedWindow(**offered(18), reason=SkipReason.OVERLOAD)])
+
+    system.write(write)
+    return start_us
+
+
+def wait_for_box_on_bear(page: Page, start_us: int) -> None:
+    def is_on_bear() -> bool:
+        now_ms, place = page.locator("[data-kind=chosen]").evaluate(PLACE)
+        return place == pytest.approx(bear_after((now_ms * 1000 - start_us) / S), abs=0.004)
+
+    eventually(page, is_on_bear)
+
+
+def test_box_follows_the_chosen_object_also_zoomed_and_between_bars(page, system, start_us):
+    page.set_viewport_size({"width": 1280, "height": 560})  # the stage is wider than the video
+    open_paused(page, system, start_us, **{"class": "bear"})
+    boxes = page.get_by_test_id("object-box")
+    page.get_by_test_id("player-event").get_by_role("button").first.click()
+    expect(page).to_have_url(re.compile(f"event={event_id(system.hour.key, start_us, 0)}"))
+    page.mouse.click(**point(page.get_by_test_id("timeline"), 33 / 120))
+    expect(boxes).to_have_text(["Bear 92 %"])
+    wait_for_box_on_bear(page, start_us)
+    for key in "..zzo":
+        page.keyboard.press(key)
+    expect(boxes).to_have_count(2)
+    expect(page.get_by_test_id("stage")).to_have_attribute("data-zoom", "2.25")
+    wait_for_box_on_bear(page, start_us)
+    page.mouse.click(**point(page.get_by_test_id("timeline"), 45 / 120))
+    expect(boxes).to_have_count(0)
+
+
+def test_why_steps_through_pictures_and_names_each_reason(page, system, start_us):
+    strip = open_paused(page, system, start_us + 8 * S)
+    page.mouse.click(**point(strip, 30.5 / 120))
+    button(page, "Why?").click()
+    reason, forward = page.get_by_test_id("why-reason"), button(page, "Next analysed picture")
+    expect(reason).to_contain_text("belongs to an event")
+    forward.click()
+    expect(page.get_by_test_id("why-box")).to_have_text(
+        [re.compile("Cat 45 %.*Not sure"), re.compile("Person 31 %.*scenery")]
+    )
+    expect(page.get_by_test_id("object-box")).to_have_text(["1 · Cat 45 %", "2 · Person 31 %"])
+    assert not find_serious_faults(page)
+    for words, areas in (("found no object", 1), ("No motion", 0)):
+        forward.click()
+        expect(reason).to_contain_text(words)
+        expect(page.get_by_test_id("motion-area")).to_have_count(areas)
+    expect(forward).to_be_disabled()
+    button(page, "Previous analysed picture").click()
+    expect(reason).to_contain_text("found no object")
+    for after_s, words in ((17, "not kept"), (19, "too busy"), (25, "was not analysed")):
+        page.mouse.click(**point(strip, (22 + after_s) / 120))
+        expect(reason).to_contain_text(words)
+    page.reload()
+    expect(reason).to_contain_text("was not analysed")
+
+
+def test_why_tells_a_gap_from_footage_that_waits(page, system):
+    strip = open_paused(page, system, system.hour.truth.spec.start_us + 1190 * S, why="1")
+    page.mouse.click(**point(strip, 80 / 120))
+    expect(page.get_by_test_id("why-reason")).to_contain_text("No footage")
+
+
+def test_why_fits_a_phone(phone, system, start_us):
+    bear = event_id(system.hour.key, start_us, 0)
+    strip = open_paused(phone, system, start_us, event=bear)
+    phone.touchscreen.tap(**point(strip, 33 / 120))
+    wait_for_box_on_bear(phone, start_us)
+    button(phone, "Why?").tap()
+    button(phone, "Next analysed picture").tap()
+    expect(phone.get_by_test_id("why-box").first).to_be_in_viewport()
+    wait_for_box_on_bear(phone, start_us)
+    assert not phone.evaluate(WIDER)
