@@ -30,7 +30,8 @@ from kilocam.core import Detection
 from kilocam.core.types.analysis_results import StageCount
 
 NAME = "stand-in"
-SETTINGS = f'[analysis]\ndetector = "{NAME}"\nlikeness = ""\n'
+SETTINGS = f'[analysis]\ndetector = "{NAME}"\nlikeness = ""\neffort = "low"\n'
+"""The stand-in has the cost of a key frame, and knows no follow-ups."""
 """The start of a settings file; further keys of `analysis` may follow."""
 BRIGHT = 215
 _NOTE = struct.Struct("<dd")

@@ -53,14 +53,14 @@ class EffortLadder:
         if not self._allowed.reaches(self.step):
             self.step = self._allowed
 
-    def record_load(self, load: float, now_us: int) -> None:
+    def record_load(self, load: float, now_us: int, *, may_climb: bool = True) -> None:
         """Take the load since the last call, about once a second; the time is monotonic."""
         if self._measured_us is None:
             self._measured_us = self._changed_us = self._not_low_us = now_us
         elapsed_us, self._measured_us = now_us - self._measured_us, now_us
         self._momentary += (load - self._momentary) * min(1.0, elapsed_us / _MOMENT_US)
         self._lasting += (load - self._lasting) * min(1.0, elapsed_us / _LONG_US)
-        if max(self._momentary, self._lasting) > LOW_LOAD:
+        if max(self._momentary, self._lasting) > LOW_LOAD or not may_climb:
             self._not_low_us = now_us
         if self._has_climbed and now_us - self._changed_us >= _HOLD_US:
             self._has_climbed, self._load_before_climb = False, None

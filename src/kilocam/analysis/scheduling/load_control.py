@@ -29,6 +29,7 @@ class LoadControl:
 
     miss_rate_control: MissRateControl = field(default_factory=MissRateControl)
     _missed: float = 0.0
+    _has_missed: bool = False
     _delay_us: float = 0.0
     _delay_at_us: int = 0
 
@@ -54,6 +55,16 @@ class LoadControl:
     def record_busy(self, *, missed: bool) -> None:
         """Record whether a busy window was analysed while it was the newest one of its camera."""
         self._missed += _WEIGHT * (missed - self._missed)
+        self._has_missed |= missed
+
+    def record_period(self, *, had_idle_time: bool) -> None:
+        """End a period of about a second.
+
+        Few cameras have few busy windows, so those missed at a start would count for minutes.
+        """
+        if had_idle_time and not self._has_missed:
+            self._missed /= 2
+        self._has_missed = False
 
     def record_skipped(self) -> None:
         """Record a window that was skipped as quiet."""

@@ -25,7 +25,7 @@ from types import MappingProxyType
 from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL
 from kilocam.analysis.scheduling.backlog import MAX_WINDOW_GAP_US, Backlog
 from kilocam.analysis.scheduling.camera_state import CameraQueueState
-from kilocam.analysis.scheduling.effort_ladder import EffortLadder
+from kilocam.analysis.scheduling.effort_ladder import HIGH_LOAD, EffortLadder
 from kilocam.analysis.scheduling.follow_ups import FollowUps
 from kilocam.analysis.scheduling.live_queue import LiveQueue
 from kilocam.analysis.scheduling.load_control import LoadControl
@@ -143,7 +143,8 @@ class Scheduler:
 
     def record_load(self, load: float, monotonic_us: int) -> None:
         """Record the share of the workers' time that live analysis took since the last call."""
-        self._ladder.record_load(load, monotonic_us)
+        self._ladder.record_load(load, monotonic_us, may_climb=not self.key_frames_only)
+        self._load_control.record_period(had_idle_time=load < HIGH_LOAD)
 
     def drain_skipped(self) -> list[SkippedWindow]:
         """Return and remove the windows skipped since the last call."""

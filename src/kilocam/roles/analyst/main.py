@@ -278,7 +278,7 @@ class _AnalystProcess:
                 labels=by_camera.labels_of,
                 needs_pictures=health.needs_pictures,
                 load_objects=storage.load_objects,
-                busy_s=lambda: pool.busy_s,
+                busy_s=lambda: pool.busy_s / pool.options.workers,
             ),
             clock=self._clock,
             learnt=await asyncio.to_thread(load_machine_thresholds, self._installation),

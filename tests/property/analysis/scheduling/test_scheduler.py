@@ -14,6 +14,7 @@ from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ScheduledWindow
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, GopRef
+from kilocam.core.types.analysis_effort import Effort
 from kilocam.core.types.analysis_results import SkipReason
 
 S = 1_000_000
@@ -49,16 +50,14 @@ _ops = st.one_of(
     st.tuples(st.just("settle"), st.booleans(), st.booleans(), st.integers(0, 60 * S)),
     st.tuples(st.just("give up")),
     st.tuples(st.just("forget"), _camera),
-    st.tuples(st.just("wait"), st.sampled_from([0.1, 2.0, 7.0, 4000.0])),
+    st.tuples(st.just("wait"), st.sampled_from([0.1, 0.6, 2.0, 7.0, 4000.0])),
 )
 
 
 @settings(max_examples=150, deadline=None)
-@given(st.lists(_ops, max_size=80))
-def test_every_window_is_counted_once(
-    ops: list[tuple[object, ...]],
-) -> None:
-    scheduler = Scheduler(SchedulerOptions(workers=2))
+@given(st.lists(_ops, max_size=80), st.sampled_from(Effort))
+def test_every_window_is_counted_once(ops: list[tuple[object, ...]], effort: Effort) -> None:
+    scheduler = Scheduler(SchedulerOptions(workers=2, effort=effort))
     now, position = T0, 0
     in_flight: list[ScheduledWindow] = []
     open_windows: set[tuple[str, int]] = set()

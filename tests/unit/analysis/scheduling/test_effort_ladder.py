@@ -1,5 +1,5 @@
 from collections.abc import Mapping
-from itertools import groupby
+from itertools import groupby, product
 
 import pytest
 from tests.unit.analysis.scheduling.test_scheduler import T0, S, SchedulerWithClock, _key
@@ -111,6 +111,17 @@ def test_new_window_goes_before_follow_ups_of_other_cameras() -> None:
     harness.now = 1
     harness.offer("yard", 1)
     assert [harness.must_take().key.camera for _ in range(2)] == ["yard", "gate"]
+
+
+def test_windows_that_piled_up_before_a_start_are_no_lasting_overload() -> None:
+    harness = at_step(FULL)
+    harness.now = 8
+    for camera, start in product("abcdefghijkl", range(0, 10, 2)):
+        harness.offer(camera, start)
+    assert harness.scheduler.effort is MINIMAL
+    for second in range(3):
+        harness.scheduler.record_load(0.3, second * S)
+    assert harness.scheduler.effort is FULL
 
 
 def test_lowest_step_analyses_no_rest_of_a_window() -> None:
