@@ -5,6 +5,7 @@ later window, so elapsed times can be negative.
 """
 
 import math
+from collections.abc import Mapping
 
 from kilocam.analysis.detection.appearance import touches_edge
 from kilocam.analysis.detection.tracked_object import (
@@ -12,16 +13,17 @@ from kilocam.analysis.detection.tracked_object import (
     MATCH_HORIZON_US,
     REJOIN_US,
     TrackedObject,
-    middle_of,
 )
 from kilocam.core import Detection
 from kilocam.core.types.appearances import SAME_APPEARANCE, appearance_distance
-from kilocam.core.types.geometry import iou
-from kilocam.core.types.object_classes import THING_KINDS
+from kilocam.core.types.geometry import iou, middle_of
+from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, UNKNOWN, VEHICLE
 
 MIN_OVERLAP = 0.2
 MIN_OVERLAP_WEAK = 0.4
 """Weak detections need a larger overlap to continue a track."""
+MIN_OVERLAP_RESTING, MIN_OVERLAP_PARKED = 0.5, 0.6
+MIN_OVERLAP_OTHER_KIND = 0.3
 
 JITTER = 0.2
 """Standard deviation of a person's position ..."""
@@ -47,9 +49,17 @@ USUAL_HEIGHT = 0.2
 """As a share of the picture. The costs of a new object are those for people up to this size."""
 LEFT_COST = 4.0
 """For a track that should have left the picture by now."""
+RETURN_COST, RETURN_US = 4.0, 6_000_000
+"""Replaces the cost of the motion for somebody who is found again at the same place."""
+HIDDEN_APPEARANCE = 0.65
+"""What hides a person is part of their appearance, so it may differ by this much."""
+MAX_BESIDE = 0.8
+"""Distance of two people who walk together."""
 
 MIN_REACH, REACH_PER_S, HIDDEN_REACH_PER_S = 0.5, 1.0, 0.25
 """Distance of a thing from its predicted place: after a moment, and after it was hidden."""
+NEXT_PICTURE_US, FAST_REACH_PER_S = 650_000, 3.0
+"""Within this time, distances are in lengths of the thing: a car passes in a second."""
 MAX_SIZE_RATIO = 1.6
 _MATCH = -1000.0
 """So that as many pairs as possible are made, and distances only choose among them."""
@@ -57,11 +67,65 @@ _MATCH = -1000.0
 
 def overlap_cost(track: TrackedObject, found: Detection, least: float) -> float:
     """By the overlap with the predicted box, unless a moving object was lost in between."""
-    gap_us = abs(found.at_us - track.at_us) if track.is_adopted else track.missed_us
-    if gap_us > LOST_US and not (track.still or track.is_at_rest):
+    gap_us = abs(found.at_us - track.at_us)
+    if not _is_same_kind(track, found) or (gap_us > LOST_US and not _rests(track)):
         return 0.0
     overlap = iou(track.predicted(found.at_us), found.box)
     return _MATCH - overlap if overlap >= least else 0.0
+
+
+def resting_cost(track: TrackedObject, found: Detection) -> float:
+    """For a box that looks like the background: only an object that has stayed there has it."""
+    is_there = track.is_in_place or (track.is_adopted and track.still)
+    overlap = iou(track.box, found.box) if is_there and _is_same_kind(track, found) else 0.0
+    return _MATCH - overlap if overlap >= MIN_OVERLAP_RESTING else 0.0
+
+
+def in_place_cost(track: TrackedObject, found: Detection) -> float:
+    """Things, and people who stand still, are first matched by overlap alone."""
+    if track.is_parked:
+        return overlap_cost(track, found, MIN_OVERLAP_RESTING)
+    is_in_place = track.kind in THING_KINDS or track.still or found.label == UNKNOWN
+    return overlap_cost(track, found, MIN_OVERLAP) if is_in_place else 0.0
+
+
+def weak_cost(track: TrackedObject, found: Detection) -> float:
+    """For a low score. A parked thing takes no box of one that passes in front of it."""
+    return overlap_cost(track, found, MIN_OVERLAP_PARKED if track.is_parked else MIN_OVERLAP_WEAK)
+
+
+def trail_cost(track: TrackedObject, found: Detection) -> float:
+    """For regions of motion, which have been followed already."""
+    return _MATCH if found.label == UNKNOWN and found.track == track.trail else 0.0
+
+
+def other_kind_cost(track: TrackedObject, found: Detection) -> float:
+    """One picture can make a walker a dog. Such a box is a vote for the class of the track."""
+    kinds = {track.kind, KIND_OF[found.label]}
+    if len(kinds) < 2 or UNKNOWN in kinds or kinds == {VEHICLE, "person"} or track.is_parked:
+        return 0.0
+    if abs(found.at_us - track.at_us) > MATCH_HORIZON_US:
+        return 0.0
+    if track.event_id and (found.label == "person" or track.kind in THING_KINDS):
+        return 0.0  # a person must notify, and the rider is not the bicycle
+    overlap = iou(track.predicted(found.at_us), found.box)
+    return _MATCH - overlap if overlap >= MIN_OVERLAP_OTHER_KIND else 0.0
+
+
+def hidden_cost(
+    track: TrackedObject, found: Detection, seen: Mapping[str, TrackedObject], aspect: float
+) -> float:
+    """Somebody who appears beside the person behind whom a track was lost has walked with them."""
+    other = seen.get(track.hidden_by)
+    if other is None or not _is_same_kind(track, found) or touches_edge(found.box):
+        return 0.0
+    distance = math.hypot(*_offset(middle_of(other.box), found, aspect)) / other.box[3]
+    is_beside = distance <= MAX_BESIDE and iou(other.box, found.box) < MIN_OVERLAP_RESTING
+    return (
+        _MATCH + distance
+        if is_beside and _appearance_cost(track, found) < MAX_APPEARANCE_COST
+        else 0.0
+    )
 
 
 def walk_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
@@ -71,14 +135,18 @@ def walk_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
     round.
     """
     elapsed_us = abs(found.at_us - track.at_us)
-    if track.kind in THING_KINDS or elapsed_us > (REJOIN_US if track.appearance else LOST_US):
+    if not _is_same_kind(track, found) or (track.kind in THING_KINDS and not track.is_unnamed):
+        return 0.0
+    if elapsed_us > (REJOIN_US if track.appearance else LOST_US):
         return 0.0
     elapsed = elapsed_us / 1e6
     is_cut = touches_edge(track.box) or touches_edge(found.box)
     size_spread = SIZE_JITTER + SIZE_DRIFT_PER_S * elapsed
-    size = min(MAX_SIZE_COST, (math.log(found.box[3] / track.box[3]) / size_spread) ** 2 / 2)
+    heights = (track.box[3], track.usual_height or track.box[3])  # the last box may be a part
+    growth = min(abs(math.log(found.box[3] / height)) for height in heights)
+    size = min(MAX_SIZE_COST, (growth / size_spread) ** 2 / 2)
     return (
-        _motion_cost(track, found, aspect)
+        min(_motion_cost(track, found, aspect), _return_cost(track, found, aspect))
         + (size + _appearance_cost(track, found)) * (CUT_WEIGHT if is_cut else 1.0)
         + _miss_cost(track, found)
         - (NEW_AT_EDGE_COST if _may_be_entering(found, elapsed, aspect) else NEW_OBJECT_COST)
@@ -92,10 +160,21 @@ def thing_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
     has taken it, and look the same.
     """
     heights = track.box[3], found.box[3]
-    if track.kind not in THING_KINDS or track.still or max(heights) > MAX_SIZE_RATIO * min(heights):
+    if track.kind not in THING_KINDS or not _is_same_kind(track, found):
         return 0.0
+    is_cut = touches_edge(track.box) or touches_edge(found.box)
+    is_next = 0 < found.at_us - track.at_us <= NEXT_PICTURE_US
+    if max(heights) > MAX_SIZE_RATIO * min(heights) and not (is_cut and is_next):
+        return 0.0
+    if track.is_parked:  # it may be driving off, or be hidden by another one
+        is_other = track.is_in_place or _appearance_cost(track, found) > 0
+        return 0.0 if is_other else overlap_cost(track, found, MIN_OVERLAP)
     elapsed_us = found.at_us - track.at_us
-    if abs(elapsed_us) <= MATCH_HORIZON_US:
+    if is_next:  # its speed may be unknown, and the picture's edge moves the middle of its box
+        length = max(track.box[2] * aspect, found.box[2] * aspect, *heights) / max(heights)
+        reach = length * (MIN_REACH + (track.hits == 1) * FAST_REACH_PER_S * elapsed_us / 1e6)
+        reach = max(reach, MIN_REACH + REACH_PER_S * elapsed_us / 1e6)
+    elif abs(elapsed_us) <= MATCH_HORIZON_US:
         reach = MIN_REACH + REACH_PER_S * abs(elapsed_us) / 1e6
     elif track.hits > 1 and not track.is_at_rest and _appearance_cost(track, found) < 0:
         reach = MIN_REACH + HIDDEN_REACH_PER_S * abs(elapsed_us) / 1e6
@@ -104,6 +183,17 @@ def thing_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
     across, down = _offset(_moved(track, elapsed_us / 1e6), found, aspect)
     distance = math.hypot(across, down) / max(heights)
     return _MATCH + distance if distance <= reach else 0.0
+
+
+def _is_same_kind(track: TrackedObject, found: Detection) -> bool:
+    """A region of motion continues only the track of one, which the strong look may have named."""
+    if found.label == UNKNOWN or track.is_unnamed:
+        return found.label == UNKNOWN and track.is_unnamed
+    return track.kind == KIND_OF[found.label]
+
+
+def _rests(track: TrackedObject) -> bool:
+    return track.still or track.is_at_rest
 
 
 def _motion_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
@@ -121,6 +211,20 @@ def _motion_cost(track: TrackedObject, found: Detection, aspect: float) -> float
     cost = 4 * math.log1p(((across / spread) ** 2 + (down / depth_spread) ** 2) / 6)
     cost += math.log(spread * depth_spread / JITTER**2)
     return cost if 0 < x < 1 and 0 < y < 1 else cost + LEFT_COST
+
+
+def _return_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
+    """Somebody who looks the same where the track ended has stood there, unless they hurried."""
+    if not (track.appearance and found.appearance and track.event_id):
+        return math.inf
+    is_hidden = not touches_edge(track.box)  # at the edge, the next person comes in
+    limit = HIDDEN_APPEARANCE if is_hidden else SAME_APPEARANCE
+    is_alike = appearance_distance(track.appearance, found.appearance) < limit
+    distance = math.hypot(*_offset(middle_of(track.box), found, aspect)) / found.box[3]
+    is_soon = is_hidden or abs(found.at_us - track.at_us) <= RETURN_US
+    speed = math.hypot(track.velocity[0] * aspect, track.velocity[1]) / found.box[3]
+    is_back = is_alike and is_soon and distance <= MIN_REACH and speed <= ENTERING_SPEED
+    return RETURN_COST if is_back else math.inf
 
 
 def _miss_cost(track: TrackedObject, found: Detection) -> float:

@@ -45,12 +45,28 @@ Cells = NDArray[np.float32]
 Mask = NDArray[np.bool_]
 
 
+class RecentMotion(NamedTuple):
+    """What has moved lately (`recent_motion.py`)."""
+
+    at_us: int
+    restless: bytes = b""
+    """For each cell, the share of the time in which it has moved, as a float of 16 bits."""
+    grey: bytes = b""
+    """A picture of a moment ago; empty if the last one was like the background."""
+    grey_us: int = 0
+    upset_us: int = 0
+    """Time of the last picture of which most differed from the background."""
+    detected_us: int = 0
+    """Time of the last picture that the detector got."""
+
+
 class Background(NamedTuple):
     """The usual scene of a camera; small, because it is pickled with each task."""
 
     at_us: int
     cells: bytes
     """Mean and noise of each cell as 8.8 fixed point: 2 x `HEIGHT` x `WIDTH` values of 16 bits."""
+    recent: RecentMotion | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -161,6 +177,12 @@ def cells_under(boxes: Iterable[Box]) -> Mask:
     for box in boxes:
         covered[box_slices(box, WIDTH, HEIGHT)] = True
     return covered
+
+
+def share_under(cells: Mask, box: Box) -> float:
+    """The share of the cells under a box that are set."""
+    under = cells[box_slices(box, WIDTH, HEIGHT)]
+    return np.count_nonzero(under) / max(1, under.size)
 
 
 def _new_background(grey: Grey, at_us: int) -> Background:

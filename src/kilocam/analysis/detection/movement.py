@@ -2,24 +2,35 @@
 
 A thing has moved if
 1. it is new, and the background certainly shows something else at its place;
-2. its box has left its place, and the place shows something else;
+2. its box has left its place, and the place shows something else. A box that only shrinks or grows
+   has not: that happens when something hides a part of the thing;
 3. it is not found any more, and its place shows something else. For a thing that has stood there,
-   this must be certain in two pictures. One that was seen for a moment only has passed by.
+   this must be certain for some seconds in which nothing moves there. One that was seen for a
+   moment only has passed by.
 """
 
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from kilocam.analysis.detection.places import Place, Scene
+from kilocam.analysis.detection.appearance import EDGE_MARGIN
+from kilocam.analysis.detection.evidence import MAX_JUMP_US, travel
+from kilocam.analysis.detection.places import Novelty, Place, Scene
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box, iou
 
-LEFT_OVERLAP = 0.6
-"""A box that overlaps its place less has left it ..."""
+LEFT_OVERLAP, LEFT_TRAVEL = 0.6, 0.15
+"""A box has left its place if it overlaps it less, and has gone so many of its sizes."""
+NEW_TRAVEL = 0.2
+"""For a thing that is not part of the background, this distance alone is enough."""
+UPSET_TRAVEL = 0.6
+"""While something at the lens hides parts of all things, it takes this distance."""
+MAX_GROWTH = 1.35
+"""A parked thing sets off at its own size; a smaller box shows a part of it."""
 IN_PLACE_OVERLAP = 0.85
-"""... and one that overlaps it more renews its picture, which so follows the light."""
+"""A box that overlaps its place more renews its picture, which so follows the light."""
 PASSING_US = 1_500_000
-GONE_PICTURES = 2
+PARKED_US = 10_000_000
+GONE_US = 6_000_000
 
 
 @dataclass(slots=True)
@@ -29,45 +40,120 @@ class Movement:
     place: Place
     since_us: int
     """When the thing was first seen at this place."""
+    seen_us: int
     moved_us: int | None = None
+    was_away: bool = False
+    """Its last box was not at its place."""
     is_usual: bool = False
-    """Another picture shows the same at its place, so the thing is not passing by."""
-    gone_count: int = 0
-    """Pictures in a row in which it was certainly not at its place."""
+    """The background shows it, or cannot tell."""
+    has_stayed: bool = False
+    """A later picture shows the same at its place, so the thing is not passing by."""
+    gone_us: int | None = None
+    """Since when it has certainly not been at its place."""
 
     @classmethod
     def begin(cls, found: Detection, scene: Scene | None, covers: Sequence[Box]) -> "Movement":
         """Start with the first detection; `covers` are the boxes of what may hide it."""
-        movement = cls(_place(found.box, scene), found.at_us)
+        movement = cls(_place(found.box, scene), found.at_us, found.at_us)
+        movement.is_usual = scene is not None and scene.background is None
         if scene is not None and (usual := scene.usual_place(found.box)) is not None:
-            change = scene.compare(usual, covers)
-            movement.is_usual = not change.differs
-            movement.moved_us = found.at_us if change.is_certain else None
+            change, novelty = scene.compare(usual, covers), scene.novelty(found.box)
+            # Where everything moves, a thing that appears may have been hidden.
+            is_hidden = (
+                novelty is Novelty.RESTLESS
+                or not scene.motion.is_settled
+                or (novelty is Novelty.UNKNOWN and not scene.is_sparse)
+            )
+            movement.is_usual = not change.differs or is_hidden
+            if change.is_certain and not movement.is_usual and scene.is_sparse:
+                movement.moved_us = found.at_us
         return movement
 
     def see(self, found: Detection, scene: Scene | None, covers: Sequence[Box]) -> None:
         """Continue with another detection."""
-        self.gone_count = 0
-        overlap = iou(self.place.box, found.box)
+        is_next = scene is None or scene.is_sparse or found.at_us - self.seen_us <= MAX_JUMP_US
+        is_away = self._is_away(found.box, scene, is_next=is_next)
+        # One box of a parked car may lie anywhere while leaves or a lorry are in front of it.
+        needs_two = scene is not None and not scene.is_sparse and self._is_parked
+        has_left = is_away and (not needs_two or (self.was_away and is_next))
+        self.gone_us, self.seen_us, self.was_away = None, found.at_us, is_away
         if scene and not self.place.cells:  # it is known from a stored event, as a moving thing
             self.place, self.since_us = scene.place(found.box), found.at_us
-            self.moved_us = found.at_us if overlap < LEFT_OVERLAP else self.moved_us
-        elif overlap >= IN_PLACE_OVERLAP:
-            self.place = _place(self.place.box, scene)
-        elif overlap < LEFT_OVERLAP and (not scene or scene.compare(self.place, covers).differs):
+            self.moved_us = found.at_us if has_left else self.moved_us
+        elif has_left and (not scene or scene.compare(self.place, covers).differs):
             self.place, self.is_usual = _place(found.box, scene), False
             self.since_us = self.moved_us = found.at_us
+        elif iou(self.place.box, found.box) >= IN_PLACE_OVERLAP:
+            self.place = _place(self.place.box, scene)
+        if scene and self.moved_us is None and not self.is_usual:
+            self._check_arrival(found, scene, covers)
+
+    @property
+    def _is_parked(self) -> bool:
+        has_stood = self.seen_us - self.since_us >= PARKED_US
+        return has_stood or (self.moved_us is None and self.is_usual)
+
+    def _is_away(self, box: Box, scene: Scene | None, *, is_next: bool) -> bool:
+        """Whether a box has left the place; `is_next`: the thing was seen a moment ago."""
+        distance = travel(self.place.box, box, scene.aspect if scene else 1.0)
+        is_apart = iou(self.place.box, box) < LEFT_OVERLAP
+        if not self._is_parked:
+            if self.moved_us is not None:
+                return is_apart or distance >= NEW_TRAVEL
+            return distance >= NEW_TRAVEL and (is_next or _is_same_size(self.place.box, box))
+        if scene is None:
+            return is_apart and distance >= LEFT_TRAVEL
+        least = LEFT_TRAVEL if scene.motion.is_settled else UPSET_TRAVEL
+        return (
+            is_apart
+            and distance >= least
+            and _is_same_size(self.place.box, box)
+            and scene.novelty(box) is not Novelty.SCENERY
+        )
+
+    def _check_arrival(self, found: Detection, scene: Scene, covers: Sequence[Box]) -> None:
+        """A thing that was not found on its way has come if its calm place shows something new."""
+        usual = scene.usual_place(found.box)
+        if usual is not None and not scene.is_moving(found.box):
+            change = scene.compare(usual, covers)
+            self.moved_us = found.at_us if change.is_certain else None
+            self.is_usual = not change.is_certain
+
+    @property
+    def is_new(self) -> bool:
+        """Whether the background shows something else at its place."""
+        return bool(self.place.cells) and not self.is_usual
 
     def may_be_passing(self, seen_us: int) -> bool:
         """Whether a thing that was last seen at a time is new, and may have moved unnoticed."""
-        return self.moved_us is None and not self.is_usual and seen_us - self.since_us < PASSING_US
+        is_brief = seen_us - self.since_us < PASSING_US and not self.has_stayed
+        return self.moved_us is None and not self.is_usual and is_brief
 
-    def has_left(self, seen_us: int, scene: Scene, covers: Sequence[Box]) -> bool:
+    def has_left(self, seen_us: int, at_us: int, scene: Scene, covers: Sequence[Box]) -> bool:
         """Judge a picture in which the thing is not found; it was last seen at `seen_us`."""
         change = scene.compare(self.place, covers)
-        self.is_usual |= not change.differs
-        self.gone_count = self.gone_count + 1 if change.is_certain else 0
-        return self.gone_count >= GONE_PICTURES or (change.differs and self.may_be_passing(seen_us))
+        self.has_stayed |= not change.differs
+        is_stirring = not scene.is_sparse and scene.is_moving(self.place.box)
+        if not change.is_certain or is_stirring:
+            self.gone_us = None
+        elif self.gone_us is None:
+            self.gone_us = at_us
+        if self.gone_us is not None and at_us - self.gone_us >= GONE_US:
+            return True
+        is_empty = scene.is_sparse or scene.novelty(self.place.box) is Novelty.SCENERY
+        return change.differs and is_empty and self.may_be_passing(seen_us)
+
+
+def _is_same_size(one: Box, other: Box) -> bool:
+    """A side that the picture's edge cuts has any length."""
+    return all(
+        max(one[side], other[side]) <= MAX_GROWTH * min(one[side], other[side])
+        or any(
+            b[side - 2] < EDGE_MARGIN or b[side - 2] + b[side] > 1 - EDGE_MARGIN
+            for b in (one, other)
+        )
+        for side in (2, 3)
+    )
 
 
 def _place(box: Box, scene: Scene | None) -> Place:

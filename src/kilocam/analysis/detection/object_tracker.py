@@ -1,10 +1,10 @@
 """The object tracker: finds out which boxes in successive pictures show the same object.
 
 It assigns boxes by the Hungarian method, with two score thresholds, after SORT (Bewley et al. 2016)
-and ByteTrack (Zhang et al. 2022); `match_cost.py` has the costs. It also adopts the events that
-other analyses have seen: those before a restart, those of later windows and those of the strong
-look. The result depends only on its input. A tracker is small and is passed from analysis to
-analysis.
+and ByteTrack (Zhang et al. 2022); `match_cost.py` has the costs. A track gets an event when its
+evidence is enough (`evidence.py`). It also adopts the events that other analyses have seen: those
+before a restart, those of later windows and those of the strong look. The result depends only on
+its input. A tracker is small and is passed from analysis to analysis.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -15,32 +15,57 @@ import numpy as np
 
 from kilocam.analysis.detection.assignment import assign_pairs
 from kilocam.analysis.detection.detector import THRESHOLD
+from kilocam.analysis.detection.evidence import MIN_VOTES
+from kilocam.analysis.detection.fixtures import Fixture, is_fixture, learn_fixtures
 from kilocam.analysis.detection.match_cost import (
-    MIN_OVERLAP,
-    MIN_OVERLAP_WEAK,
-    overlap_cost,
+    hidden_cost,
+    in_place_cost,
+    other_kind_cost,
+    resting_cost,
     thing_cost,
+    trail_cost,
     walk_cost,
+    weak_cost,
 )
-from kilocam.analysis.detection.places import Scene
-from kilocam.analysis.detection.tracked_object import CONFIDENT_SCORE, TrackedObject
+from kilocam.analysis.detection.motion_trails import Trail
+from kilocam.analysis.detection.places import Novelty, Scene
+from kilocam.analysis.detection.tracked_object import MATCH_HORIZON_US, TrackedObject
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection
 from kilocam.core.ids import MAX_BEFORE_ID_US, parse_timed_id
+from kilocam.core.types.analysed_pictures import JudgedBox, Verdict
 from kilocam.core.types.analysis_results import Contribution
-from kilocam.core.types.geometry import intersection, iou
-from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, VEHICLE
+from kilocam.core.types.geometry import Box, covered_share, iou
+from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, UNKNOWN, label_precision
 
 MOVED_OVERLAP = 0.7
 """Boxes of a still object overlap more, even if the detector draws them differently."""
 STILL_REPORT_US = 30_000_000
 """Interval between the contributions of a still object."""
 MAX_TRACKS = 64
+PRESENT_US = 1_000_000
+"""An object explains the motion at its place for so long after its last detection."""
+SAME_BOX = 0.7
+"""Boxes that overlap so much show one thing, whatever their labels."""
 SHARED_BOX = 0.4
 """A new box that shares this much of the smaller one with a better box may show the same object."""
+SEPARATE_US = 1_000_000
+"""Such a box must last so long."""
+SCENERY_SCORE = 0.75
+"""From this score on, a person who looks like the background starts a track: one who sits still."""
 
 Cost = Callable[[TrackedObject, Detection], float]
 """Below 0 if the detection may continue the track; the lower, the better."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Picture:
+    """The picture that is being processed."""
+
+    found: Sequence[Detection]
+    with_event: Sequence[Detection]
+    aspect: float
+    is_sparse: bool
 
 
 @dataclass(slots=True)
@@ -53,12 +78,15 @@ class Tracker:
     key: CameraKey
     kind: str = ""
     """Kind in the event ids (`event_id`)."""
-    confident_score: float = CONFIDENT_SCORE
-    """One detection with this score opens an event."""
+    confident_score: float = 1.0
+    """One detection with this score opens an event, whatever its other evidence."""
     window_us: int = 0
     opened: int = 0
     """Events opened in the current window; the ordinal of the next one."""
     tracks: list[TrackedObject] = field(default_factory=list)
+    fixtures: list[Fixture] = field(default_factory=list)
+    trails: list[Trail] = field(default_factory=list)
+    """The regions of motion, which `object_search.py` follows."""
 
     def begin_window(self, window_us: int) -> None:
         """Start a window; the following detections are its contribution."""
@@ -78,44 +106,46 @@ class Tracker:
             new, old = TrackedObject.adopt(each, at_us), own.get(each.event_id)
             if old is None:
                 if len(self.tracks) < MAX_TRACKS and not new.lost(at_us):
-                    self.tracks.append(new)
-            elif old.is_adopted and abs(new.at_us - at_us) < abs(old.at_us - at_us):
+                    self.tracks = [*(t for t in self.tracks if not t.is_doubtful_twin(new)), new]
+                continue
+            if label_precision(each.label) > label_precision(old.label):
+                old.take_label(each.label, each.score)
+            if old.is_adopted and abs(new.at_us - at_us) < abs(old.at_us - at_us):
                 self.tracks[self.tracks.index(old)] = new
             elif old.at_us < new.at_us < at_us and not old.has_left:
                 old.follow(new)
 
     def update(
         self, found: Sequence[Detection], at_us: int, aspect: float, scene: Scene | None = None
-    ) -> None:
-        """Process one picture's detections, best first; `aspect` is its width by height."""
-        certain = [each for each in found if each.score >= THRESHOLD]
-        weak = [each for each in found if each.score < THRESHOLD]
-        tracks = [track for track in self.tracks if not track.has_left]
-        tracks, new = self._assign(tracks, certain, _in_place_cost)
-        tracks, new = self._assign(tracks, new, partial(walk_cost, aspect=aspect))
-        tracks, _ = self._assign(tracks, weak, partial(overlap_cost, least=MIN_OVERLAP_WEAK))
-        tracks, new = self._assign(tracks, new, partial(thing_cost, aspect=aspect))
-        covers = [each.box for each in certain if KIND_OF[each.label] != VEHICLE]
+    ) -> list[JudgedBox]:
+        """Process one picture's detections, best first; returns what became of each.
+
+        `aspect` is the picture's width by height.
+        """
+        self._age(at_us, scene)
+        novelty = {id(e): scene.novelty(e.box) if scene else Novelty.UNKNOWN for e in found}
+        beings = [each for each in found if not _is_thing(each)]
+        scenery = [each for each in beings if novelty[id(each)] is Novelty.SCENERY]
+        new, scenery = self._continue_tracks(found, scenery, at_us, aspect)
+        self.fixtures = learn_fixtures(self.fixtures, scenery, at_us)
+        fixed = [e for e in beings if e.score < SCENERY_SCORE and is_fixture(self.fixtures, e)]
+        novelty |= dict.fromkeys(map(id, fixed), Novelty.SCENERY)
+        new = [e for e in new if e not in fixed] + [e for e in scenery if e.score >= SCENERY_SCORE]
+        self._make_room(len(new))
+        self.tracks += map(TrackedObject.begin, new[: MAX_TRACKS - len(self.tracks)])
+        owners = {id(track.last_found): track for track in self.tracks if track.last_found}
         for track in self.tracks:
-            track.judge_movement(at_us, scene, covers)
-        for track in tracks:
-            track.missed_us = max(0, at_us - track.at_us)
-        new = [each for each in new if not _is_scenery(each, scene)]
-        self._drop_lost(tracks, at_us, room=len(new))
-        for track in self.tracks:
-            if track.hits > 1:
-                self._open(track)
-        for each in new[: MAX_TRACKS - len(self.tracks)]:
-            track = self._start(each)
-            track.judge_movement(at_us, scene, covers)
-            if each.score >= self.confident_score and not _may_be_duplicate(each, certain):
-                self._open(track)
+            track.judge_movement(at_us, scene, found)
+        known = [e for e in found if id(e) in owners and owners[id(e)].event_id]
+        picture = _Picture(found, known, aspect, is_sparse=scene is None or scene.is_sparse)
+        return [self._judge(e, owners.get(id(e)), novelty[id(e)], picture) for e in found]
 
     def update_unchanged(self, at_us: int, scene: Scene) -> None:
         """Process a picture without motion, on which the detector did not run.
 
         It is the usual scene again after a car has passed that one key frame showed.
         """
+        self._age(at_us, scene)
         for track in filter(_may_have_gone, self.tracks):
             track.judge_movement(at_us, scene, ())
 
@@ -140,10 +170,39 @@ class Tracker:
             if track.event_id and self._reported(track)
         )
 
+    def moving_boxes(self, at_us: int) -> list[Box]:
+        """Where the objects should be that have an event, move and were just seen."""
+        return [
+            track.predicted(at_us)
+            for track in self.tracks
+            if track.event_id and not track.is_at_rest and abs(at_us - track.at_us) <= PRESENT_US
+        ]
+
+    def is_undecided(self, at_us: int) -> bool:
+        """Whether an object has just appeared that has no event, or that may be arriving."""
+        return any(
+            0 <= at_us - track.first_us <= PRESENT_US
+            and (
+                not track.event_id
+                or (track.movement and track.movement.is_new and track.is_at_rest)
+            )
+            for track in self.tracks
+        )
+
+    def named_boxes(self, at_us: int) -> list[Box]:
+        """Where the objects should be that a detector has found lately, except parked ones."""
+        return [
+            track.predicted(at_us)
+            for track in self.tracks
+            if track.event_id
+            and not (track.is_unnamed or track.is_resting_thing)
+            and abs(at_us - track.at_us) <= MATCH_HORIZON_US
+        ]
+
     @property
     def is_empty(self) -> bool:
         """Whether a new tracker would do as well."""
-        return not self.tracks
+        return not (self.tracks or self.trails or self.fixtures or self.opened)
 
     @property
     def moving(self) -> bool:
@@ -165,57 +224,100 @@ class Tracker:
         is_due = track.sightings[-1].at_us - track.reported_us >= STILL_REPORT_US
         return is_due or not (track.still and track.is_at_rest)
 
-    def _assign(
-        self, tracks: list[TrackedObject], found: list[Detection], cost: Cost
-    ) -> tuple[list[TrackedObject], list[Detection]]:
-        """Match tracks and detections; returns those left over."""
-        if not tracks or not found:
-            return tracks, found
-        costs = np.array(
-            [[cost(t, e) if t.kind == KIND_OF[e.label] else 0.0 for e in found] for t in tracks]
-        ).clip(max=0)
-        if not costs.any():
-            return tracks, found
-        pairs = [pair for pair in assign_pairs(costs) if costs[pair] < 0]
-        for row, column in pairs:
-            tracks[row].update(found[column])
-        rows, columns = {row for row, _ in pairs}, {column for _, column in pairs}
-        return (
-            [track for row, track in enumerate(tracks) if row not in rows],
-            [each for column, each in enumerate(found) if column not in columns],
-        )
+    def _age(self, at_us: int, scene: Scene | None) -> None:
+        """End the tracks that are lost. One that has a contribution stays until its window ends."""
+        for track in self.tracks:
+            track.check_place(scene)
+            track.has_left |= track.lost(at_us)
+        self.tracks = [t for t in self.tracks if not t.has_left or (t.event_id and t.sightings)]
 
-    def _drop_lost(self, unseen: Sequence[TrackedObject], at_us: int, *, room: int) -> None:
-        """Drop lost tracks, and to make room also those that only wait to be found again."""
-        lost = {id(track) for track in unseen if track.lost(at_us)}
-        waiting = [t for t in unseen if id(t) not in lost and not (t.sightings or t.is_at_rest)]
-        excess = len(self.tracks) - len(lost) + room - MAX_TRACKS
-        lost.update(map(id, sorted(waiting, key=lambda track: track.at_us)[: max(0, excess)]))
-        self.tracks = [track for track in self.tracks if id(track) not in lost]
+    def _continue_tracks(
+        self, found: Sequence[Detection], scenery: list[Detection], at_us: int, aspect: float
+    ) -> tuple[list[Detection], list[Detection]]:
+        """Give detections to tracks, the safest matches first.
 
-    def _start(self, found: Detection) -> TrackedObject:
-        track = TrackedObject(
-            kind=KIND_OF[found.label],
-            box=found.box,
-            at_us=found.at_us,
-            anchor=found.box,
-            anchor_us=found.at_us,
-        )
-        track.add_sighting(found)
-        self.tracks.append(track)
-        return track
+        Returns those that are left: of new objects, and of the scenery.
+        """
+        new = [each for each in found if each.score >= THRESHOLD and each not in scenery]
+        weak = [each for each in found if each.score < THRESHOLD and each not in scenery]
+        tracks = [track for track in self.tracks if not track.has_left]
+        tracks, new = _assign(tracks, new, trail_cost)
+        tracks, scenery = _assign(tracks, scenery, resting_cost)
+        tracks, new = _assign(tracks, new, in_place_cost)
+        tracks, new = _assign(tracks, new, partial(walk_cost, aspect=aspect))
+        tracks, _ = _assign(tracks, weak, weak_cost)
+        tracks, new = _assign(tracks, new, partial(thing_cost, aspect=aspect))
+        tracks, new = _assign(tracks, new, other_kind_cost)
+        seen = {t.event_id: t for t in self.tracks if t.event_id and t.last_found}
+        tracks, new = _assign(tracks, new, partial(hidden_cost, seen=seen, aspect=aspect))
+        for track in tracks:
+            track.miss(at_us, seen)
+        return new, scenery
+
+    def _judge(
+        self, found: Detection, track: TrackedObject | None, novelty: Novelty, picture: _Picture
+    ) -> JudgedBox:
+        """Add a detection to the evidence of its track, and open the event if that is enough."""
+        verdict = Verdict.SCENERY if novelty is Novelty.SCENERY else Verdict.LOW_SCORE
+        if track is not None and not track.event_id:
+            track.evidence.add(found, novelty, picture.aspect, is_sparse=picture.is_sparse)
+            is_sure = track.deserves_event or found.score >= self.confident_score
+            if _may_be_duplicate(track, found, picture):
+                verdict = Verdict.DUPLICATE
+            elif is_sure and found.score >= THRESHOLD:
+                self._open(track)
+            elif verdict is Verdict.LOW_SCORE:
+                verdict = Verdict.DOUBTFUL
+        if track is None or not track.event_id:
+            return JudgedBox(found.label, found.score, found.box, verdict)
+        verdict = Verdict.PARKED if track.is_resting_thing else Verdict.EVENT
+        return JudgedBox(found.label, found.score, found.box, verdict, track.event_id)
+
+    def _make_room(self, count: int) -> None:
+        """Drop the oldest tracks that only wait to be found again, if there would be too many."""
+        if (excess := len(self.tracks) + count - MAX_TRACKS) > 0:
+            waiting = [t for t in self.tracks if not (t.sightings or t.is_at_rest)]
+            dropped = set(map(id, sorted(waiting, key=lambda track: track.at_us)[:excess]))
+            self.tracks = [track for track in self.tracks if id(track) not in dropped]
 
     def _open(self, track: TrackedObject) -> None:
-        if track.event_id:
-            return
+        """Give a track a new event, or that of the unknown thing that it turns out to be."""
+        for other in self.tracks:
+            if track.may_replace(other):
+                track.take_event(other)
+                self.tracks = [each for each in self.tracks if each is not other]
+                return
         track.event_id = event_id(self.key, self.window_us, self.opened, self.kind)
         track.opened_us = self.window_us
         self.opened += 1
 
 
+def _assign(
+    tracks: list[TrackedObject], found: list[Detection], cost: Cost
+) -> tuple[list[TrackedObject], list[Detection]]:
+    """Match tracks and detections; returns those left over."""
+    if not tracks or not found:
+        return tracks, found
+    costs = np.array([[cost(track, each) for each in found] for track in tracks]).clip(max=0)
+    if not costs.any():
+        return tracks, found
+    pairs = [pair for pair in assign_pairs(costs) if costs[pair] < 0]
+    for row, column in pairs:
+        tracks[row].update(found[column])
+    rows, columns = {row for row, _ in pairs}, {column for _, column in pairs}
+    return (
+        [track for row, track in enumerate(tracks) if row not in rows],
+        [each for column, each in enumerate(found) if column not in columns],
+    )
+
+
+def _is_thing(found: Detection) -> bool:
+    return KIND_OF[found.label] in THING_KINDS
+
+
 def _may_have_gone(track: TrackedObject) -> bool:
     movement = track.movement
-    return bool(movement and (movement.gone_count or movement.may_be_passing(track.at_us)))
+    return bool(movement and (movement.gone_us is not None or movement.may_be_passing(track.at_us)))
 
 
 def _may_continue(id_: str, window_us: int) -> bool:
@@ -223,26 +325,17 @@ def _may_continue(id_: str, window_us: int) -> bool:
     return (parse_timed_id(id_) or 0) - window_us <= MAX_BEFORE_ID_US
 
 
-def _in_place_cost(track: TrackedObject, found: Detection) -> float:
-    """Things, and people who stand still, are first matched by overlap alone."""
-    is_in_place = track.kind in THING_KINDS or track.still
-    return overlap_cost(track, found, MIN_OVERLAP) if is_in_place else 0.0
-
-
-def _is_scenery(found: Detection, scene: Scene | None) -> bool:
-    """Whether a doubtful person or animal is a part of the background, such as a post."""
-    if scene is None or found.score >= CONFIDENT_SCORE or KIND_OF[found.label] in THING_KINDS:
-        return False
-    usual = scene.usual_place(found.box)
-    return usual is not None and not scene.compare(usual).differs
-
-
-def _may_be_duplicate(found: Detection, certain: Sequence[Detection]) -> bool:
-    """Whether a box may be a part of a person with a better box, or lie around two."""
-    return KIND_OF[found.label] not in THING_KINDS and any(
-        other.score > found.score
-        and other.label == found.label
-        and intersection(found.box, other.box)
-        > SHARED_BOX * min(found.box[2] * found.box[3], other.box[2] * other.box[3])
-        for other in certain
+def _may_be_duplicate(track: TrackedObject, found: Detection, picture: _Picture) -> bool:
+    """Whether a box may be a part of an object with a better box, or lie around two."""
+    others = [
+        other
+        for other in picture.found
+        if other.label != UNKNOWN and (other.score > found.score or other in picture.with_event)
+    ]
+    if _is_thing(found):
+        return any(iou(found.box, other.box) > SAME_BOX for other in others)
+    wait_us = SEPARATE_US if track.evidence.votes > MIN_VOTES else SEPARATE_US * 3 // 2
+    return found.at_us - track.first_us < wait_us and any(
+        not _is_thing(other) and covered_share(found.box, other.box) > SHARED_BOX
+        for other in others
     )

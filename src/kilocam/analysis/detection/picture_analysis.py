@@ -1,36 +1,38 @@
-"""Analyses one picture after the other: motion detection, object detection, tracking."""
+"""Analyses one picture after the other: compares it with the background, and runs the detector."""
 
 from dataclasses import dataclass
 
+import numpy as np
+
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
-from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.motion_detection import (
     HEIGHT,
+    MIN_CELLS,
     WIDTH,
     Background,
     Grey,
-    Mask,
-    SceneChange,
+    RecentMotion,
     absorb_change,
     detect_motion,
 )
+from kilocam.analysis.detection.motion_trails import OBJECT_SHARE
+from kilocam.analysis.detection.object_search import ObjectSearch
 from kilocam.analysis.detection.object_tracker import Tracker
-from kilocam.analysis.detection.picture_detection import (
-    TINY_HEIGHT,
-    add_appearances,
-    add_closer,
-    closer_stage,
-    detect_closer,
-    detect_whole,
-)
 from kilocam.analysis.detection.places import Scene
-from kilocam.analysis.detection.plugins import Detector, has_fixed_size
+from kilocam.analysis.detection.plugins import Detector
+from kilocam.analysis.detection.recent_motion import PictureMotion, compare_motion, learn_motion
 from kilocam.analysis.detection.stage_counter import StageCounter
-from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion, find_unexplained_motion
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.pictures import Picture
-from kilocam.core import Detection
-from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
-from kilocam.core.types.geometry import Box
+from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox
+from kilocam.core.types.geometry import Box, covered_share
+
+UNCLEAR_EVERY_US, FOLLOW_EVERY_US, RESTLESS_EVERY_US = 150_000, 350_000, 950_000
+"""Least time between two runs of the detector: for motion without an event, for objects that have
+one, and where only leaves or water move."""
+SPARSE_US = 900_000
+"""If pictures with motion are so far apart, the camera or the machine gives no more."""
+MAX_SHOWN_REGIONS = 4
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -44,6 +46,8 @@ class PictureOptions:
     labels: frozenset[str] | None = None
     """Labels to detect; None: all."""
     corrections: CameraCorrections = NO_CORRECTIONS
+    is_sparse: bool = False
+    """The rest of a window is analysed seconds after its first picture, or never."""
     had_change: bool = False
     """The last window began with motion."""
 
@@ -69,19 +73,26 @@ class PictureAnalysis:
         stages: StageCounter,
         options: PictureOptions,
     ) -> None:
-        self._detector = detector
+        self._search = ObjectSearch(
+            detector=detector, tracker=tracker, stages=stages, use_tiles=options.use_tiles,
+            labels=options.labels, corrections=options.corrections,
+        )  # fmt: skip
         self._tracker = tracker
         self._stages = stages
         self._options = options
         self._analysed: list[AnalysedPicture] = []
         self.background = background
-        self.unexplained: UnexplainedMotion | None = None
+
+    @property
+    def unexplained(self) -> UnexplainedMotion | None:
         """Motion in which no object was found, of the last window's first picture."""
+        return self._search.unexplained
 
     @property
     def is_active(self) -> bool:
         """Whether the next picture is worth an analysis: there is motion, or a moving object."""
-        return self._tracker.moving or bool(self._analysed and self._analysed[-1].motion)
+        recent = self.background.recent if self.background else None
+        return self._tracker.moving or bool(recent and recent.grey)
 
     def take_analysed(self) -> tuple[AnalysedPicture, ...]:
         """Remove and return the pictures since the last call."""
@@ -99,80 +110,49 @@ class PictureAnalysis:
             must_detect: run the detector even without motion.
         """
         started_ns, usual, at_us = self._stages.now_ns(), self.background, picture.at_us
-        grey = picture.grey(WIDTH, HEIGHT)
+        grey, recent = picture.grey(WIDTH, HEIGHT), usual.recent if usual else None
         change, learnt = detect_motion(usual, grey, at_us)
-        scene, found = Scene(lambda: grey, usual), []
+        motion = compare_motion(recent, change, grey, at_us)
         if is_first:
-            self.background = learnt
             self._stages.count("difference", started_ns, passed=change.changed)
-        is_wanted = change.changed or must_detect or (not is_first and self._tracker.moving)
-        if has_run := is_wanted and self._options.detects_objects:
-            found = self._detect(picture, change, scene, is_first=is_first)
-            # A change that is new may be somebody whom the detector has missed.
-            is_old = is_first and self._options.had_change and change.changed
-            if is_old and usual and change.changed_cells is not None:
-                objects = (each.box for each in found)
-                self.background = absorb_change(usual, grey, at_us, change.changed_cells, objects)
-        elif self._tracker.tracks:
-            self._tracker.update_unchanged(at_us, scene)
-        changed = change.box if change.changed else None
-        boxes = tuple(self._judge(each) for each in found)
-        self._analysed.append(AnalysedPicture(at_us, (changed,) if changed else (), has_run, boxes))
+        is_slow = recent is not None and bool(recent.grey) and at_us - recent.at_us >= SPARSE_US
+        is_sparse = is_slow or (is_first and self._options.is_sparse)
+        scene = Scene(grey, usual, motion, picture.width / picture.height, is_sparse)
+        is_due = change.changed if is_first else self._is_due(at_us, motion, recent)
+        boxes: list[JudgedBox] = []
+        if has_run := self._options.detects_objects and (must_detect or is_due):
+            boxes = self._search.search(picture, scene, is_first=is_first)
+        else:
+            self._search.pass_over(scene, at_us)
+        if usual is not None and not is_first:
+            learnt = usual
+        elif usual and has_run and self._options.had_change and motion.for_detector is not None:
+            # Not at once: a change that is new may be somebody whom the detector has missed.
+            learnt = absorb_change(usual, grey, at_us, motion.changed, (e.box for e in boxes))
+        if recent or change.changed:
+            recent = learn_motion(recent, motion, grey, at_us, self._tracker.moving_boxes(at_us))
+            if recent and has_run:
+                recent = recent._replace(detected_us=at_us)
+            learnt = learnt._replace(recent=recent)
+        self.background, changed = learnt, change.box if change.changed else None
+        self._analysed.append(
+            AnalysedPicture(at_us, _shown(motion, changed), has_run, tuple(boxes))
+        )
         return PictureResult(grey=grey, changed=changed, has_detector_run=has_run)
 
-    def _judge(self, found: Detection) -> JudgedBox:
-        for track in self._tracker.tracks:
-            if track.sightings and track.sightings[-1].box == found.box and track.event_id:
-                return JudgedBox(found.label, found.score, found.box, Verdict.EVENT, track.event_id)
-        verdict = Verdict.DOUBTFUL if found.score >= THRESHOLD else Verdict.LOW_SCORE
-        return JudgedBox(found.label, found.score, found.box, verdict)
-
-    def _detect(
-        self, picture: Picture, change: SceneChange, scene: Scene, *, is_first: bool
-    ) -> list[Detection]:
-        started_ns = self._stages.now_ns()
-        changed = change.changed_cells if change.changed else None
-        found, pixels = detect_whole(self._detector, picture, changed)
-        # The larger input finds distant objects in key frames, and follows tiny ones in between.
-        closer = (
-            is_first
-            or has_fixed_size(self._detector)
-            or any(t.box[3] < TINY_HEIGHT and not t.is_at_rest for t in self._tracker.tracks)
-        )
-        if closer and changed is not None and self._options.use_tiles:
-            paused_ns = self._stages.now_ns()
-            found = self._detect_closer(picture, changed, found)
-            started_ns += self._stages.now_ns() - paused_ns
-        if is_first and changed is not None:
-            self.unexplained = find_unexplained_motion(changed, found, pixels, picture.at_us)
-        found = add_appearances(found, pixels)
-        selected, _ = self._selected(found, picture)
-        self._options.corrections.correct_tracks(self._tracker, picture.at_us)
-        self._tracker.update(selected, picture.at_us, picture.width / picture.height, scene)
-        stage = "detector" if is_first else "whole"
-        self._stages.count(stage, started_ns, passed=_any_above_threshold(selected))
-        return found  # objects of other labels are not background either
-
-    def _selected(
-        self, found: list[Detection], picture: Picture
-    ) -> tuple[list[Detection], list[tuple[Detection, Verdict]]]:
-        """The detections for the tracker, and the others with their reason."""
-        labels = self._options.labels
-        found, removed = self._options.corrections.apply(found, picture)
-        selected = [each for each in found if labels is None or each.label in labels]
-        return selected, removed + [(e, Verdict.CLASS_OFF) for e in found if e not in selected]
-
-    def _detect_closer(
-        self, picture: Picture, changed: Mask, found: list[Detection]
-    ) -> list[Detection]:
-        stage, started_ns = closer_stage(self._detector), self._stages.now_ns()
-        closer: list[Detection] = []
-        for run in detect_closer(self._detector, picture, changed, found):
-            self._stages.count(stage, started_ns, passed=_any_above_threshold(run))
-            closer += run
-            started_ns = self._stages.now_ns()
-        return add_closer(self._detector, found, closer)
+    def _is_due(self, at_us: int, motion: PictureMotion, recent: RecentMotion | None) -> bool:
+        """Whether the detector gets a picture within a window: most often while it is unsure."""
+        waited_us = abs(at_us - recent.detected_us) if recent else RESTLESS_EVERY_US
+        known = self._tracker.moving_boxes(at_us)
+        for region in motion.regions:
+            if all(covered_share(region.box, box) < OBJECT_SHARE for box in known):
+                return waited_us >= UNCLEAR_EVERY_US
+        if known or self._tracker.is_undecided(at_us):
+            return waited_us >= FOLLOW_EVERY_US
+        return waited_us >= RESTLESS_EVERY_US and int(np.count_nonzero(motion.moving)) >= MIN_CELLS
 
 
-def _any_above_threshold(found: list[Detection]) -> bool:
-    return any(each.score >= THRESHOLD for each in found)
+def _shown(motion: PictureMotion, changed: Box | None) -> tuple[Box, ...]:
+    """The motion of a picture as users see it."""
+    regions = tuple(each.box for each in motion.regions[:MAX_SHOWN_REGIONS])
+    return regions or ((changed,) if changed else ())

@@ -11,9 +11,14 @@ import numpy as np
 
 from kilocam.analysis.detection.appearance import measure_appearance, measure_quality
 from kilocam.analysis.detection.colours import Pixels, is_monochrome, measure_colours
-from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.motion_detection import HEIGHT, MIN_CELLS, WIDTH, Mask
-from kilocam.analysis.detection.plugins import Detector, detector_pixels, has_fixed_size
+from kilocam.analysis.detection.detector import MAX_OVERLAP, THRESHOLD
+from kilocam.analysis.detection.motion_detection import MIN_CELLS, Mask, share_under
+from kilocam.analysis.detection.plugins import (
+    Detector,
+    GuessingDetector,
+    detector_pixels,
+    has_fixed_size,
+)
 from kilocam.analysis.detection.tiling import (
     MIN_PICTURE_HEIGHT,
     cut_tiles,
@@ -22,21 +27,21 @@ from kilocam.analysis.detection.tiling import (
     to_picture_boxes,
 )
 from kilocam.analysis.detection.unexplained_motion import unexplained_cells
-from kilocam.analysis.pictures import Picture, box_slices
+from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
-from kilocam.core.types.geometry import Box
+from kilocam.core.types.geometry import intersection, iou
 from kilocam.core.types.object_classes import KIND_OF, VEHICLE
 
 MOVING_SCORE, MOVING_SHARE = 0.3, 0.5
 """A person from this score on counts as found if this share of the box has changed. False alarms
 with low scores are mostly things that stand still."""
+MAX_GUESS_SCORE = 0.55
+"""With this score, an object must travel before it gets an event."""
 DETAIL_ZOOM = 5 / 3
 """Enlargement of the input for distant objects."""
 DISTANT_HEIGHT = 0.15
 """Share of the picture's height below which an object needs the larger input. Vehicles of any
 size count, because the usual input misses some that are cut off."""
-TINY_HEIGHT = 0.08
-"""Below this share, the usual input cannot even follow a known object."""
 MIN_DISTANT_MOTION = 0.25
 """Share of a distant object's box that must have changed."""
 
@@ -49,7 +54,11 @@ def detect_whole(
     `changed` are the cells that differ from the background; None if that is not known.
     """
     pixels = detector_pixels(detector, picture)
-    found = detector.detect(pixels, picture.width / picture.height, picture.at_us)
+    aspect = picture.width / picture.height
+    if changed is not None and isinstance(detector, GuessingDetector):
+        found = _check_guesses(detector.detect_with_guesses(pixels, aspect, picture.at_us), changed)
+    else:
+        found = detector.detect(pixels, aspect, picture.at_us)
     if changed is not None and not has_fixed_size(detector):
         found = [_confirm_by_motion(each, changed) for each in found]
         found.sort(key=lambda each: -each.score)
@@ -83,7 +92,7 @@ def detect_closer(
             each
             for each in detector.detect(pixels, aspect, picture.at_us)
             if (each.box[3] < DISTANT_HEIGHT or KIND_OF[each.label] == VEHICLE)
-            and changed_share(changed, each.box) >= MIN_DISTANT_MOTION
+            and share_under(changed, each.box) >= MIN_DISTANT_MOTION
         ]
         yield add_colours(distant, pixels)
 
@@ -103,12 +112,6 @@ def add_new_objects(found: Sequence[Detection], more: Sequence[Detection]) -> li
     new = [each for each in more if not any(is_same_object(each, other) for other in certain)]
     doubtful = merge_detections([*new, *(each for each in found if each.score < THRESHOLD)])
     return sorted([*certain, *doubtful], key=lambda each: -each.score) if new else list(found)
-
-
-def changed_share(changed: Mask, box: Box) -> float:
-    """The share of the cells under a box that have changed."""
-    cells = changed[box_slices(box, WIDTH, HEIGHT)]
-    return np.count_nonzero(cells) / max(1, cells.size)
 
 
 def add_colours(found: list[Detection], pixels: Pixels) -> list[Detection]:
@@ -136,8 +139,24 @@ def add_appearances(found: Sequence[Detection], pixels: Pixels) -> list[Detectio
     ]
 
 
+def _check_guesses(found: list[Detection], changed: Mask) -> list[Detection]:
+    """Keep the guesses that lie in motion and that nobody holds. They replace weaker boxes."""
+    kept = [each for each in found if not each.is_guess]
+    people = [each.box for each in kept if each.label == "person" and each.score >= MOVING_SCORE]
+    for guess in (each for each in found if each.is_guess):
+        same = [each for each in kept if iou(each.box, guess.box) > MAX_OVERLAP]
+        if (
+            share_under(changed, guess.box) >= MOVING_SHARE
+            and not any(intersection(guess.box, person) for person in people)
+            and all(each.score < guess.score for each in same)
+        ):
+            kept = [each for each in kept if each not in same]
+            kept.append(replace(guess, score=min(guess.score, MAX_GUESS_SCORE)))
+    return kept
+
+
 def _confirm_by_motion(found: Detection, changed: Mask) -> Detection:
     is_doubtful = found.label == "person" and MOVING_SCORE <= found.score < THRESHOLD
-    if is_doubtful and changed_share(changed, found.box) >= MOVING_SHARE:
+    if is_doubtful and share_under(changed, found.box) >= MOVING_SHARE:
         return replace(found, score=THRESHOLD)
     return found

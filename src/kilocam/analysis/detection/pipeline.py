@@ -352,6 +352,7 @@ class _Analysis:
                 use_tiles=task.use_tiles,
                 labels=task.labels,
                 corrections=task.corrections,
+                is_sparse=not (task.is_followed or task.is_complete),
                 had_change=self._had_change,
             ),
         )

@@ -5,8 +5,9 @@ passing car may be in one key frame only. So the cells under a box are compared 
 pictures, by correlation: other light changes their brightness, but not their pattern.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
+from enum import Enum, auto
 from functools import cached_property
 
 import numpy as np
@@ -20,7 +21,9 @@ from kilocam.analysis.detection.motion_detection import (
     Mask,
     background_picture,
     cells_under,
+    share_under,
 )
+from kilocam.analysis.detection.recent_motion import PictureMotion
 from kilocam.analysis.pictures import box_slices
 from kilocam.core.types.geometry import Box
 
@@ -37,6 +40,24 @@ MAX_STEP = 4.0
 MARGIN_CELLS = 3
 MIN_VISIBLE_SHARE = 0.4
 """Of a place's cells; if people hide more, it is not judged."""
+GROUND_PATTERN = 0.5
+"""From this correlation of the steps between cells on, the ground is visible in other light."""
+MIN_CHANGED_SHARE, MIN_MOVING_SHARE, MAX_RESTLESS_SHARE = 0.15, 0.05, 0.5
+"""Of the cells under a box."""
+
+
+class Novelty(Enum):
+    """How a place compares with what is usually there."""
+
+    SCENERY = auto()
+    """It looks as it always does."""
+    CHANGED = auto()
+    """It differs, but nothing moves there now."""
+    RESTLESS = auto()
+    """It moves, as it always does."""
+    NEW = auto()
+    UNKNOWN = auto()
+    """There is no background to compare it with."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,36 +68,59 @@ class Place:
     cells: bytes
 
 
+@dataclass(frozen=True)
 class Scene:
-    """One picture, for comparisons with earlier ones. It is reduced only if there is one to make.
+    """One picture, for comparisons with earlier ones."""
 
-    Args:
-        grey: gives the picture as motion detection uses it.
-        background: the usual scene before it; None if there is none yet.
-    """
-
-    def __init__(self, grey: Callable[[], Grey], background: Background | None) -> None:
-        self._grey = grey
-        self._background = background
+    grey: Grey
+    background: Background | None
+    """The usual scene before it; None if there is none yet."""
+    motion: PictureMotion
+    aspect: float
+    """Width by height of the picture."""
+    is_sparse: bool = False
+    """The next picture is seconds away."""
 
     @cached_property
-    def _picture(self) -> Grey:
-        return self._grey()
+    def _usual(self) -> Grey | None:
+        return background_picture(self.background) if self.background else None
 
     def place(self, box: Box) -> Place:
         """The place of a box in this picture."""
-        return Place(box, self._picture[_around(box)].tobytes())
+        return Place(box, self.grey[_around(box)].tobytes())
 
     def usual_place(self, box: Box) -> Place | None:
         """The place of a box in the background."""
-        if self._background is None:
-            return None
-        return Place(box, background_picture(self._background)[_around(box)].tobytes())
+        return None if self._usual is None else Place(box, self._usual[_around(box)].tobytes())
+
+    def novelty(self, box: Box) -> Novelty:
+        """Compare the place of a box with what is usually there."""
+        motion, usual = self.motion, self.usual_place(box)
+        if usual is None or not motion.is_background_usable:
+            return Novelty.UNKNOWN
+        is_changed = share_under(motion.changed, box) >= MIN_CHANGED_SHARE
+        if not (is_changed and self.is_moving(box)):
+            return Novelty.CHANGED if self.compare(usual).differs else Novelty.SCENERY
+        is_restless = share_under(motion.restless, box) > MAX_RESTLESS_SHARE
+        return Novelty.RESTLESS if is_restless else Novelty.NEW
+
+    def is_moving(self, box: Box) -> bool:
+        """Whether something moves at a place."""
+        return share_under(self.motion.moving, box) >= MIN_MOVING_SHARE
+
+    def hides_ground(self, box: Box) -> bool:
+        """Whether the changed cells of a box show something else, not the ground in other light."""
+        if self._usual is None:
+            return False
+        around = _around(box)
+        cells = (self.motion.changed & cells_under([box]))[around]
+        before, now = (each[around].astype(np.float32) for each in (self._usual, self.grey))
+        return _correlation(_steps(before, cells), _steps(now, cells)) < GROUND_PATTERN
 
     def compare(self, earlier: Place, covers: Sequence[Box] = ()) -> "PlaceChange":
         """Compare a place with this picture, without the cells under `covers`."""
         around = _around(earlier.box)
-        now = self._picture[around].astype(np.float32)
+        now = self.grey[around].astype(np.float32)
         before = np.frombuffer(earlier.cells, np.uint8).reshape(now.shape).astype(np.float32)
         inside = cells_under([earlier.box])[around]
         visible = inside & ~cells_under(covers)[around]
@@ -85,7 +129,9 @@ class Scene:
         outside = np.abs(now - before)[~inside]
         same_light = bool(outside.size) and float(np.median(outside)) <= SAME_LIGHT
         is_dark = _is_dark(before[visible]) or _is_dark(now[visible])
-        return PlaceChange(differs=True, is_certain=same_light and not is_dark)
+        # A vehicle's own lamps light the ground around it, which keeps its pattern.
+        same_ground = _correlation(_steps(before, ~inside), _steps(now, ~inside)) >= GROUND_PATTERN
+        return PlaceChange(differs=True, is_certain=(same_light or same_ground) and not is_dark)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,7 +8,7 @@ detections are checked.
 
 from collections.abc import Callable
 from importlib.metadata import EntryPoint, entry_points
-from typing import Protocol, TypeGuard, cast
+from typing import Protocol, TypeGuard, cast, runtime_checkable
 
 import numpy as np
 
@@ -62,6 +62,15 @@ class ScalingDetector(Protocol):
 
     def detect(self, pixels: Pixels, aspect: float, at_us: int) -> list[Detection]:
         """As `ObjectDetector.detect`, with pixels of the picture's `input_size`."""
+        ...
+
+
+@runtime_checkable
+class GuessingDetector(Protocol):
+    """A detector that also knows what it mistakes objects for."""
+
+    def detect_with_guesses(self, pixels: Pixels, aspect: float, at_us: int) -> list[Detection]:
+        """The result of `detect`, followed by detections with `is_guess`."""
         ...
 
 

@@ -15,7 +15,7 @@ from kilocam.analysis.detection.detector import MAX_OVERLAP
 from kilocam.analysis.detection.motion_detection import MIN_CELLS, Mask
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
-from kilocam.core.types.geometry import Box, intersection, iou
+from kilocam.core.types.geometry import Box, covered_share, iou
 from kilocam.core.types.object_classes import KIND_OF
 
 MIN_PICTURE_HEIGHT = 720
@@ -90,10 +90,9 @@ def is_same_object(one: Detection, other: Detection) -> bool:
     """Whether two runs of a detector on one picture have found the same object."""
     if KIND_OF[one.label] != KIND_OF[other.label]:
         return False
-    smaller = min(one.box[2] * one.box[3], other.box[2] * other.box[3])
     return (
         iou(one.box, other.box) > MAX_OVERLAP
-        or intersection(one.box, other.box) > MIN_CONTAINED_SHARE * smaller
+        or covered_share(one.box, other.box) > MIN_CONTAINED_SHARE
     )
 
 

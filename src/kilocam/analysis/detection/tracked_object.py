@@ -3,30 +3,46 @@
 An alpha-beta filter predicts motion and accepts uneven intervals.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from kilocam.analysis.detection.appearance import blend_appearances
+from kilocam.analysis.detection.appearance import blend_appearances, touches_edge
 from kilocam.analysis.detection.colours import NEUTRAL_COLOURS, main_colours
-from kilocam.analysis.detection.detector import MIN_SCORE
-from kilocam.analysis.detection.movement import Movement
+from kilocam.analysis.detection.detector import MIN_SCORE, THRESHOLD
+from kilocam.analysis.detection.evidence import Evidence
+from kilocam.analysis.detection.movement import PASSING_US, Movement
 from kilocam.analysis.detection.places import Place, Scene
 from kilocam.core import Detection
 from kilocam.core.types.analysis_results import Contribution, TimedBox
-from kilocam.core.types.geometry import Box, iou
-from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, VEHICLE
+from kilocam.core.types.geometry import Box, covered_share, iou, middle_of
+from kilocam.core.types.object_classes import (
+    KIND_OF,
+    THING_KINDS,
+    UNKNOWN,
+    VEHICLE,
+    kind_of_label,
+    label_precision,
+)
 
 CONFIDENT_SCORE = 0.5
-"""One detection with this score opens an event (measured precision 1.00); below, it takes two."""
+"""From this score on, a detection's hue counts, and a thing gets its event even if it is parked."""
 MATCH_HORIZON_US = 3_000_000
 """After a longer time, boxes are not compared by their overlap along the velocity."""
+DOUBTFUL_US = 2_500_000
+"""A track without an event waits so long for more evidence."""
 LOST_US = 4_000_000
 REJOIN_US = 12_000_000
 """A moving object with a known appearance can be found again for so long."""
+HIDDEN_US, HIDDEN_SHARE = 30_000_000, 0.4
+"""A person is kept for so long behind another one who covers this share of their box."""
 LOST_STILL_US = 60_000_000
 """Detectors often miss a parked car in several pictures."""
+UNCHANGED_US = 600_000_000
+"""An object that stands still is kept for so long without a detection, if its place is the same."""
 STILL_US = 10_000_000
 STILL_OVERLAP = 0.6
+SAME_THING = 0.4
+"""Share of the smaller of an object's box and a region of motion that lies in the other one."""
 POSITION_GAIN, VELOCITY_GAIN, APPEARANCE_GAIN = 0.8, 0.5, 0.3
 HEIGHT_MEMORY_US, MIN_GROWN_FACTOR = 3_000_000, 0.6
 """Time constant of a person's usual height, and the least quality that a higher box keeps."""
@@ -42,8 +58,10 @@ class TrackedObject:
     kind: str
     box: Box
     at_us: int
+    first_us: int
     anchor: Box
     anchor_us: int
+    evidence: Evidence
     velocity: tuple[float, float] = (0.0, 0.0)
     hits: int = 1
     usual_height: float = 0.0
@@ -51,6 +69,10 @@ class TrackedObject:
     appearance: bytes = b""
     missed_us: int = 0
     """Time from its last detection to the last picture in which it was not found."""
+    hidden_by: str = ""
+    """The event of the person behind whom it was lost, as happens to those who walk together."""
+    hidden_us: int = 0
+    """When that object was last seen."""
     is_adopted: bool = False
     """It is known only from another analysis, whose window may be a later one."""
     event_id: str = ""
@@ -71,8 +93,33 @@ class TrackedObject:
     """Only of things, which can be parked."""
     last_found: Detection | None = None
     """Its detection in the picture that is being processed, until `judge_movement`."""
+    place: Place | None = None
+    """The picture at its last detection."""
+    is_in_place: bool = False
+    """The picture that is being processed shows the same there."""
+    is_unnamed: bool = False
+    """Its last box is a region of motion."""
+    trail: int = 0
+    """The number of that region's trail."""
+    is_named: bool = False
+    """A detector has seen one of its labels, and not only something that looks alike."""
     has_left: bool = False
     """The picture showed that it is gone; the track ends with the window."""
+
+    @classmethod
+    def begin(cls, found: Detection) -> "TrackedObject":
+        """The track of a new object."""
+        track = cls(
+            kind=KIND_OF[found.label],
+            box=found.box,
+            at_us=found.at_us,
+            first_us=found.at_us,
+            anchor=found.box,
+            anchor_us=found.at_us,
+            evidence=Evidence(found.box),
+        )
+        track.add_sighting(found)
+        return track
 
     @classmethod
     def adopt(cls, known: Contribution, at_us: int) -> "TrackedObject":
@@ -80,11 +127,13 @@ class TrackedObject:
         nearest, *others = sorted(known.boxes, key=lambda each: abs(each.at_us - at_us))
         near = [each for each in others if abs(each.at_us - nearest.at_us) <= MATCH_HORIZON_US]
         track = cls(
-            kind=KIND_OF[known.label],
+            kind=kind_of_label(known.label),
             box=nearest.box,
             at_us=nearest.at_us,
+            first_us=nearest.at_us,
             anchor=nearest.box,
             anchor_us=nearest.at_us - STILL_US * known.still,
+            evidence=Evidence(nearest.box),
             velocity=_velocity(nearest, near[-1]) if near else (0.0, 0.0),
             hits=1 + bool(near),
             appearance=known.appearance,
@@ -93,15 +142,18 @@ class TrackedObject:
             opened_us=-1,
             reported_us=min(nearest.at_us, at_us),
             label_scores={known.label: known.score},
+            is_unnamed=known.label == UNKNOWN,
         )
         if track.kind in THING_KINDS and not known.still:
-            track.movement = Movement(Place(track.box, b""), track.at_us, moved_us=track.at_us)
+            place = Place(track.box, b"")
+            track.movement = Movement(place, track.at_us, track.at_us, moved_us=track.at_us)
         return track
 
     @property
     def label(self) -> str:
-        """The label with the highest total score; the first by name if several are equal."""
-        return min(self.label_scores, key=lambda label: (-self.label_scores[label], label))
+        """The most precise label with the highest total score; of equal ones the first by name."""
+        scores = self.label_scores
+        return min(scores, key=lambda label: (-label_precision(label), -scores[label], label))
 
     @property
     def colours(self) -> tuple[str, ...]:
@@ -128,27 +180,86 @@ class TrackedObject:
         moved_us = self.movement.moved_us
         return moved_us is None or self.at_us - moved_us >= STILL_US
 
+    @property
+    def is_resting_thing(self) -> bool:
+        """Whether it is a thing that has not moved lately."""
+        return self.kind in THING_KINDS and self.is_at_rest
+
+    @property
+    def is_parked(self) -> bool:
+        """Whether it has also stood for a while. A thing that was just found may be on its way."""
+        return self.is_resting_thing and (self.at_us - self.first_us >= PASSING_US or self.still)
+
+    @property
+    def deserves_event(self) -> bool:
+        """Whether the object is real. A parked thing needs little, because it notifies nobody."""
+        if self.movement and self.is_at_rest and self.is_named and not self.movement.is_new:
+            return self.hits > 1 or self.sightings[-1].score >= CONFIDENT_SCORE
+        return self.kind == UNKNOWN or self.evidence.is_enough(self.kind)
+
+    def may_replace(self, other: "TrackedObject") -> bool:
+        """Whether the other track is the event of this object, from before it had a name."""
+        return (
+            other.is_unnamed
+            and self.kind != UNKNOWN
+            and not self.is_resting_thing
+            and bool(other.event_id)
+            and not other.has_left
+            and covered_share(other.predicted(self.at_us), self.box) >= SAME_THING
+        )
+
+    def is_doubtful_twin(self, other: "TrackedObject") -> bool:
+        """Whether it has no event, and shows the object of another analysis's track."""
+        is_same_kind = self.kind == other.kind and not self.event_id
+        return is_same_kind and covered_share(other.predicted(self.at_us), self.box) >= SAME_THING
+
+    def take_event(self, other: "TrackedObject") -> None:
+        """Continue the event of another track."""
+        self.event_id, self.opened_us = other.event_id, other.opened_us
+        first_us = self.sightings[0].at_us
+        self.sightings[:0] = (each for each in other.sightings if each.at_us < first_us)
+
+    def take_label(self, label: str, score: float) -> None:
+        """Add a vote for a label."""
+        self.label_scores[label] = self.label_scores.get(label, 0.0) + score
+        self.kind = kind_of_label(self.label)
+
+    def check_place(self, scene: Scene | None) -> None:
+        """Find out whether the picture shows the same as at the last detection."""
+        if scene is None or self.place is None or not self.event_id:
+            self.is_in_place = False
+        else:
+            self.is_in_place = not scene.compare(self.place).differs
+
     def predicted(self, at_us: int) -> Box:
         """Predicted box at a time."""
         elapsed = (at_us - self.at_us) / 1e6
-        if self.still or abs(at_us - self.at_us) > MATCH_HORIZON_US:
+        has_stood = self.is_resting_thing and self.at_us - self.first_us > MATCH_HORIZON_US
+        if self.still or has_stood or abs(at_us - self.at_us) > MATCH_HORIZON_US:
             elapsed = 0.0
         x, y, w, h = self.box
         return (x + self.velocity[0] * elapsed, y + self.velocity[1] * elapsed, w, h)
 
     def lost(self, at_us: int) -> bool:
-        """Whether to drop the track if the object is not detected in the picture at `at_us`."""
+        """Whether its last detection is too long ago, however many pictures were analysed since."""
+        unseen_us = at_us - self.at_us
         if not self.event_id:
-            return True
-        if self.has_left or (self.movement and self.movement.gone_count and self.is_at_rest):
+            return unseen_us > DOUBTFUL_US
+        is_leaving = self.movement is not None and self.movement.gone_us is not None
+        if self.has_left or (is_leaving and self.is_at_rest and unseen_us <= UNCHANGED_US):
             return False  # its last contribution is not made yet
-        if self.still:
-            return at_us - self.at_us > LOST_STILL_US
-        may_rejoin = self.appearance and not self.is_at_rest
-        return at_us - self.at_us > (REJOIN_US if may_rejoin else LOST_US)
+        if self.hidden_by and at_us - self.hidden_us <= MATCH_HORIZON_US and unseen_us <= HIDDEN_US:
+            return False
+        if self.is_in_place and self.is_at_rest:
+            return unseen_us > UNCHANGED_US
+        if self.is_parked or (self.is_at_rest and self.is_adopted):
+            return unseen_us > LOST_STILL_US
+        may_return = self.appearance or self.still or (self.is_resting_thing and self.place)
+        return unseen_us > (REJOIN_US if may_return else LOST_US)
 
     def update(self, found: Detection) -> None:
         """Continue the track with a detection."""
+        original = found
         if self.kind not in THING_KINDS:
             found = self._doubt_growth(found)
         if 0 <= found.at_us - self.at_us <= MATCH_HORIZON_US:
@@ -162,6 +273,17 @@ class TrackedObject:
         if iou(self.anchor, found.box) < STILL_OVERLAP:
             self.anchor, self.anchor_us = found.box, found.at_us
         self.add_sighting(found)
+        self.last_found = original
+
+    def miss(self, at_us: int, seen: Mapping[str, "TrackedObject"]) -> None:
+        """Note a picture without it; `seen` are the tracks that it shows, by event."""
+        if not self.missed_us and self.event_id and self.kind not in THING_KINDS:
+            box = self.predicted(at_us)
+            near = (e for e in seen.values() if covered_share(e.box, box) >= HIDDEN_SHARE)
+            self.hidden_by = next((e.event_id for e in near if e.kind == self.kind), "")
+        if self.hidden_by in seen:
+            self.hidden_us = at_us
+        self.missed_us = max(0, at_us - self.at_us)
 
     def follow(self, newer: "TrackedObject") -> None:
         """Take the position at which another analysis has seen this object since."""
@@ -192,7 +314,9 @@ class TrackedObject:
 
     def add_sighting(self, found: Detection) -> None:
         """Add a detection to the current window."""
-        self.label_scores[found.label] = self.label_scores.get(found.label, 0.0) + found.score
+        self.take_label(found.label, found.score)
+        self.is_unnamed, self.trail = found.label == UNKNOWN, found.track
+        self.is_named |= not (found.is_guess or self.is_unnamed)
         for name, share in found.colours.items():
             self.colour_shares[name] = self.colour_shares.get(name, 0.0) + share
         self.colour_sightings += bool(found.colours)
@@ -202,30 +326,35 @@ class TrackedObject:
         self.sightings.append(
             TimedBox(at_us=found.at_us, box=found.box, score=found.score, quality=found.quality)
         )
-        self.appearance = blend_appearances(self.appearance, found.appearance, APPEARANCE_GAIN)
+        gain = APPEARANCE_GAIN / 3 if touches_edge(found.box) and self.hits > 3 else APPEARANCE_GAIN
+        self.appearance = blend_appearances(self.appearance, found.appearance, gain)
         self.last_found, self.missed_us, self.is_adopted = found, 0, False
+        self.hidden_by = ""
 
-    def judge_movement(self, at_us: int, scene: Scene | None, covers: Sequence[Box]) -> None:
-        """Find out from a picture whether a thing has come, moved or left."""
+    def judge_movement(self, at_us: int, scene: Scene | None, others: Sequence[Detection]) -> None:
+        """Find out from a picture and its objects whether a thing has come, moved or left."""
         found, self.last_found = self.last_found, None
-        if self.kind not in THING_KINDS or self.has_left or self.is_adopted:
+        if found and scene:
+            self.place = scene.place(found.box)
+        if self.kind not in THING_KINDS or self.has_left or self.is_adopted or self.is_unnamed:
             return
-        covers = covers if self.kind == VEHICLE else ()  # people ride and carry the others
+        covers = [  # people ride and carry the things that are no vehicles
+            each.box
+            for each in others
+            if self.kind == VEHICLE
+            and each.score >= THRESHOLD
+            and (found is None or each.box != found.box)
+        ]
         if self.movement is None:
             self.movement = Movement.begin(found, scene, covers) if found else None
         elif found:
             self.movement.see(found, scene, covers)
         elif scene and self.event_id and self.is_at_rest:
-            self.has_left = self.movement.has_left(self.at_us, scene, covers)
+            self.has_left = self.movement.has_left(self.at_us, at_us, scene, covers)
             if self.has_left:
                 # A contribution needs a box: the last one, with a score that is never the best.
                 self.at_us = self.movement.moved_us = at_us
                 self.sightings.append(TimedBox(at_us=at_us, box=self.box, score=MIN_SCORE))
-
-
-def middle_of(box: Box) -> tuple[float, float]:
-    """The middle of a box."""
-    return (box[0] + box[2] / 2, box[1] + box[3] / 2)
 
 
 _Position = TimedBox | Detection | TrackedObject

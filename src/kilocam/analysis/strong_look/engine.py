@@ -9,7 +9,8 @@ from typing import Self
 
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.picture_detection import add_appearances, add_colours, changed_share
+from kilocam.analysis.detection.motion_detection import share_under
+from kilocam.analysis.detection.picture_detection import add_appearances, add_colours
 from kilocam.analysis.detection.plugins import Detector, detector_pixels
 from kilocam.analysis.detection.tiling import is_same_object
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
@@ -103,7 +104,7 @@ class StrongLookEngine:
         return [
             each
             for each in add_appearances(add_colours(certain, pixels), pixels)
-            if changed_share(cells, each.box) >= _min_motion_share(each, motion)
+            if share_under(cells, each.box) >= _min_motion_share(each, motion)
             and not any(is_same_object(each, other) for other in motion.found)
         ]
 

@@ -246,6 +246,8 @@ class Detection:
     """What the object looks like, for the tracker; empty if it is unknown."""
     quality: float = 0.0
     """See `TimedBox.quality`."""
+    is_guess: bool = False
+    """The detector saw a thing that looks alike, but cannot travel. So only travel proves it."""
 
 
 NOT_STORED = "footage is in memory only"

@@ -33,6 +33,17 @@ def intersection(a: Box, b: Box) -> float:
     return max(width, 0.0) * max(height, 0.0)
 
 
+def covered_share(a: Box, b: Box) -> float:
+    """The share of the smaller of two boxes that lies in the other one."""
+    common = intersection(a, b)
+    return common / min(a[2] * a[3], b[2] * b[3]) if common else 0.0
+
+
+def middle_of(box: Box) -> Point:
+    """The middle of a box."""
+    return (box[0] + box[2] / 2, box[1] + box[3] / 2)
+
+
 def enclosing_box(boxes: Sequence[Box]) -> Box:
     """The smallest box around one or more boxes."""
     left, top = (min(box[axis] for box in boxes) for axis in (0, 1))

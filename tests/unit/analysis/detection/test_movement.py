@@ -8,6 +8,7 @@ import pytest
 from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Grey, detect_motion
 from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.places import Scene
+from kilocam.analysis.detection.recent_motion import compare_motion
 from kilocam.core import CameraKey, Detection
 
 S = 1_000_000
@@ -46,7 +47,9 @@ class Camera:
     def see(self, grey: Grey, cars: Sequence[int] | None, person: int | None = None) -> bool:
         """Whether a vehicle has counted so far; without `cars` the detector does not run."""
         self.at_us += 6 * S
-        scene = Scene(lambda: grey, self.background)
+        change, learnt = detect_motion(self.background, grey, self.at_us)
+        motion = compare_motion(None, change, grey, self.at_us)
+        scene = Scene(grey, self.background, motion, 16 / 9, is_sparse=True)
         self.tracker.begin_window(self.at_us)
         if cars is None:
             self.tracker.update_unchanged(self.at_us, scene)
@@ -54,7 +57,7 @@ class Camera:
             found = [self._found("car", column) for column in cars]
             found += [] if person is None else [self._found("person", person)]
             self.tracker.update(found, self.at_us, 16 / 9, scene)
-        self.background = detect_motion(self.background, grey, self.at_us)[1]
+        self.background = learnt
         self.moved |= any(e.label == "car" and not e.still for e in self.tracker.findings())
         return self.moved
 

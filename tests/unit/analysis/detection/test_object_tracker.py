@@ -47,12 +47,12 @@ def test_confident_detection_opens_an_event() -> None:
     assert found.event_id == event_id(KEY, 2 * S, 0)
 
 
-def test_doubtful_detection_opens_an_event_when_it_repeats() -> None:
+def test_doubtful_detection_opens_an_event_when_it_travels() -> None:
     tracker = _tracker()
     _step(tracker, 0, _detection(0.1, at=0, score=0.45))
     assert tracker.findings() == ()
 
-    _step(tracker, 0.5, _detection(0.1, at=0.5, score=0.45))
+    _step(tracker, 0.5, _detection(0.14, at=0.5, score=0.45))
     assert len(_only(tracker).boxes) == 2
 
 
@@ -91,6 +91,8 @@ def test_single_doubtful_detection_is_dropped() -> None:
     tracker = _tracker()
     _step(tracker, 0, _detection(0.1, at=0, score=0.45))
     _step(tracker, 0.5)
+    assert len(tracker.tracks) == 1
+    _step(tracker, 3)
     assert tracker.tracks == []
 
 
@@ -164,11 +166,29 @@ def test_lost_track_is_not_continued_later() -> None:
     tracker = _tracker()
     _step(tracker, 0, _detection(0.1, at=0))
     _step(tracker, 5)
+    tracker.begin_window(6 * S)
     assert tracker.tracks == []
 
-    tracker.begin_window(6 * S)
     _step(tracker, 6, _detection(0.1, at=6))
     assert _only(tracker).event_id == event_id(KEY, 6 * S, 0)
+
+
+def _visits(pictures: list[tuple[int, float | None]]) -> int:
+    """The number of events of a person box with these scores at these times."""
+    tracker, ids = _tracker(), set()
+    for at, score in pictures:
+        tracker.begin_window(at * S)
+        _step(tracker, at, *([_detection(0.3, at=at, score=score)] if score else []))
+        ids |= {each.event_id for each in tracker.findings()}
+    return len(ids)
+
+
+def test_new_visitor_does_not_vanish_into_the_track_of_one_who_stood_there() -> None:
+    assert _visits([(at, None if 12 < at < 30 else 0.9) for at in range(0, 38, 2)]) == 2
+
+
+def test_tracks_age_while_no_picture_is_analysed() -> None:
+    assert _visits([(0, 0.9), (2, 0.9), (600, 0.3), (602, 0.9)]) == 2
 
 
 def test_parked_car_keeps_its_event_when_pictures_miss_it() -> None:

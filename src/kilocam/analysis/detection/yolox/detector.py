@@ -28,6 +28,8 @@ LARGE_PICTURE_PIXELS = 2560 * 1440
 """Pictures of this size and more get the large input; they cost far more to decode anyway."""
 VOTE_OVERLAP = 0.6
 """Several cells find each object. Its box is the weighted mean of those that overlap so much."""
+CAR_LOOKALIKES = frozenset({"cell phone", "remote", "parking meter"})
+"""COCO has hardly any cars from above, so its detectors take them for these."""
 MAX_ASPECT = 4.0
 """Wider and higher pictures are squeezed to this."""
 MAX_SESSIONS = 6
@@ -53,6 +55,7 @@ class YoloxDetector:
         _, _, self.height, self.width = model.manifest.input
         classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in DETECTOR_LABELS}
         self._columns, self._labels = np.array(list(classes)), tuple(classes.values())
+        self._guessed = [c for c, k in model.manifest.classes.items() if k in CAR_LOOKALIKES]
         self._sessions: OrderedDict[tuple[int, int], OnnxSession] = OrderedDict()
         self._fixed: OnnxSession | None = None
         width, height = self.input_size(1920, 1080)
@@ -80,6 +83,12 @@ class YoloxDetector:
             aspect: width by height of the original picture.
             at_us: time of the picture.
         """
+        return [
+            each for each in self.detect_with_guesses(pixels, aspect, at_us) if not each.is_guess
+        ]
+
+    def detect_with_guesses(self, pixels: Pixels, aspect: float, at_us: int) -> list[Detection]:
+        """The same, followed by what may be cars from above (`Detection.is_guess`)."""
         if self._fixed is not None:  # a picture that is too large for it loses every second pixel
             step = math.ceil(max(pixels.shape[0] / self.height, pixels.shape[1] / self.width))
             pixels = pixels[::step, ::step]
@@ -94,11 +103,15 @@ class YoloxDetector:
         is_best = classes[:, self._columns] >= classes.max(axis=1, keepdims=True)
         scores = classes[:, self._columns] * cells[:, 4:_BOX_COLUMNS] * is_best
         found = select_detections(corners, scores, self._labels, aspect, at_us)
+        alike = classes[:, self._guessed].max(axis=1, keepdims=True, initial=0)
+        guesses = select_detections(
+            corners, alike * cells[:, 4:_BOX_COLUMNS], ["car"], aspect, at_us
+        )
         corners = corners.clip(0, 1)
         return [
             replace(each, box=_vote(each.box, corners, scores[:, self._labels.index(each.label)]))
             for each in found
-        ]
+        ] + [replace(each, is_guess=True) for each in guesses]
 
     def _run(self, pixels: Pixels) -> list[Floats]:
         """The heads, each columns x rows of cells x cells in a row."""

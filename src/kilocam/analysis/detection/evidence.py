@@ -1,0 +1,99 @@
+"""Adds up what speaks for a real object, over the pictures of a track. At 1 its event opens.
+
+A detector gives posts and balloons scores of 0.6, and does so in each picture. So repetition counts
+little. What they do not do is to appear where the background shows nothing, and to travel.
+"""
+
+import math
+from dataclasses import dataclass
+
+from kilocam.analysis.detection.appearance import EDGE_MARGIN
+from kilocam.analysis.detection.detector import THRESHOLD
+from kilocam.analysis.detection.places import Novelty
+from kilocam.core import Detection
+from kilocam.core.types.geometry import Box, iou
+from kilocam.core.types.object_classes import KIND_OF, VEHICLE
+
+NO_SCORE, CLEAR_SCORE = 0.3, 0.7
+"""A picture counts 0 at the first score and 1 at the second, times the weight of its place."""
+WEIGHTS = {
+    Novelty.NEW: 1.0,
+    Novelty.UNKNOWN: 0.9,
+    Novelty.CHANGED: 0.8,
+    Novelty.RESTLESS: 0.7,
+    Novelty.SCENERY: 0.85,
+}
+REPEAT_WEIGHT, MAX_REPEATED = 0.15, 0.25
+CLEAR_TRAVEL = 0.4
+"""In sizes of the object. The box of a thing that stands jumps by less."""
+TRAVEL_WEIGHT = 0.65
+MAX_JUMP_US = 700_000
+"""Boxes that do not overlap show travel only if they follow each other within this time."""
+MIN_VOTES, MIN_VOTES_RARE, MIN_BEST_RARE = 2, 3, 0.45
+"""For a case that is not clear. A detector often gives a part of a walker a rarer class."""
+LAST_PICTURE_WEIGHT = 0.5
+"""For something new while only key frames are analysed: it may be gone by the next one."""
+_COMMON = ("person", VEHICLE)
+
+
+@dataclass(slots=True)
+class Evidence:
+    """The evidence of one track."""
+
+    first_box: Box
+    last: Detection | None = None
+    best: float = 0.0
+    repeated: float = 0.0
+    travel: float = 0.0
+    """The largest distance from the first box, in sizes of the object."""
+
+    votes: int = 0
+    """Detections from `THRESHOLD` on. A clear one counts twice if no other can follow soon."""
+
+    def is_enough(self, kind: str) -> bool:
+        """Whether an object of this kind is real."""
+        if self.best >= 1 - 1e-6 and (kind in _COMMON or self.votes >= MIN_VOTES):
+            return True
+        if self.votes < MIN_VOTES or (
+            kind not in _COMMON and (self.votes < MIN_VOTES_RARE or self.best < MIN_BEST_RARE)
+        ):
+            return False
+        travelled = TRAVEL_WEIGHT * min(1.0, self.travel / CLEAR_TRAVEL) ** 2
+        return self.best + self.repeated + travelled >= 1 - 1e-6
+
+    def add(self, found: Detection, novelty: Novelty, aspect: float, *, is_sparse: bool) -> None:
+        """Add a detection; `is_sparse`: the next picture is seconds away."""
+        weight = WEIGHTS[novelty] * max(0.0, found.score - NO_SCORE) / (CLEAR_SCORE - NO_SCORE)
+        self.votes += (found.score >= THRESHOLD) * (1 + (is_sparse and weight >= 1))
+        is_new = novelty in (Novelty.NEW, Novelty.UNKNOWN)
+        if novelty is Novelty.NEW:
+            more = REPEAT_WEIGHT * min(weight, self.best)
+            self.repeated = min(MAX_REPEATED, self.repeated + more)
+        last, self.last = self.last, found
+        is_late = last is not None and not is_sparse and found.at_us - last.at_us > MAX_JUMP_US
+        if last is not None and is_late and not iou(last.box, found.box):
+            self.first_box = found.box  # two posts are no way
+        if novelty is not Novelty.SCENERY:
+            distance = travel(self.first_box, found.box, aspect)
+            self.travel = max(self.travel, distance if is_new else distance / 2)
+        is_last = is_sparse and is_new and not found.is_guess and KIND_OF[found.label] in _COMMON
+        self.best = max(self.best, weight + LAST_PICTURE_WEIGHT * is_last)
+
+
+def travel(one: Box, other: Box, aspect: float) -> float:
+    """How far an object has gone between two boxes, in its own size.
+
+    Only a shift of both opposite sides counts. One side moves when the object is partly hidden.
+    """
+    across = _shift(one[0], one[2], other[0], other[2]) * aspect
+    down = _shift(one[1], one[3], other[1], other[3])
+    return math.hypot(across, down) / math.sqrt(aspect * max(one[2] * one[3], other[2] * other[3]))
+
+
+def _shift(start: float, length: float, other_start: float, other_length: float) -> float:
+    first, last = other_start - start, other_start + other_length - start - length
+    is_first_cut = min(start, other_start) < EDGE_MARGIN
+    is_last_cut = max(start + length, other_start + other_length) > 1 - EDGE_MARGIN
+    if is_first_cut != is_last_cut:  # the picture's edge holds one side
+        return abs(first + last) / 2
+    return min(abs(first), abs(last)) if first * last > 0 else 0.0

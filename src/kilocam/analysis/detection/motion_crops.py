@@ -1,0 +1,94 @@
+"""A second opinion of the small detector: on an enlarged crop around motion without a clear object.
+
+A crop takes a third of the time of the whole picture. A dim one gets more contrast.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from kilocam.analysis.detection.colours import Pixels
+from kilocam.analysis.detection.detector import MIN_SCORE
+from kilocam.analysis.detection.plugins import ScalingDetector, detector_pixels
+from kilocam.analysis.detection.tiling import is_same_object, to_picture_boxes
+from kilocam.analysis.pictures import Picture
+from kilocam.core import Detection
+from kilocam.core.types.geometry import Box, covered_share, middle_of
+
+CROP_PIXELS = 160
+"""Width and height of a crop."""
+MAX_ZOOM = 3
+MAX_FILLED = 0.6
+"""Share of a crop's side that the motion fills at most; a detector needs its surroundings."""
+MAX_CROPS = 2
+DIM_CONTRAST, MAX_GAIN = 100, 5.0
+"""A crop with a smaller range of levels is stretched, by up to this factor."""
+SCORE_FACTOR = 0.85
+"""Without the wider surroundings, more posts look like people."""
+MIN_SHARED = 0.5
+"""Of an object's box and the motion, whichever is smaller."""
+
+
+def detect_in_crops(
+    detector: ScalingDetector, picture: Picture, regions: Sequence[Box]
+) -> Iterator[list[Detection]]:
+    """Search the first regions that a crop shows better; yields the objects of each run."""
+    width, height = detector.input_size(picture.width, picture.height)
+    enlarged: dict[int, Pixels] = {}
+    crops: list[Box] = []
+    for region in regions:
+        side = max(region[2] * width, region[3] * height)
+        zoom = min(MAX_ZOOM, int(MAX_FILLED * CROP_PIXELS / side))
+        if (
+            len(crops) == MAX_CROPS
+            or not zoom
+            or any(covered_share(region, c) > 0.9 for c in crops)
+        ):
+            continue
+        if zoom not in enlarged:
+            enlarged[zoom] = detector_pixels(detector, picture, zoom)
+        pixels, crop = _cut(enlarged[zoom], region)
+        if (stretched := _stretch(pixels)) is pixels and zoom == 1:
+            continue
+        crops.append(crop)
+        aspect = picture.width * crop[2] / (picture.height * crop[3])
+        found = to_picture_boxes(detector.detect(stretched, aspect, picture.at_us), crop)
+        yield [
+            replace(each, score=max(MIN_SCORE, each.score * SCORE_FACTOR))
+            for each in found
+            if any(covered_share(each.box, other) >= MIN_SHARED for other in regions)
+        ]
+
+
+def add_crop_objects(found: Sequence[Detection], more: Sequence[Detection]) -> list[Detection]:
+    """Add the objects of crops, best first. One that is known gets the higher of its scores."""
+    merged = list(found)
+    for each in more:
+        at = next((at for at, other in enumerate(merged) if is_same_object(each, other)), None)
+        if at is None:
+            merged.append(each)
+        elif each.score > merged[at].score:
+            merged[at] = replace(merged[at], score=each.score, label=each.label)
+    return sorted(merged, key=lambda each: -each.score)
+
+
+def _cut(pixels: Pixels, region: Box) -> tuple[Pixels, Box]:
+    height, width, _ = pixels.shape
+    wide, high = min(width, CROP_PIXELS), min(height, CROP_PIXELS)
+    x, y = middle_of(region)
+    left = min(max(round(x * width - wide / 2), 0), width - wide)
+    top = min(max(round(y * height - high / 2), 0), height - high)
+    crop = (left / width, top / height, wide / width, high / height)
+    return pixels[top : top + high, left : left + wide], crop
+
+
+def _stretch(pixels: Pixels) -> Pixels:
+    """The crop with more contrast; the same array if it has enough."""
+    levels = np.sort(pixels[::4, ::4, 1], axis=None)
+    low, high = float(levels[levels.size // 100]), float(levels[-1 - levels.size // 200])
+    if high - low >= DIM_CONTRAST:
+        return pixels
+    gain = min(MAX_GAIN, 255 / (high - low + 1))
+    stretched: Pixels = ((np.arange(256) - low) * gain).clip(0, 255).astype(np.uint8)[pixels]
+    return stretched

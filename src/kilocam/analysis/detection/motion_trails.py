@@ -1,0 +1,121 @@
+"""Follows regions of motion from picture to picture, to find things that no model can name.
+
+A thing is compact, keeps its size, and travels in one direction. Leaves and water stay where they
+are, and so become restless cells. Light and shadow travel, but leave the pattern of the ground.
+"""
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from kilocam.analysis.detection.evidence import travel
+from kilocam.analysis.detection.motion_regions import MotionRegion
+from kilocam.analysis.detection.places import Scene
+from kilocam.core.types.geometry import Box, covered_share, iou, middle_of
+
+MAX_TRAILS = 8
+MAX_GAP_US, MAX_SPARSE_GAP_US = 1_500_000, 4_500_000
+MAX_AREA = 0.4
+"""Share of the picture; what is larger is at the lens, or is light."""
+MIN_FILLED_SHARE = 0.3
+MAX_AREA_RATIO = 2.5
+MAX_JUMP = 1.0
+"""Between two pictures, in sizes of the region."""
+MIN_PICTURES, MIN_DURATION_US = 5, 800_000
+MIN_TRAVEL, MIN_DISTANCE = 1.0, 0.1
+"""In sizes of the region, and in heights of the picture."""
+MIN_STRAIGHTNESS = 0.7
+"""The distance from the first place, as a share of the way."""
+MIN_SOLID_SHARE = 0.6
+"""Share of the pictures in which the region hides the ground."""
+OBJECT_SHARE = 0.25
+"""A region belongs to an object with which it shares so much of the smaller box."""
+
+
+@dataclass(slots=True)
+class Trail:
+    """One region over time."""
+
+    number: int
+    """Unique among the trails of a camera."""
+    first_box: Box
+    first_us: int
+    box: Box
+    at_us: int
+    picture_count: int = 1
+    solid_count: int = 0
+    way: float = 0.0
+    has_travelled: bool = False
+    has_object: bool = False
+    """It is an object with an event, or its shadow, even while the detector misses that."""
+    lying_count: int = 0
+    """Pictures in which it was wider than high, less the others until it had travelled."""
+
+    @property
+    def is_unknown_thing(self) -> bool:
+        """Whether it is a thing, and no object with a name."""
+        return self.has_travelled and not self.has_object
+
+    @property
+    def is_lying(self) -> bool:
+        """Whether it has travelled in the shape of an animal on four legs."""
+        return self.is_unknown_thing and self.lying_count >= MIN_PICTURES
+
+    def extend(self, box: Box, at_us: int, aspect: float, *, is_solid: bool) -> None:
+        """Continue with the region of the next picture."""
+        self.way += _distance(self.box, box, aspect)
+        self.box, self.at_us = box, at_us
+        self.picture_count += 1
+        self.solid_count += is_solid
+        self.lying_count += 1 if box[2] * aspect > box[3] else -(not self.has_travelled)
+        distance = _distance(self.first_box, box, aspect)
+        if distance < MIN_STRAIGHTNESS * self.way and not self.has_travelled:
+            self.first_box, self.first_us, self.way = box, at_us, 0.0  # it may yet set off
+            self.picture_count, self.solid_count = 1, 0
+        elif self.picture_count >= MIN_PICTURES and at_us - self.first_us >= MIN_DURATION_US:
+            self.has_travelled |= (
+                distance >= MIN_DISTANCE
+                and travel(self.first_box, box, aspect) >= MIN_TRAVEL
+                and self.solid_count >= MIN_SOLID_SHARE * (self.picture_count - 1)
+            )
+
+
+def follow_regions(
+    trails: Sequence[Trail],
+    objects: Sequence[Box],
+    scene: Scene,
+    at_us: int,
+) -> list[Trail]:
+    """Continue the trails with the regions of a picture; `objects` have events and move."""
+    gap_us = MAX_SPARSE_GAP_US if scene.is_sparse else MAX_GAP_US
+    waiting = [each for each in trails if 0 < at_us - each.at_us <= gap_us]
+    seen: list[Trail] = []
+    for region in filter(_is_compact, scene.motion.regions[:MAX_TRAILS]):
+        box = region.box
+        near = [each for each in waiting if _may_continue(each.box, box, scene.aspect)]
+        if trail := min(near, key=lambda e: _distance(e.box, box, scene.aspect), default=None):
+            waiting.remove(trail)
+            trail.extend(box, at_us, scene.aspect, is_solid=scene.hides_ground(box))
+        else:
+            trail = Trail(at_us + len(seen), box, at_us, box, at_us)
+            # A part of an object may come away, as its shadow does.
+            trail.has_object = any(e.has_object and iou(e.box, box) > 0 for e in trails)
+        trail.has_object |= any(covered_share(box, each) >= OBJECT_SHARE for each in objects)
+        seen.append(trail)
+    return [*seen, *waiting][:MAX_TRAILS]
+
+
+def _is_compact(region: MotionRegion) -> bool:
+    return region.filled_share >= MIN_FILLED_SHARE and region.box[2] * region.box[3] <= MAX_AREA
+
+
+def _may_continue(last: Box, box: Box, aspect: float) -> bool:
+    smaller, larger = sorted((last[2] * last[3], box[2] * box[3]))
+    reach = MAX_JUMP * math.sqrt(larger * aspect)
+    return larger <= MAX_AREA_RATIO * smaller and _distance(last, box, aspect) <= reach
+
+
+def _distance(one: Box, other: Box, aspect: float) -> float:
+    """Between the middles, in heights of the picture."""
+    (x, y), (other_x, other_y) = middle_of(one), middle_of(other)
+    return math.hypot((other_x - x) * aspect, other_y - y)

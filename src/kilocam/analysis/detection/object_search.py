@@ -1,0 +1,167 @@
+"""Finds the objects of one picture with the help of its motion, and gives them to the tracker."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from typing import cast
+
+from kilocam.analysis.detection.colours import Pixels, is_monochrome
+from kilocam.analysis.detection.corrections import CameraCorrections
+from kilocam.analysis.detection.detector import THRESHOLD
+from kilocam.analysis.detection.evidence import CLEAR_SCORE
+from kilocam.analysis.detection.motion_crops import MIN_SHARED, add_crop_objects, detect_in_crops
+from kilocam.analysis.detection.motion_detection import share_under
+from kilocam.analysis.detection.motion_trails import OBJECT_SHARE, follow_regions
+from kilocam.analysis.detection.object_tracker import Tracker
+from kilocam.analysis.detection.picture_detection import (
+    MOVING_SCORE,
+    MOVING_SHARE,
+    add_appearances,
+    add_closer,
+    add_colours,
+    closer_stage,
+    detect_closer,
+    detect_whole,
+)
+from kilocam.analysis.detection.places import Scene
+from kilocam.analysis.detection.plugins import Detector, ScalingDetector, has_fixed_size
+from kilocam.analysis.detection.stage_counter import StageCounter
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion, find_unexplained_motion
+from kilocam.analysis.pictures import Picture
+from kilocam.core import Detection
+from kilocam.core.types.analysed_pictures import JudgedBox, Verdict
+from kilocam.core.types.geometry import covered_share, iou
+from kilocam.core.types.object_classes import KIND_OF, UNKNOWN
+
+SAME_OBJECT = 0.3
+"""Overlap of a detection with a track or a trail that shows the same."""
+_CARRIED_KINDS = ("cycle", "bag")
+"""These lie in the motion of a person, so motion does not speak for them."""
+
+_Removed = list[tuple[Detection, Verdict]]
+
+
+@dataclass(slots=True, kw_only=True)
+class ObjectSearch:
+    """Takes the pictures of one camera in order of time."""
+
+    detector: Detector
+    tracker: Tracker
+    stages: StageCounter
+    use_tiles: bool
+    labels: frozenset[str] | None
+    corrections: CameraCorrections
+    unexplained: UnexplainedMotion | None = None
+    """Motion in which no object was found, of the last window's first picture."""
+
+    def search(self, picture: Picture, scene: Scene, *, is_first: bool) -> list[JudgedBox]:
+        """Run the detector; returns all boxes, with what became of them."""
+        started_ns, at_us, changed = self.stages.now_ns(), picture.at_us, scene.motion.for_detector
+        found, pixels = detect_whole(self.detector, picture, changed)
+        if changed is not None and self.use_tiles:
+            paused_ns = self.stages.now_ns()
+            found = self._look_closer(picture, scene, found, is_first=is_first)
+            started_ns += self.stages.now_ns() - paused_ns
+        if is_first and changed is not None:
+            self.unexplained = find_unexplained_motion(changed, found, pixels, at_us)
+        if not scene.is_sparse:
+            found = [self._lift(each, scene) for each in found]
+        selected, removed = self._select(add_appearances(found, pixels), picture)
+        self._follow_motion(scene, at_us, [each for each, _ in removed])
+        doubted = self._doubt_people(selected, pixels)
+        unknown, unwanted = self._select(self._unknown_things(pixels, at_us), picture)
+        removed += [*unwanted, *((each, Verdict.DOUBTFUL) for each in doubted)]
+        selected = [each for each in selected if each not in doubted]
+        self.corrections.correct_tracks(self.tracker, at_us)
+        boxes = self.tracker.update([*selected, *unknown], at_us, scene.aspect, scene)
+        self.stages.count("detector" if is_first else "whole", started_ns, passed=_any(selected))
+        return boxes + [JudgedBox(each.label, each.score, each.box, why) for each, why in removed]
+
+    def pass_over(self, scene: Scene, at_us: int) -> None:
+        """Take a picture that the detector does not get."""
+        self.tracker.update_unchanged(at_us, scene)
+        self._follow_motion(scene, at_us, ())
+
+    def _look_closer(
+        self, picture: Picture, scene: Scene, found: list[Detection], *, is_first: bool
+    ) -> list[Detection]:
+        detector = self.detector
+        if has_fixed_size(detector) or is_first:
+            runs = detect_closer(detector, picture, scene.motion.fresh, found)
+            found = add_closer(detector, found, self._count_runs(runs))
+        if has_fixed_size(detector):
+            return found
+        known = self.tracker.moving_boxes(picture.at_us)
+        clear = [
+            each.box
+            for each in found
+            if each.score >= CLEAR_SCORE
+            or (each.score >= THRESHOLD and any(iou(each.box, box) > SAME_OBJECT for box in known))
+        ]
+        unclear = [
+            region.box
+            for region in scene.motion.regions
+            if all(covered_share(region.box, box) < MIN_SHARED for box in clear)
+        ]
+        runs = detect_in_crops(cast("ScalingDetector", detector), picture, unclear)
+        return add_crop_objects(found, self._count_runs(runs))
+
+    def _count_runs(self, runs: Iterable[list[Detection]]) -> list[Detection]:
+        stage, started_ns = closer_stage(self.detector), self.stages.now_ns()
+        found: list[Detection] = []
+        for run in runs:
+            self.stages.count(stage, started_ns, passed=_any(run))
+            found += run
+            started_ns = self.stages.now_ns()
+        return found
+
+    def _lift(self, found: Detection, scene: Scene) -> Detection:
+        """Let a weak detection in new motion start a track, which must then prove itself."""
+        if found.score >= THRESHOLD or KIND_OF[found.label] in _CARRIED_KINDS:
+            return found
+        if found.score >= MOVING_SCORE:
+            is_lifted = share_under(scene.motion.fresh, found.box) >= MOVING_SHARE
+        else:
+            trails = (trail for trail in self.tracker.trails if trail.is_unknown_thing)
+            is_lifted = any(iou(trail.box, found.box) >= SAME_OBJECT for trail in trails)
+        return replace(found, score=THRESHOLD) if is_lifted else found
+
+    def _select(self, found: list[Detection], picture: Picture) -> tuple[list[Detection], _Removed]:
+        """The detections for the tracker, and the others with their reason."""
+        found, removed = self.corrections.apply(found, picture)
+        selected = [each for each in found if self.labels is None or each.label in self.labels]
+        return selected, removed + [(e, Verdict.CLASS_OFF) for e in found if e not in selected]
+
+    def _follow_motion(self, scene: Scene, at_us: int, unwanted: Sequence[Detection]) -> None:
+        """Objects that the user does not want are no unknown things either."""
+        tracker = self.tracker
+        if tracker.trails or scene.motion.regions:
+            objects = tracker.named_boxes(at_us) + [e.box for e in unwanted if e.score >= THRESHOLD]
+            tracker.trails = follow_regions(tracker.trails, objects, scene, at_us)
+
+    def _doubt_people(self, found: Sequence[Detection], pixels: Pixels) -> list[Detection]:
+        """In infra-red, the detector takes an animal that turns away for a person.
+
+        The camera's own lamp casts no shadows, so the motion of a person is not wider than high.
+        """
+        lying = [trail.box for trail in self.tracker.trails if trail.is_lying]
+        if not lying or not is_monochrome(pixels):
+            return []
+        return [
+            each
+            for each in found
+            if each.label == "person"
+            and each.score < CLEAR_SCORE
+            and any(covered_share(each.box, box) >= OBJECT_SHARE for box in lying)
+        ]
+
+    def _unknown_things(self, pixels: Pixels, at_us: int) -> list[Detection]:
+        found = [
+            Detection(label=UNKNOWN, score=THRESHOLD, box=each.box, at_us=at_us, track=each.number)
+            for each in self.tracker.trails
+            if each.at_us == at_us and each.is_unknown_thing
+        ]
+        return add_appearances(add_colours(found, pixels), pixels)
+
+
+def _any(found: Sequence[Detection]) -> bool:
+    return any(each.score >= THRESHOLD for each in found)

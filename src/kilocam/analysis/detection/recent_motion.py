@@ -1,0 +1,129 @@
+"""Tells new motion from a change that stays, and from places that always move.
+
+A cell that differs from the background may show a lamp that is on, or a place that somebody has
+left. It *moves* if it also differs from the picture of a moment ago. Cells that often move without
+an object are *restless*: leaves, water, flags. A quiet camera has none of this state.
+"""
+
+import math
+from collections.abc import Iterable
+from dataclasses import dataclass
+from functools import cached_property
+
+import numpy as np
+
+from kilocam.analysis.detection.motion_detection import (
+    HEIGHT,
+    MIN_STEP,
+    WIDTH,
+    Cells,
+    Grey,
+    Mask,
+    RecentMotion,
+    SceneChange,
+    cells_under,
+)
+from kilocam.analysis.detection.motion_regions import MotionRegion, find_regions
+from kilocam.core.types.geometry import Box
+
+MOMENT_US = 400_000
+"""The picture for comparisons is replaced at this age: a slow thing needs time to differ."""
+MAX_MOMENT_US = 10_000_000
+RESTLESS_US, RESTLESS_SHARE = 40_000_000, 0.06
+"""A cell is restless if it has moved for this share of that time."""
+UPSET_US = 10_000_000
+"""The background is in doubt for so long after most of a picture has differed from it."""
+_MAX_STEP_US = 1_000_000
+"""A picture stands for so much time at most, so that one passer-by makes no cell restless."""
+_NO_CELLS: Mask = np.zeros((HEIGHT, WIDTH), np.bool_)
+
+
+@dataclass(frozen=True)
+class PictureMotion:
+    """The cells of one picture."""
+
+    changed: Mask
+    """They differ from the background."""
+    moving: Mask
+    restless: Mask
+    has_change: bool
+    """Enough cells differ to be an object."""
+    is_background_usable: bool
+    """False if there is none, or most of the picture differs from it."""
+    is_settled: bool = True
+    """No such picture was seen lately, so the background is the scene and not what hid it."""
+
+    @property
+    def for_detector(self) -> Mask | None:
+        """The changed cells, if they tell where an object may be."""
+        return self.changed if self.has_change and self.is_background_usable else None
+
+    @cached_property
+    def fresh(self) -> Mask:
+        """Cells that move where nothing usually does, and the changed ones beside them."""
+        return self.changed & widen(self.moving & ~self.restless)
+
+    @cached_property
+    def regions(self) -> list[MotionRegion]:
+        """Of the fresh cells, the largest first."""
+        return find_regions(self.fresh) if self.has_change else []
+
+
+def compare_motion(
+    recent: RecentMotion | None, change: SceneChange, grey: Grey, at_us: int
+) -> PictureMotion:
+    """Sort the changed cells of a picture."""
+    changed, is_usable = change.changed_cells, change.changed_cells is not None
+    if changed is None:
+        changed = ~_NO_CELLS if change.changed else _NO_CELLS
+    if recent is None:
+        return PictureMotion(changed, changed, _NO_CELLS, change.changed, is_usable)
+    moving = changed
+    if recent.grey and 0 < at_us - recent.grey_us <= MAX_MOMENT_US:
+        step = grey.astype(np.int16) - np.frombuffer(recent.grey, np.uint8).reshape(grey.shape)
+        sample = np.sort(step[::3, ::3], axis=None)
+        moving = changed & (np.abs(step - sample[sample.size // 2]) > MIN_STEP)  # less the exposure
+    restless = widen(_shares(recent) > RESTLESS_SHARE)
+    is_settled = abs(at_us - recent.upset_us) > UPSET_US
+    return PictureMotion(changed, moving, restless, change.changed, is_usable, is_settled)
+
+
+def learn_motion(
+    recent: RecentMotion | None,
+    motion: PictureMotion,
+    grey: Grey,
+    at_us: int,
+    objects: Iterable[Box],
+) -> RecentMotion | None:
+    """The state for the next picture. Motion under `objects` makes no cell restless."""
+    recent = recent or RecentMotion(at_us - MOMENT_US)
+    if (elapsed_us := at_us - recent.at_us) <= 0:
+        return recent
+    shares = _shares(recent) * np.float32(math.exp(-elapsed_us / RESTLESS_US))
+    shares[motion.moving & ~cells_under(objects)] += min(elapsed_us, _MAX_STEP_US) / RESTLESS_US
+    recent = recent._replace(at_us=at_us, restless=shares.astype(np.float16).tobytes())
+    if motion.changed.all():
+        recent = recent._replace(upset_us=at_us)
+    if not motion.has_change:
+        is_calm = shares.max() < RESTLESS_SHARE / 4
+        return None if is_calm else recent._replace(grey=b"")
+    if recent.grey and at_us - recent.grey_us < MOMENT_US:
+        return recent
+    return recent._replace(grey=grey.tobytes(), grey_us=at_us)
+
+
+def widen(cells: Mask) -> Mask:
+    """The cells and their eight neighbours."""
+    rows = cells.copy()
+    rows[1:] |= cells[:-1]
+    rows[:-1] |= cells[1:]
+    wide = rows.copy()
+    wide[:, 1:] |= rows[:, :-1]
+    wide[:, :-1] |= rows[:, 1:]
+    return wide
+
+
+def _shares(recent: RecentMotion) -> Cells:
+    if not recent.restless:
+        return np.zeros((HEIGHT, WIDTH), np.float32)
+    return np.frombuffer(recent.restless, np.float16).reshape(HEIGHT, WIDTH).astype(np.float32)
