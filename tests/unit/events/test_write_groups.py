@@ -9,7 +9,7 @@ from bench.harness.sample_windows import make_result
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import WindowResult
 from kilocam.database import DatabaseUnavailable
-from kilocam.events.store.write_groups import WriteGroups
+from kilocam.events.store.write_groups import BURST, WriteGroups
 
 pytestmark = pytest.mark.asyncio
 
@@ -36,6 +36,19 @@ async def test_lone_caller_never_waits() -> None:
     groups = WriteGroups(storage.write, gather_s=3600)
     async with asyncio.timeout(20):
         assert [await groups.write([make_result(n)]) for n in range(3)] == [True] * 3
+
+
+async def test_competing_callers_wait_only_after_a_burst() -> None:
+    storage = _Storage()
+    storage.gate.set()
+    groups = WriteGroups(storage.write, gather_s=3600)
+    async with asyncio.timeout(20):
+        for _ in range(BURST + 1):
+            await asyncio.gather(*(groups.write([make_result(n)]) for n in range(2)))
+    held = asyncio.create_task(groups.write([make_result(0)]))
+    await asyncio.wait([held], timeout=0.05)
+    assert storage.sizes == [2] * (BURST + 1)
+    held.cancel()
 
 
 async def test_group_is_written_again_if_its_writer_is_cancelled() -> None:

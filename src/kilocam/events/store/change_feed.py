@@ -25,7 +25,9 @@ BATCH = 200
 POLL_S = 1.0
 """Poll interval without notifications."""
 MIN_READ_INTERVAL_S = 0.2
-"""Minimum time between two reads, so that a burst of changes costs few queries."""
+"""Least mean time between two reads, so that many changes cost few queries ..."""
+_BURST_READS = 4
+"""... and the reads that may come sooner, so that a few changes do not wait."""
 IDLE_READER_S = 30.0
 """A reader without listeners runs this much longer, so that a reloaded page finds it."""
 _FIRST_RETRY_S, _LONGEST_RETRY_S = 2.0, 4.0
@@ -136,7 +138,8 @@ class ChangeFeed:
         notified = asyncio.Event()
         notifications = asyncio.create_task(self._wait_for_notifications(tenant, notified))
         delay = _retry_delay(tenant, "reading event changes")
-        channel.idle_since = asyncio.get_running_loop().time()
+        clock = asyncio.get_running_loop().time
+        channel.idle_since = even_read_s = clock()
         try:
             while self._wanted(channel):
                 was_notified, news = notified.is_set(), channel.news
@@ -149,11 +152,14 @@ class ChangeFeed:
                     await delay.wait(error)
                 else:
                     delay.succeeded()
-                await asyncio.sleep(MIN_READ_INTERVAL_S)
+                even_read_s = max(even_read_s, clock()) + MIN_READ_INTERVAL_S
+                await asyncio.sleep(even_read_s - _BURST_READS * MIN_READ_INTERVAL_S - clock())
                 if was_notified and not news.is_set():
-                    continue  # an older transaction may have hidden the change
+                    wait_s = MIN_READ_INTERVAL_S  # an older transaction may have hidden the change
+                else:
+                    wait_s = POLL_S
                 with suppress(TimeoutError):
-                    async with asyncio.timeout(POLL_S):
+                    async with asyncio.timeout(wait_s):
                         await notified.wait()
         finally:
             notifications.cancel()

@@ -4,6 +4,7 @@ A transaction has about ten statements, whether it writes one window or twenty.
 """
 
 import asyncio
+import math
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
@@ -12,7 +13,9 @@ from kilocam.core.types.analysis_results import WindowResult
 from kilocam.database import DatabaseError
 
 GATHER_S = 0.25
-"""Time between the starts of two transactions while callers compete. A lone caller never waits."""
+"""Mean time between the starts of transactions while callers compete. A lone caller never waits."""
+BURST = 4
+"""So many may start sooner, so that the events of a small installation do not wait."""
 
 
 @dataclass(slots=True, eq=False)
@@ -26,7 +29,8 @@ class _Call:
 class _TenantCalls:
     calls: list[_Call] = field(default_factory=list)
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
-    not_before_s: float = 0.0
+    even_start_s: float = -math.inf
+    """When the next transaction would start without bursts."""
 
 
 class WriteGroups:
@@ -62,7 +66,7 @@ class WriteGroups:
 
     async def _write_group(self, tenant: _TenantCalls) -> None:
         clock = asyncio.get_running_loop().time
-        await asyncio.sleep(max(0.0, tenant.not_before_s - clock()))
+        await asyncio.sleep(max(0.0, tenant.even_start_s - BURST * self._gather_s - clock()))
         started_s, group = clock(), [call for call in tenant.calls if call.outcome is None]
         outcome: bool | DatabaseError
         try:
@@ -72,4 +76,4 @@ class WriteGroups:
         for call in group:
             call.outcome = outcome
         if len(tenant.calls) > 1:
-            tenant.not_before_s = started_s + self._gather_s
+            tenant.even_start_s = max(tenant.even_start_s, started_s) + self._gather_s
