@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 from bench.harness.sample_windows import VERSION, make_contribution, make_result
+from tests.fakes.twin_regions import twin_regions
 from tests.fakes.whole_api import GATE, T0, S, ok
 from tests.integration.notifications.test_service import inbox, put_rule
 
@@ -68,3 +69,12 @@ async def test_review_shows_it_on_request_and_as_unseen_when_it_gets_a_class(api
     assert await unseen("unknown") == []
     await see(api, 0, 2, "person")
     assert await unseen() == ["person"]
+
+
+async def test_answer_names_the_things_of_regions(postgres, tmp_path, ten_seconds):
+    async with twin_regions(postgres, tmp_path, ten_seconds) as twins:
+        await twins.see("north-yard", "unknown")
+        for answer in await twins.both("/v1/ask", {"question": "when was the last dog here?"}):
+            assert answer["answer"].startswith("Something moved")
+            assert [each["camera"] for each in answer["citations"]] == ["north-yard"]
+            assert len(answer["unknown_things"]) == 1

@@ -63,7 +63,8 @@ def _doubted_time(found: PlanResult) -> tuple[int | None, int] | None:
     if not seen or any(seen.isdisjoint(stored_labels(each)) for each in (*named, *plan.together)):
         return found.from_us, found.to_us
     if plan.intent is Intent.FIRST:
-        return found.from_us, min(each.start_us for each in found.events)
+        first_us = min(each.start_us for each in found.events)
+        return (found.from_us, first_us) if (found.from_us or 0) < first_us else None
     if plan.intent is Intent.LAST or (plan.present and not count_present(found)):
         last_us = max(each.end_us for each in found.events)
         return (last_us, found.to_us) if last_us < found.to_us else None
