@@ -15,7 +15,7 @@ from kilocam.analysis.detection.motion_detection import Grey
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.ocr.camera_clock import CameraClocks
 from kilocam.analysis.ocr.plate_lines import VehiclePlaces, remove_plates
-from kilocam.analysis.ocr.scene_changes import TextlessMotion, looks_different
+from kilocam.analysis.ocr.scene_changes import TextlessMotion, looks_different, shows_the_same
 from kilocam.analysis.ocr.text_ends import WatchedTexts, extend_texts
 from kilocam.analysis.ocr.text_starts import StartSearch
 from kilocam.analysis.ocr.text_tracker import TextTracker
@@ -99,7 +99,7 @@ class _Camera:
     read_us: int | None = None
     """Time of the last OCR run."""
     grey: Grey | None = None
-    """Small grey picture at the last OCR run."""
+    """Small grey picture at the last OCR run, or a later one without a change."""
     whole_us: int | None = None
     """Time of the last OCR run on the whole picture."""
     failures: int = 0
@@ -142,6 +142,7 @@ class OcrQueue:
         vehicles = camera.vehicles.update(summary.objects, summary.window.start_us)
         if summary.changed is None and summary.grey is not None:
             camera.absent_us, camera.background = summary.window.start_us, summary.grey
+            camera.grey = summary.grey  # a sign that comes back is new, although it was read
         region = self._region(summary, camera, now_us)
         if region is None or not self._is_due(camera, summary, region, now_us):
             has_request = self._request_ending(camera, summary, now_us)
@@ -342,9 +343,8 @@ class OcrQueue:
         if not looks_different(camera.grey, summary.grey, region):
             return False
         if not summary.has_moving_object:
-            return not camera.textless_motion.explains(summary.grey, region) or any(
-                looks_different(camera.grey, summary.grey, place)
-                for place in camera.texts.unsettled_places
+            return not camera.textless_motion.explains(summary.grey, region) or not all(
+                shows_the_same(camera.grey, summary.grey, place) for place in camera.texts.places
             )
         moving = {each.event_id for each in summary.objects if not each.still}
         is_known = bool(moving) and moving <= camera.textless_objects

@@ -126,7 +126,10 @@ class _KnownText:
         elif ours < 0.8 * theirs and line.score >= SURE_SCORE:
             # An event shows the text with the highest score, and that must not be a piece.
             line = replace(line, score=max(line.score, min(1.0, self.score + _SCORE_STEP)))
-        contributes = is_due or line.score > self.score or self.is_hidden or self.unchanged > 0
+        is_back = self.is_hidden or (
+            self.unchanged > 0 if self.appeared else view.has_brought(line.box)
+        )
+        contributes = is_due or is_back or line.score > self.score
         self.text, self.box, self.at_us, self.view = line.text, line.box, view.at_us, view
         self.score = max(self.score, line.score)
         self.missed, self.unchanged, self.vacated_us, self.is_hidden = 0, 0, None, False
@@ -172,9 +175,9 @@ class TextTracker:
             self._known.append(known)
 
     @property
-    def unsettled_places(self) -> list[Box]:
-        """Of the texts that may still go or come back."""
-        return [each.box for each in self._known if not each.is_settled and each.vacated_us is None]
+    def places(self) -> list[Box]:
+        """Of the texts that have not left."""
+        return [each.box for each in self._known if each.vacated_us is None]
 
     def has_visiting_text(self, at_us: int) -> bool:
         """Whether the picture at this time had a text that is no part of the scene."""

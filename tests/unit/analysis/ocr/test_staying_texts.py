@@ -7,7 +7,13 @@ from datetime import UTC, datetime
 import numpy as np
 import pytest
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Grey
+from kilocam.analysis.detection.motion_detection import (
+    HEIGHT,
+    WIDTH,
+    Grey,
+    absorb_change,
+    detect_motion,
+)
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.ocr.request_queue import OcrOptions, OcrQueue
 from kilocam.analysis.ocr.types import OcrOutcome, TextLine
@@ -202,6 +208,23 @@ def test_van_with_the_words_of_a_sign_gets_its_own_event() -> None:
     on_van = _line(SIGN.text, (0.7, 0.2, 0.15, 0.05))
     camera.show(4, on_van, grey=_paint(TREE, 2), changed=(0.68, 0.1, 0.22, 0.3), mover=van)
     assert camera.texts == [SIGN.text] * 2
+
+
+@pytest.mark.parametrize("first_second", range(0, 30, 2))
+def test_sign_that_comes_and_goes_is_found_each_time(first_second: int) -> None:
+    camera, background = Camera(), None
+    with_sign = _paint(PLACE, 1, (180, 256))
+    for second in range(first_second, 600, 2):
+        is_shown = 12 <= second % 30 < 22
+        grey = with_sign if is_shown else SCENE
+        before = background
+        change, background = detect_motion(before, grey, second * S)
+        if change.changed:
+            background = absorb_change(before, grey, second * S, change.changed_cells, ())
+        camera.show(2, *[SIGN] * is_shown, grey=grey, changed=change.box)
+        if second % 30 == 20:
+            newest_us = max(each.last_us for parts in camera.events.values() for each in parts)
+            assert newest_us >= (camera.second - 10) * S
 
 
 def test_sign_that_is_turned_round_gets_an_event_each_time() -> None:
