@@ -16,7 +16,7 @@ from kilocam.analysis.detection.tracked_object import (
 )
 from kilocam.core import Detection
 from kilocam.core.types.appearances import SAME_APPEARANCE, appearance_distance
-from kilocam.core.types.geometry import iou, middle_of
+from kilocam.core.types.geometry import Box, covered_share, iou, middle_of
 from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, UNKNOWN, VEHICLE
 
 MIN_OVERLAP = 0.2
@@ -117,15 +117,18 @@ def hidden_cost(
 ) -> float:
     """Somebody who appears beside the person behind whom a track was lost has walked with them."""
     other = seen.get(track.hidden_by)
-    if other is None or not _is_same_kind(track, found) or touches_edge(found.box):
+    if other is None or not _is_same_kind(track, found):
         return 0.0
-    distance = math.hypot(*_offset(middle_of(other.box), found, aspect)) / other.box[3]
-    is_beside = distance <= MAX_BESIDE and iou(other.box, found.box) < MIN_OVERLAP_RESTING
-    return (
-        _MATCH + distance
-        if is_beside and _appearance_cost(track, found) < MAX_APPEARANCE_COST
-        else 0.0
-    )
+    overlap, unlikeness = iou(other.box, found.box), _appearance_cost(track, found)
+    is_second = is_beside(other.box, found.box, aspect) and overlap < MIN_OVERLAP_RESTING
+    return _MATCH + unlikeness if is_second and unlikeness < MAX_APPEARANCE_COST else 0.0
+
+
+def is_beside(one: Box, other: Box, aspect: float) -> bool:
+    """Whether two people are so near that their boxes get mixed up, away from the edge."""
+    (x, y), (other_x, other_y) = middle_of(one), middle_of(other)
+    distance = math.hypot((x - other_x) * aspect, y - other_y) / max(one[3], other[3])
+    return distance <= MAX_BESIDE and not (touches_edge(one) or touches_edge(other))
 
 
 def walk_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
@@ -169,6 +172,8 @@ def thing_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
     if track.is_parked:  # it may be driving off, or be hidden by another one
         is_other = track.is_in_place or _appearance_cost(track, found) > 0
         return 0.0 if is_other else overlap_cost(track, found, MIN_OVERLAP)
+    if is_next and is_cut and covered_share(track.box, found.box) >= MIN_OVERLAP_RESTING:
+        return _MATCH + 1  # the rest of a long vehicle, whose front has left the picture
     elapsed_us = found.at_us - track.at_us
     if is_next:  # its speed may be unknown, and the picture's edge moves the middle of its box
         length = max(track.box[2] * aspect, found.box[2] * aspect, *heights) / max(heights)

@@ -13,13 +13,15 @@ from functools import partial
 
 import numpy as np
 
+from kilocam.analysis.detection.appearance import touches_edge
 from kilocam.analysis.detection.assignment import assign_pairs
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.evidence import MIN_VOTES
+from kilocam.analysis.detection.evidence import MAX_JUMP_US, MIN_VOTES
 from kilocam.analysis.detection.fixtures import Fixture, is_fixture, learn_fixtures
 from kilocam.analysis.detection.match_cost import (
     hidden_cost,
     in_place_cost,
+    is_beside,
     other_kind_cost,
     resting_cost,
     thing_cost,
@@ -265,7 +267,7 @@ class Tracker:
             if _may_be_duplicate(track, found, picture):
                 verdict = Verdict.DUPLICATE
             elif is_sure and found.score >= THRESHOLD:
-                self._open(track)
+                self._open(track, picture.aspect)
             elif verdict is Verdict.LOW_SCORE:
                 verdict = Verdict.DOUBTFUL
         if track is None or not track.event_id:
@@ -280,10 +282,10 @@ class Tracker:
             dropped = set(map(id, sorted(waiting, key=lambda track: track.at_us)[:excess]))
             self.tracks = [track for track in self.tracks if id(track) not in dropped]
 
-    def _open(self, track: TrackedObject) -> None:
-        """Give a track a new event, or that of the unknown thing that it turns out to be."""
+    def _open(self, track: TrackedObject, aspect: float) -> None:
+        """Give a track a new event, or that of a track that has followed its object so far."""
         for other in self.tracks:
-            if track.may_replace(other):
+            if track.may_replace(other) or _has_lost_its_person(other, track, aspect):
                 track.take_event(other)
                 self.tracks = [each for each in self.tracks if each is not other]
                 return
@@ -325,6 +327,16 @@ def _may_continue(id_: str, window_us: int) -> bool:
     return (parse_timed_id(id_) or 0) - window_us <= MAX_BEFORE_ID_US
 
 
+def _has_lost_its_person(old: TrackedObject, new: TrackedObject, aspect: float) -> bool:
+    """Whether a track kept a part of a person, or their post, while a new one began beside it."""
+    return (
+        bool(old.event_id and old.missed_us and not old.has_left)
+        and old.kind == new.kind == "person"
+        and old.at_us >= new.first_us - MAX_JUMP_US
+        and is_beside(old.box, new.evidence.first_box, aspect)
+    )
+
+
 def _may_be_duplicate(track: TrackedObject, found: Detection, picture: _Picture) -> bool:
     """Whether a box may be a part of an object with a better box, or lie around two."""
     others = [
@@ -335,7 +347,10 @@ def _may_be_duplicate(track: TrackedObject, found: Detection, picture: _Picture)
     if _is_thing(found):
         return any(iou(found.box, other.box) > SAME_BOX for other in others)
     wait_us = SEPARATE_US if track.evidence.votes > MIN_VOTES else SEPARATE_US * 3 // 2
-    return found.at_us - track.first_us < wait_us and any(
-        not _is_thing(other) and covered_share(found.box, other.box) > SHARED_BOX
-        for other in others
-    )
+    if found.at_us - track.first_us >= wait_us:
+        return False
+    people = [each for each in picture.with_event if each.label == found.label == "person"]
+    if not picture.is_sparse and not touches_edge(track.evidence.first_box):
+        if any(is_beside(each.box, found.box, picture.aspect) for each in people):
+            return True
+    return any(not _is_thing(e) and covered_share(found.box, e.box) > SHARED_BOX for e in others)
