@@ -22,7 +22,7 @@ from kilocam.analysis.detection.tracked_object import LOST_STILL_US, REJOIN_US
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.object_classes import KIND_OF
+from kilocam.core.types.object_classes import SEEN_LABELS, label_precision
 
 MAX_STATES = 16
 """Half a minute of analyses; an older window does not join the events of its neighbours."""
@@ -54,27 +54,32 @@ class _CameraStates:
             self.incomplete_until_us = max(self.incomplete_until_us, each.last_us + _reach_us(each))
 
     def add_others(self, objects: Iterable[Contribution]) -> None:
-        self.others += (each for each in objects if each.label in KIND_OF)
+        self.others += (each for each in objects if each.label in SEEN_LABELS)
         self.forget(self.others[:-MAX_OTHERS])
         del self.others[:-MAX_OTHERS]
 
     def objects_near(
         self, at_us: int, *, unless_tracked: bool, stored: Sequence[Contribution] = ()
     ) -> tuple[Contribution, ...]:
-        """Each event near a time, with the boxes of its two nearest contributions."""
+        """Each event near a time, with its most precise label and its two nearest contributions."""
         by_event: dict[str, list[Contribution]] = {}
         own = [each for _, found in self.recent if found for each in found.objects]
         held = {(e.event_id, e.first_us) for e in (*self.others, *own)} if stored else set()
-        loaded = [e for e in stored if e.label in KIND_OF and (e.event_id, e.first_us) not in held]
+        loaded = [
+            e for e in stored if e.label in SEEN_LABELS and (e.event_id, e.first_us) not in held
+        ]
         for each in (*loaded, *self.others, *own):
             if _distance_us(each, at_us) <= _reach_us(each):
                 by_event.setdefault(each.event_id, []).append(each)
         others, near = set(map(id, (*loaded, *self.others))), []
         for parts in by_event.values():
             nearest, *more = sorted(parts, key=lambda each: _distance_us(each, at_us))
-            if not unless_tracked or id(nearest) in others or nearest.first_us > at_us:
+            label = max((each.label for each in (nearest, *more)), key=label_precision)
+            is_new = id(nearest) in others or nearest.first_us > at_us or label != nearest.label
+            if is_new or not unless_tracked:
                 boxes = {b.at_us: b for each in (nearest, *more[:1]) for b in each.boxes}
-                near.append(replace(nearest, boxes=[boxes[at] for at in sorted(boxes)]))
+                ordered = [boxes[at] for at in sorted(boxes)]
+                near.append(replace(nearest, label=label, boxes=ordered))
         return tuple(near)
 
     def nearest_before(self, window_us: int) -> tuple[bytes, WindowFindings | None]:

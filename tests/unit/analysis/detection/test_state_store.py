@@ -88,3 +88,22 @@ def test_late_window_asks_for_the_events_that_have_left_memory() -> None:
     assert memories.lacks(GATE, 102 * S) == (42 * S, 162 * S)
     (known,) = memories.load(GATE, 102 * S, nearby=[_person(50), _person(100)]).known
     assert (known.event_id, known.first_us) == ("a", 100 * S)
+
+
+def test_class_of_a_second_opinion_reaches_a_tracker_that_has_gone_on() -> None:
+    def seen(second: int, label: str) -> Contribution:
+        box = TimedBox(at_us=second * S, box=(0.1, 0.1, 0.2, 0.2), score=0.4)
+        return Contribution(event_id="deer", opens=False, label=label, still=False, boxes=[box])
+
+    def analyse(second: int, label: str) -> None:
+        outcome = _outcome(second)
+        findings = replace(outcome.findings, objects=(seen(second, label),))
+        state = replace(outcome.state, last_findings=findings)
+        memories.save(GATE, replace(outcome, findings=findings, state=state))
+
+    memories = DetectionStateStore()
+    analyse(4, "unknown")
+    memories.add_objects(GATE, [seen(2, "animal")])
+    assert [each.label for each in memories.load(GATE, 6 * S).known] == ["animal"]
+    analyse(6, "animal")
+    assert memories.load(GATE, 8 * S).known == ()
