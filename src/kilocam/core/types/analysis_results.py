@@ -2,7 +2,7 @@
 
 A window's objects are its *contributions*. An event is the sum of all contributions with its id. To
 repeat an analysis, storage replaces the contributions of that window in one transaction
-(`docs/design/analysis.md`, "Events and tracks").
+(`docs/design/tracking.md`, "Events").
 """
 
 from collections.abc import Mapping, Sequence
