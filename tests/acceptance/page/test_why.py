@@ -24,9 +24,9 @@ from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Ver
 from kilocam.events import WindowWriter
 
 S = 1_000_000
-AT_S = 3300
-"""Of the stored hour. A bear walks from there for 8 s, and a sheep stands beside it."""
-SHEEP = (0.7, 0.0, 0.2, 0.3)
+AT_S = 2540
+"""Of the stored hour. A cow walks from there for 8 s, and a boat lies beside it."""
+BOAT = (0.7, 0.0, 0.2, 0.3)
 PLACE = """box => {
     const video = document.querySelector("video");
     const [frame, own] = [video, box].map(each => each.getBoundingClientRect());
@@ -39,7 +39,7 @@ PLACE = """box => {
 }"""
 
 
-def bear_after(seconds: float) -> tuple[float, ...]:
+def cow_after(seconds: float) -> tuple[float, ...]:
     return (0.05 + seconds / 20, 0.4, 0.2, 0.4)
 
 
@@ -59,7 +59,7 @@ def start_us(system: RunningSystem) -> int:
             "position": position,
         }
 
-    def result(after_s: int, *boxes: JudgedBox, motion: tuple = (SHEEP,)) -> WindowResult:
+    def result(after_s: int, *boxes: JudgedBox, motion: tuple = (BOAT,)) -> WindowResult:
         at_us = start_us + after_s * S
         objects = [
             Contribution(event_id=each.event_id, opens=not after_s, label=each.label, still=False,
@@ -72,12 +72,12 @@ def start_us(system: RunningSystem) -> int:
             pictures=[AnalysedPicture(at_us, motion, bool(motion), boxes)],
         )  # fmt: skip
 
-    sheep = JudgedBox("sheep", 0.6, SHEEP, Verdict.EVENT, event_id(key, start_us, 1))
-    bear = JudgedBox("bear", 0.92, SHEEP, Verdict.EVENT, event_id(key, start_us, 0))
+    boat = JudgedBox("boat", 0.6, BOAT, Verdict.EVENT, event_id(key, start_us, 1))
+    cow = JudgedBox("cow", 0.92, BOAT, Verdict.EVENT, event_id(key, start_us, 0))
     results = [
-        *(result(n, bear._replace(box=bear_after(n)), sheep) for n in range(0, 10, 2)),
-        result(10, JudgedBox("cat", 0.45, bear_after(0), Verdict.DOUBTFUL),
-               JudgedBox("person", 0.31, SHEEP, Verdict.SCENERY)),
+        *(result(n, cow._replace(box=cow_after(n)), boat) for n in range(0, 10, 2)),
+        result(10, JudgedBox("cat", 0.45, cow_after(0), Verdict.DOUBTFUL),
+               JudgedBox("person", 0.31, BOAT, Verdict.SCENERY)),
         result(12), result(14, motion=()), replace(result(16), pictures=()),
     ]  # fmt: skip
 
@@ -90,28 +90,28 @@ def start_us(system: RunningSystem) -> int:
     return start_us
 
 
-def wait_for_box_on_bear(page: Page, start_us: int) -> None:
-    def is_on_bear() -> bool:
+def wait_for_box_on_cow(page: Page, start_us: int) -> None:
+    def is_on_cow() -> bool:
         now_ms, place = page.locator("[data-kind=chosen]").evaluate(PLACE)
-        return place == pytest.approx(bear_after((now_ms * 1000 - start_us) / S), abs=0.004)
+        return place == pytest.approx(cow_after((now_ms * 1000 - start_us) / S), abs=0.004)
 
-    eventually(page, is_on_bear)
+    eventually(page, is_on_cow)
 
 
 def test_box_follows_the_chosen_object_also_zoomed_and_between_bars(page, system, start_us):
     page.set_viewport_size({"width": 1280, "height": 560})  # the stage is wider than the video
-    open_paused(page, system, start_us, **{"class": "bear"})
+    open_paused(page, system, start_us, **{"class": "cow"})
     boxes = page.get_by_test_id("object-box")
     page.get_by_test_id("player-event").get_by_role("button").first.click()
     expect(page).to_have_url(re.compile(f"event={event_id(system.hour.key, start_us, 0)}"))
     page.mouse.click(**point(page.get_by_test_id("timeline"), 33 / 120))
-    expect(boxes).to_have_text(["Bear 92 %"])
-    wait_for_box_on_bear(page, start_us)
+    expect(boxes).to_have_text(["Cow 92 %"])
+    wait_for_box_on_cow(page, start_us)
     for key in "..zzo":
         page.keyboard.press(key)
     expect(boxes).to_have_count(2)
     expect(page.get_by_test_id("stage")).to_have_attribute("data-zoom", "2.25")
-    wait_for_box_on_bear(page, start_us)
+    wait_for_box_on_cow(page, start_us)
     page.mouse.click(**point(page.get_by_test_id("timeline"), 45 / 120))
     expect(boxes).to_have_count(0)
 
@@ -149,12 +149,12 @@ def test_why_tells_a_gap_from_footage_that_waits(page, system):
 
 
 def test_why_fits_a_phone(phone, system, start_us):
-    bear = event_id(system.hour.key, start_us, 0)
-    strip = open_paused(phone, system, start_us, event=bear)
+    cow = event_id(system.hour.key, start_us, 0)
+    strip = open_paused(phone, system, start_us, event=cow)
     phone.touchscreen.tap(**point(strip, 33 / 120))
-    wait_for_box_on_bear(phone, start_us)
+    wait_for_box_on_cow(phone, start_us)
     button(phone, "Why?").tap()
     button(phone, "Next analysed picture").tap()
     expect(phone.get_by_test_id("why-box").first).to_be_in_viewport()
-    wait_for_box_on_bear(phone, start_us)
+    wait_for_box_on_cow(phone, start_us)
     assert not phone.evaluate(WIDER)

@@ -3,7 +3,12 @@
 from dataclasses import replace
 
 import pytest
-from bench.harness.sample_windows import VERSION, make_result, make_skipped_window
+from bench.harness.sample_windows import (
+    VERSION,
+    make_contribution,
+    make_result,
+    make_skipped_window,
+)
 from tests.fakes.whole_api import YARD, ok
 from tests.integration.api.test_timeline_operations import at, get
 
@@ -48,6 +53,17 @@ async def test_windows_tell_their_outcome_and_pictures(api):
     assert ok(await get(api.admin(), PATH, 1, 6, windows=False)) == found | {"windows": []}
     for wrong in ((0, 121), (6, 1)):
         assert (await get(api.admin(), PATH, *wrong)).status_code == 422
+
+
+async def test_box_says_that_its_event_is_gone(api):
+    kept, gone = await api.see(), make_contribution(0, 0, ordinal=9).event_id
+    boxes = tuple(JudgedBox("person", 0.8, LEFT, Verdict.EVENT, each) for each in (kept, gone))
+    result = make_result(1)
+    pictures = [AnalysedPicture(result.window.start_us, (LEFT,), True, boxes)]
+    await WindowWriter(api.stores.database, VERSION).write(replace(result, pictures=pictures))
+    (window,) = ok(await get(api.admin(), PATH, 2, 3))["windows"]
+    found = [(each["verdict"], each["event_id"]) for each in window["pictures"][0]["boxes"]]
+    assert found == [("event", kept), ("removed", "")]
 
 
 async def test_tracks_reach_one_position_beyond_the_range(api):

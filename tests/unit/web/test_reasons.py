@@ -5,11 +5,14 @@ import re
 import pytest
 from tests.unit.web.test_locales import SOURCE
 
+from kilocam.api.operations.player.analysis_details import REMOVED
 from kilocam.core.types.analysed_pictures import Verdict
 from kilocam.core.types.analysis_results import SkipReason
 
 
-@pytest.mark.parametrize(("table", "values"), [("VERDICTS", Verdict), ("SKIP_REASONS", SkipReason)])
+@pytest.mark.parametrize(
+    ("table", "values"), [("VERDICTS", [*Verdict, REMOVED]), ("SKIP_REASONS", SkipReason)]
+)
 def test_each_value_has_a_text(table, values):
     code = (SOURCE / "player/objects/reasons.ts").read_text()
     entries = code.partition(f"const {table}:")[2].partition("\n};")[0]

@@ -7,7 +7,7 @@ here, because their row in `window_state` implies that picture. The others get o
 import json
 import zlib
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from kilocam.core import CameraKey, Span
 from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
@@ -27,6 +27,9 @@ MAX_BOXES = 40
 _SCALE = 1000
 """Places and scores are stored in thousandths."""
 _SAME_PICTURE_US = 20_000
+_EARLY_PICTURE_US = 100_000
+"""A window's first picture may be a little before its start."""
+_NEXT_WINDOW_US = 3 * SECOND_US
 _DEFLATE_BITS = -11
 """No header, and a small history: setting up the usual one takes longer than compressing."""
 _VERDICTS = {each.value: each for each in Verdict}
@@ -65,15 +68,31 @@ async def load_stored_windows(
     transaction: Transaction, key: CameraKey, span: Span
 ) -> list[StoredWindow]:
     """The windows that overlap a time range, in order of time."""
-    return [
+    windows = [
         StoredWindow(
             start_us=row["start_us"], end_us=row["end_us"], pictures=_pictures_of(row),
             outcome=ANALYSED if row["outcome"] == "looked" else row["outcome"],
         )
         for row in await transaction.fetch(
-            _SQL["analysed_windows"], *key, span.start_us, span.end_us
+            _SQL["analysed_windows"], *key, span.start_us, span.end_us + _NEXT_WINDOW_US
         )
     ]  # fmt: skip
+    for number in range(1, len(windows)):
+        windows[number - 1 : number + 1] = _move_back(windows[number - 1], windows[number])
+    return [each for each in windows if each.start_us < span.end_us]
+
+
+def _move_back(earlier: StoredWindow, later: StoredWindow) -> tuple[StoredWindow, StoredWindow]:
+    """Analysis stores the later pictures of a window without objects with the next window."""
+    border_us = later.start_us - _EARLY_PICTURE_US
+    moved = [e for e in later.pictures or () if earlier.start_us <= e.at_us < border_us]
+    if not (moved and earlier.pictures and later.pictures):
+        return earlier, later
+    added = [each for each in moved if each.at_us > earlier.pictures[-1].at_us]
+    return (
+        replace(earlier, pictures=[*earlier.pictures, *added]),
+        replace(later, pictures=[each for each in later.pictures if each not in moved]),
+    )
 
 
 def _is_implied(result: WindowResult) -> bool:

@@ -12,6 +12,7 @@ from kilocam.core.units import SECOND_US
 from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_event_errors
+from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.query_parser import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.ranking import earliest_event_start, filter_parameters, use_custom_plans
 from kilocam.events.store.window_pictures import StoredWindow, load_stored_windows
@@ -119,6 +120,16 @@ class EventTimeline:
         """Return the analysed and the skipped windows of a range, in order of time."""
         async with self._for(key.tenant) as transaction:
             return await load_stored_windows(transaction, key, span)
+
+    async def find_removed(self, tenant: str, events: set[str]) -> set[str]:
+        """Return those of some event ids that no longer exist."""
+        if not events:
+            return events
+        async with self._for(tenant) as transaction:
+            rows = await transaction.fetch(
+                _SQL["existing_events"], tenant, list(events), earliest_row_us(events)
+            )
+        return events - {row["id"] for row in rows}
 
     @asynccontextmanager
     async def _for(self, tenant: str) -> AsyncIterator[Transaction]:

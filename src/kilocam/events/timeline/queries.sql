@@ -80,3 +80,8 @@ select track.event::text as id, class as label, windows from track, lateral (
   select class from event where tenant = $1 and id = track.event order by start desc limit 1
 ) each
 order by 1;
+
+-- name: existing_events
+-- Those of the events $2 that exist; they began since a time, or at any time.
+select id::text from event
+where tenant = $1 and id = any($2::text[]::uuid[]) and start >= coalesce($3, '-infinity'::timestamptz);

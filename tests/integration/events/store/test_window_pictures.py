@@ -92,6 +92,16 @@ async def test_window_that_is_written_again_replaces_its_pictures(env: EventsFix
     assert await row_count(env) == 0
 
 
+async def test_pictures_that_came_with_the_next_window_are_shown_in_their_own(env: EventsFixture):
+    first, second = busy(0), quiet(1)
+    late = first.pictures[0]._replace(at_us=T0 + S)
+    await env.windows.write_many([first, replace(second, pictures=(late, *second.pictures))])
+    assert await stored(env) == [(*first.pictures, late), second.pictures]
+    span = Span(start_us=T0, end_us=T0 + 3 * S // 2)
+    (window,) = await EventTimeline(env.database).windows(GATE, span)
+    assert window.pictures[-1] == late
+
+
 async def test_crowd_keeps_its_surest_boxes(env: EventsFixture):
     crowd = [DOG._replace(score=n / 100) for n in range(100)]
     await env.windows.write(busy(0, boxes=crowd))

@@ -12,7 +12,7 @@ from kilocam.api.operations.events import SightOut
 from kilocam.api.operations.footage import RangeIn
 from kilocam.api.problems import Problem
 from kilocam.core import Span, format_time
-from kilocam.core.types.analysed_pictures import AnalysedPicture, Verdict
+from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import Redactions
@@ -23,6 +23,8 @@ from kilocam.events.timeline.event_timeline import EventTimeline, ObjectTrack
 from kilocam.fleet import Role
 
 _MAX_MINUTES = 2
+REMOVED = "removed"
+"""The verdict of a box whose event no longer exists, as after a dismissal."""
 
 
 class AnalysisDetailsIn(RangeIn):
@@ -45,7 +47,9 @@ class JudgedBoxOut(ApiModel):
     label: Annotated[str, Field(alias="class")]
     score: float
     box: Box
-    verdict: Annotated[str, Field(description=f"One of {', '.join(Verdict)}.")]
+    verdict: Annotated[
+        str, Field(description=f"One of {', '.join(Verdict)}; {REMOVED} if its event is gone.")
+    ]
     event_id: Annotated[str, Field(description="Empty if it belongs to no event.")]
 
 
@@ -106,9 +110,12 @@ class AnalysisDetailOperations:
         span = Span(start_us=given.start, end_us=given.end)
         tracks = await self._timeline.tracks(key, span)
         windows = await self._timeline.windows(key, span) if given.windows else []
+        pictures = (picture for each in windows for picture in each.pictures or ())
+        named = {box.event_id for each in pictures for box in each.boxes if box.event_id}
+        removed = await self._timeline.find_removed(key.tenant, named)
         details = AnalysisDetailsOut(
             tracks=[_track_out(each) for each in tracks],
-            windows=[_window_out(each) for each in windows],
+            windows=[_window_out(each, removed) for each in windows],
             masked=False,
         )
         return redact_details(details, view.hidden)
@@ -152,17 +159,23 @@ def _track_out(track: ObjectTrack) -> ObjectTrackOut:
     return ObjectTrackOut(event_id=track.event_id, label=track.label, sights=sights)
 
 
-def _window_out(window: StoredWindow) -> AnalysedWindowOut:
+def _window_out(window: StoredWindow, removed: set[str]) -> AnalysedWindowOut:
+    pictures = [_picture_out(each, removed) for each in window.pictures or ()]
     return AnalysedWindowOut(
         start=format_time(window.start_us), end=format_time(window.end_us), outcome=window.outcome,
-        pictures=None if window.pictures is None else list(map(_picture_out, window.pictures)),
+        pictures=None if window.pictures is None else pictures,
     )  # fmt: skip
 
 
-def _picture_out(picture: AnalysedPicture) -> AnalysedPictureOut:
+def _picture_out(picture: AnalysedPicture, removed: set[str]) -> AnalysedPictureOut:
     return AnalysedPictureOut(
         at=format_time(picture.at_us),
         motion=list(picture.motion),
         detector_ran=picture.has_detector_run,
-        boxes=[JudgedBoxOut(**each._asdict()) for each in picture.boxes],
+        boxes=[_box_out(each, removed) for each in picture.boxes],
     )
+
+
+def _box_out(box: JudgedBox, removed: set[str]) -> JudgedBoxOut:
+    changes = {"verdict": REMOVED, "event_id": ""} if box.event_id in removed else {}
+    return JudgedBoxOut(**box._asdict() | changes)

@@ -1,9 +1,9 @@
 // The boxes on the videos. They go by the time of the frame on the screen, not by the player's clock.
 import { RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { colourOf } from "../timeline/timelineEvents";
+import { colourOf, nameOfClass } from "../timeline/timelineEvents";
 import { Player } from "../usePlayer";
-import { hasEvent, nameWithScore } from "./reasons";
+import { formatScore, hasEvent } from "./reasons";
 import { sightAt } from "./tracks";
 import { Details, SAME_PICTURE_MS, pictureAt } from "./useAnalysisDetails";
 import "./objects.css";
@@ -112,7 +112,8 @@ function Outline({ box, label, score, kind, number }: OutlineProps) {
     >
       <span class={x + width / 2 > 0.7 ? "at-right" : ""}>
         {number && `${number} · `}
-        {nameWithScore(label, score)}
+        <span>{nameOfClass(label)} </span>
+        {formatScore(score)}
       </span>
     </div>
   );

@@ -5,10 +5,10 @@ import { t } from "../../i18n";
 import { hasOnlyStills } from "../../live/LiveView";
 import { IconButton } from "../../ui/IconButton";
 import { placeIn } from "../gestures";
-import { colourOf } from "../timeline/timelineEvents";
+import { colourOf, nameOfClass } from "../timeline/timelineEvents";
 import { contains, shareOf, timeAt } from "../timeline/useShownPeriod";
 import { Player } from "../usePlayer";
-import { explainPicture, explainVerdict, explainWindow, hasEvent, nameWithScore } from "./reasons";
+import { explainPicture, explainVerdict, explainWindow, formatScore, hasEvent } from "./reasons";
 import { sightAt } from "./tracks";
 import { Details, Picture, SAME_PICTURE_MS, pictureAt, windowAt } from "./useAnalysisDetails";
 import "./objects.css";
@@ -97,7 +97,7 @@ function Explanation({ player: { playback, footage }, details }: Props) {
             {picture.boxes.map((each, n) => (
               <li data-testid="why-box">
                 <b style={{ color: hasEvent(each) ? `var(--${colourOf(each.class)})` : "" }}>
-                  {n + 1} · {nameWithScore(each.class, each.score)}
+                  {n + 1} · {nameOfClass(each.class)} {formatScore(each.score)}
                 </b>{" "}
                 {explainVerdict(each.verdict)}
               </li>

@@ -3,7 +3,6 @@ import { Footage } from "../../api";
 import { humanise } from "../../format";
 import { t } from "../../i18n";
 import { explainMoment, isInside } from "../timeline/footage";
-import { nameOfClass } from "../timeline/timelineEvents";
 import { AnalysedWindow, Picture } from "./useAnalysisDetails";
 
 const QUEUE_MS = 3_900_000; // older footage no longer waits for analysis
@@ -18,6 +17,7 @@ const VERDICTS: Record<string, string> = {
   duplicate: t("Another box shows the same object."),
   class_off: t("This class is switched off for the camera."),
   ignored_area: t("It is in an area that detection ignores."),
+  removed: t("It had an event, which was dismissed or withdrawn later."),
   dismissed: t("Somebody has dismissed this as a false detection."),
 };
 const SKIP_REASONS: Record<string, string> = {
@@ -37,12 +37,11 @@ export const hasEvent = ({ verdict }: { verdict: string }): boolean => ["event",
 /** A region of a later release may have further verdicts. */
 export const explainVerdict = (verdict: string): string => VERDICTS[verdict] ?? humanise(verdict);
 
-export const nameWithScore = (label: string, score: number): string =>
-  `${nameOfClass(label)} ${Math.round(100 * score)} %`;
+export const formatScore = (score: number): string => `${Math.round(100 * score)} %`;
 
 export function explainPicture({ motion, boxes, detector_ran }: Picture): string {
   if (boxes.some(hasEvent)) return t("This picture belongs to an event.");
-  if (boxes.length) return t("Something was found, but this picture opened no event.");
+  if (boxes.length) return t("Something was found, but it has no event from this picture.");
   if (!motion.length) return detector_ran ? t("No motion, and the detector found no object.") : t("No motion.");
   return detector_ran
     ? t("Something moved, but the detector found no object.")

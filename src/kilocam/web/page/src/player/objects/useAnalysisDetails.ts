@@ -7,7 +7,7 @@ import { Playback } from "../usePlayback";
 import { Track } from "./tracks";
 
 const STEP_MS = 20_000; // a step before the moment and one after it are loaded too
-const FRESH_MS = 120_000; // so long, analysis may still add to a moment
+const FRESH_MS = 30_000; // so long, analysis may still add to a moment
 const FRESH_RENEWAL_MS = 3000;
 const SLACK_MS = 300; // windows do not meet exactly
 export const SAME_PICTURE_MS = 60;
