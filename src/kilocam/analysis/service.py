@@ -62,7 +62,7 @@ PERIODIC_DETECTION_SHARE = 0.1
 MAX_SAVED_US = 5_000_000
 """... and how much unused time is saved up at most. The budget starts full."""
 TILING_SHARE = 0.2
-"""The same share for detection in enlarged parts of pictures."""
+"""The same share for detection in enlarged parts of pictures, at the step `LOW`."""
 ALIGNMENT_SHARE = 0.05
 """The same for comparing the streams of quiet cameras, which are all due after a start."""
 BACKLOG_READ_DELAY_S = 0.000_2
@@ -576,7 +576,7 @@ class AnalysisService:
         tiles = outcome.stages.get("tiles") or outcome.stages.get("detail")
         if detector is not None and not outcome.changed and not task.audit:
             self._detection_budget.spend(detector.cost_us)
-        if tiles is not None:
+        if tiles is not None and job.effort is Effort.LOW:
             self._tiling_budget.spend(tiles.cost_us)
         return outcome
 
@@ -605,7 +605,8 @@ class AnalysisService:
             may_skip_key_frame=job.may_skip_key_frame and not self._options.needs_pictures(job.key),
             detect_unchanged=self._detection_budget.is_available
             and not self._scheduler.key_frames_only,
-            use_tiles=self._tiling_budget.is_available and not self._scheduler.key_frames_only,
+            use_tiles=job.effort.reaches(Effort.MEDIUM)
+            or (job.effort is Effort.LOW and self._tiling_budget.is_available),
             labels=self._options.labels(job.key),
             decoder_devices=self._decoders.devices,
             sub_stream=self._sub_streams.get(job.key, _UNMEASURED)

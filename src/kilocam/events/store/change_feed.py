@@ -154,10 +154,8 @@ class ChangeFeed:
                     delay.succeeded()
                 even_read_s = max(even_read_s, clock()) + MIN_READ_INTERVAL_S
                 await asyncio.sleep(even_read_s - _BURST_READS * MIN_READ_INTERVAL_S - clock())
-                if was_notified and not news.is_set():
-                    wait_s = MIN_READ_INTERVAL_S  # an older transaction may have hidden the change
-                else:
-                    wait_s = POLL_S
+                # An older transaction may have hidden the change.
+                wait_s = MIN_READ_INTERVAL_S if was_notified and not news.is_set() else POLL_S
                 with suppress(TimeoutError):
                     async with asyncio.timeout(wait_s):
                         await notified.wait()
