@@ -350,7 +350,7 @@ def _may_be_duplicate(track: TrackedObject, found: Detection, picture: _Picture)
     if found.at_us - track.first_us >= wait_us:
         return False
     people = [each for each in picture.with_event if each.label == found.label == "person"]
-    if not picture.is_sparse and not touches_edge(track.evidence.first_box):
-        if any(is_beside(each.box, found.box, picture.aspect) for each in people):
-            return True
+    has_emerged = not (picture.is_sparse or touches_edge(track.evidence.first_box))
+    if has_emerged and any(is_beside(each.box, found.box, picture.aspect) for each in people):
+        return True
     return any(not _is_thing(e) and covered_share(found.box, e.box) > SHARED_BOX for e in others)
