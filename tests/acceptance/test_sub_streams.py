@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 
 import httpx
@@ -35,10 +36,8 @@ def test_camera_with_a_squeezed_sub_stream(chromium: Browser, tmp_path: Path) ->
         wait_until(sees_people, 90, "people")
         assert b"gate.sub" not in it.get("/metrics") + it.get("/v1/analysis") + it.get("/v1/status")
         argv = [sys.executable, "-m", "kilocam", "camera", "show", "gate", "--data", str(it.data)]
-        assert (
-            "h264 352x288"
-            in subprocess.run(argv, capture_output=True, text=True, check=True).stdout
-        )
+        show = partial(subprocess.run, argv, capture_output=True, text=True, check=True)
+        wait_until(lambda: "h264 352x288" in show().stdout, 60, "the size of the sub stream")
 
         context = chromium.new_context(viewport={"width": 700, "height": 800})
         assert context.request.post(f"{it.url}/v1/session", data={"token": it.token}).ok

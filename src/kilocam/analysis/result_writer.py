@@ -179,7 +179,8 @@ class ResultWriter:
         self._retry.retries[reason] += 1
         if reason is SkipReason.FAILED:
             self.count_failure(error)
-        _log.info("camera %s: window %s skipped: %s", job.key, job.pending.start_us, error)
+        outcome = "not continued" if job.queue is WindowQueue.FOLLOW_UP else "skipped"
+        _log.info("camera %s: window %s %s: %s", job.key, job.pending.start_us, outcome, error)
         self._scheduler.give_up(job, cost_us=job.estimated_cost_us, reason=reason)
 
     def count_failure(self, error: Exception) -> None:

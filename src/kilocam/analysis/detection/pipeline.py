@@ -243,9 +243,8 @@ class WindowAnalyser:
         start_us, end_us = task.window.start_us, task.window.end_us
         has_rest = run.continued is not None and run.wants_more
         source = self._pictures if run.expects_objects else self._quiet_pictures
-        if task.is_followed and (
-            has_rest or task.effort is Effort.FULL or not _has_key_frame(task)
-        ):
+        needs_all_frames = has_rest or task.effort is Effort.FULL or not _has_key_frame(task)
+        if task.is_followed and needs_all_frames:
             source = self._followed_pictures
         earlier: Iterable[Picture] = ()
         if has_rest and (task.is_followed or not _has_key_frame(task)):
@@ -293,11 +292,8 @@ def _continued(task: AnalysisTask) -> tuple[WindowFindings, WindowProgress] | No
     last, progress = task.state.last_findings, task.state.progress
     if window is None or last is None or progress is None:
         return None
-    return (
-        (replace(last, window=window), progress)
-        if last.window.start_us == window.start_us
-        else None
-    )
+    is_same = last.window.start_us == window.start_us
+    return (replace(last, window=window), progress) if is_same else None
 
 
 def _joined(one: StageCounts, other: StageCounts) -> StageCounts:
