@@ -49,6 +49,8 @@ USUAL_HEIGHT = 0.2
 """As a share of the picture. The costs of a new object are those for people up to this size."""
 LEFT_COST = 4.0
 """For a track that should have left the picture by now."""
+OUT_US = 1_500_000
+"""Half of it is for a track that has been missing at the picture's edge for so long."""
 RETURN_COST, RETURN_US = 4.0, 6_000_000
 """Replaces the cost of the motion for somebody who is found again at the same place."""
 HIDDEN_APPEARANCE = 0.65
@@ -215,7 +217,10 @@ def _motion_cost(track: TrackedObject, found: Detection, aspect: float) -> float
     # A Student's t distribution, because a few people turn around or begin to run.
     cost = 4 * math.log1p(((across / spread) ** 2 + (down / depth_spread) ** 2) / 6)
     cost += math.log(spread * depth_spread / JITTER**2)
-    return cost if 0 < x < 1 and 0 < y < 1 else cost + LEFT_COST
+    if not (0 < x < 1 and 0 < y < 1):
+        return cost + LEFT_COST
+    was_out = track.missed_us > OUT_US and touches_edge(track.box) and touches_edge(found.box)
+    return cost + LEFT_COST / 2 * was_out
 
 
 def _return_cost(track: TrackedObject, found: Detection, aspect: float) -> float:

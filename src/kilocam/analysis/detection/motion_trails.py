@@ -26,6 +26,7 @@ MIN_TRAVEL, MIN_DISTANCE = 1.0, 0.1
 """In sizes of the region, and in heights of the picture."""
 MIN_STRAIGHTNESS = 0.7
 """The distance from the first place, as a share of the way."""
+MAX_RESTARTS = 3
 MIN_SOLID_SHARE = 0.6
 """Share of the pictures in which the region hides the ground."""
 OBJECT_SHARE = 0.25
@@ -45,11 +46,18 @@ class Trail:
     picture_count: int = 1
     solid_count: int = 0
     way: float = 0.0
+    restart_count: int = 0
+    """How often it has turned back."""
     has_travelled: bool = False
     has_object: bool = False
     """It is an object with an event, or its shadow, even while the detector misses that."""
     lying_count: int = 0
     """Pictures in which it was wider than high, less the others until it had travelled."""
+
+    @property
+    def is_steady(self) -> bool:
+        """Whether it has not flickered in place for long."""
+        return self.restart_count < MAX_RESTARTS
 
     @property
     def is_unknown_thing(self) -> bool:
@@ -72,6 +80,7 @@ class Trail:
         if distance < MIN_STRAIGHTNESS * self.way and not self.has_travelled:
             self.first_box, self.first_us, self.way = box, at_us, 0.0  # it may yet set off
             self.picture_count, self.solid_count = 1, 0
+            self.restart_count += 1
         elif self.picture_count >= MIN_PICTURES and at_us - self.first_us >= MIN_DURATION_US:
             self.has_travelled |= (
                 distance >= MIN_DISTANCE

@@ -71,27 +71,37 @@ class Movement:
 
     def see(self, found: Detection, scene: Scene | None, covers: Sequence[Box]) -> None:
         """Continue with another detection."""
+        if scene and self.is_usual and not self.has_stood and scene.motion.is_settled:
+            self.is_usual = not _is_plainly_new(found.box, scene, covers)  # it was too small
         is_next = scene is None or scene.is_sparse or found.at_us - self.seen_us <= MAX_JUMP_US
         is_away = self._is_away(found.box, scene, is_next=is_next)
         # One box of a parked car may lie anywhere while leaves or a lorry are in front of it.
         needs_two = scene is not None and not scene.is_sparse and self._is_parked
         has_left = is_away and (not needs_two or (self.was_away and is_next))
+        # If the box is that of a passing car, the parked one still shows beside it.
+        hiding = (*covers, found.box) if needs_two and self.has_stood else covers
         self.gone_us, self.seen_us, self.was_away = None, found.at_us, is_away
         if scene and not self.place.cells:  # it is known from a stored event, as a moving thing
             self.place, self.since_us = scene.place(found.box), found.at_us
             self.moved_us = found.at_us if has_left else self.moved_us
-        elif has_left and (not scene or scene.compare(self.place, covers).differs):
+        elif has_left and (not scene or scene.compare(self.place, hiding).differs):
             self.place, self.is_usual = _place(found.box, scene), False
             self.since_us = self.moved_us = found.at_us
-        elif iou(self.place.box, found.box) >= IN_PLACE_OVERLAP:
+        elif iou(self.place.box, found.box) >= IN_PLACE_OVERLAP and not (
+            scene and needs_two and self.has_stood and scene.is_moving(found.box)
+        ):
             self.place = _place(self.place.box, scene)
         if scene and self.moved_us is None and not self.is_usual:
             self._check_arrival(found, scene, covers)
 
     @property
+    def has_stood(self) -> bool:
+        """Whether it was seen at its place for long. A distant car seems to stand for seconds."""
+        return self.seen_us - self.since_us >= PARKED_US
+
+    @property
     def _is_parked(self) -> bool:
-        has_stood = self.seen_us - self.since_us >= PARKED_US
-        return has_stood or (self.moved_us is None and self.is_usual)
+        return self.has_stood or (self.moved_us is None and self.is_usual)
 
     def _is_away(self, box: Box, scene: Scene | None, *, is_next: bool) -> bool:
         """Whether a box has left the place; `is_next`: the thing was seen a moment ago."""
@@ -142,6 +152,12 @@ class Movement:
             return True
         is_empty = scene.is_sparse or scene.novelty(self.place.box) is Novelty.SCENERY
         return change.differs and is_empty and self.may_be_passing(seen_us)
+
+
+def _is_plainly_new(box: Box, scene: Scene, covers: Sequence[Box]) -> bool:
+    usual = scene.usual_place(box)
+    is_new = usual is not None and scene.novelty(box) is Novelty.NEW
+    return usual is not None and is_new and scene.compare(usual, covers).is_certain
 
 
 def _is_same_size(one: Box, other: Box) -> bool:

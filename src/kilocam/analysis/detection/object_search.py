@@ -8,9 +8,14 @@ from kilocam.analysis.detection.colours import Pixels, is_monochrome
 from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.evidence import CLEAR_SCORE
-from kilocam.analysis.detection.motion_crops import MIN_SHARED, add_crop_objects, detect_in_crops
+from kilocam.analysis.detection.motion_crops import (
+    MAX_CROPS,
+    MIN_SHARED,
+    add_crop_objects,
+    detect_in_crops,
+)
 from kilocam.analysis.detection.motion_detection import share_under
-from kilocam.analysis.detection.motion_trails import OBJECT_SHARE, follow_regions
+from kilocam.analysis.detection.motion_trails import MAX_TRAILS, OBJECT_SHARE, follow_regions
 from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.picture_detection import (
     MOVING_SCORE,
@@ -29,11 +34,13 @@ from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion, fin
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
 from kilocam.core.types.analysed_pictures import JudgedBox, Verdict
-from kilocam.core.types.geometry import covered_share, iou
+from kilocam.core.types.geometry import Box, covered_share, iou
 from kilocam.core.types.object_classes import KIND_OF, UNKNOWN
 
 SAME_OBJECT = 0.3
 """Overlap of a detection with a track or a trail that shows the same."""
+PLAIN_CELLS = 25
+"""A smaller region must be in two pictures to be worth a closer look."""
 _CARRIED_KINDS = ("cycle", "bag")
 """These lie in the motion of a person, so motion does not speak for them."""
 
@@ -76,6 +83,22 @@ class ObjectSearch:
         self.stages.count("detector" if is_first else "whole", started_ns, passed=_any(selected))
         return boxes + [JudgedBox(each.label, each.score, each.box, why) for each, why in removed]
 
+    def unclear_regions(self, scene: Scene, at_us: int) -> list[Box]:
+        """The regions that no event explains, and that are more than a flicker."""
+        known = self.tracker.moving_boxes(at_us)
+        lasting = [t.box for t in self.tracker.trails if t.at_us < at_us and t.is_steady]
+        return [
+            box
+            for box, cell_count in scene.motion.regions[:MAX_TRAILS]
+            if all(covered_share(box, each) < OBJECT_SHARE for each in known)
+            and (
+                scene.is_sparse
+                or cell_count >= PLAIN_CELLS
+                or any(iou(box, e) >= SAME_OBJECT for e in lasting)
+            )
+            and scene.hides_ground(box)
+        ]
+
     def pass_over(self, scene: Scene, at_us: int) -> None:
         """Take a picture that the detector does not get."""
         self.tracker.update_unchanged(at_us, scene)
@@ -84,25 +107,21 @@ class ObjectSearch:
     def _look_closer(
         self, picture: Picture, scene: Scene, found: list[Detection], *, is_first: bool
     ) -> list[Detection]:
-        detector = self.detector
-        if has_fixed_size(detector) or is_first:
+        detector, regions = self.detector, self.unclear_regions(scene, picture.at_us)
+        if has_fixed_size(detector) or (is_first and (scene.is_sparse or len(regions) > MAX_CROPS)):
             runs = detect_closer(detector, picture, scene.motion.fresh, found)
             found = add_closer(detector, found, self._count_runs(runs))
         if has_fixed_size(detector):
             return found
-        known = self.tracker.moving_boxes(picture.at_us)
-        clear = [
-            each.box
-            for each in found
-            if each.score >= CLEAR_SCORE
-            or (each.score >= THRESHOLD and any(iou(each.box, box) > SAME_OBJECT for box in known))
+        clear = [each.box for each in found if each.score >= CLEAR_SCORE]
+        missed = [  # a distant object that has an event needs its crop, too
+            box
+            for box in self.tracker.moving_boxes(picture.at_us)
+            if scene.is_moving(box)
+            and not any(e.score >= THRESHOLD and iou(e.box, box) >= SAME_OBJECT for e in found)
         ]
-        unclear = [
-            region.box
-            for region in scene.motion.regions
-            if all(covered_share(region.box, box) < MIN_SHARED for box in clear)
-        ]
-        runs = detect_in_crops(cast("ScalingDetector", detector), picture, unclear)
+        unclear = [box for box in regions if all(covered_share(box, e) < MIN_SHARED for e in clear)]
+        runs = detect_in_crops(cast("ScalingDetector", detector), picture, [*unclear, *missed])
         return add_crop_objects(found, self._count_runs(runs))
 
     def _count_runs(self, runs: Iterable[list[Detection]]) -> list[Detection]:

@@ -15,7 +15,6 @@ from kilocam.analysis.detection.motion_detection import (
     absorb_change,
     detect_motion,
 )
-from kilocam.analysis.detection.motion_trails import OBJECT_SHARE
 from kilocam.analysis.detection.object_search import ObjectSearch
 from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.places import Scene
@@ -25,9 +24,9 @@ from kilocam.analysis.detection.stage_counter import StageCounter
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.pictures import Picture
 from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox
-from kilocam.core.types.geometry import Box, covered_share
+from kilocam.core.types.geometry import Box
 
-UNCLEAR_EVERY_US, FOLLOW_EVERY_US, RESTLESS_EVERY_US = 150_000, 350_000, 950_000
+UNCLEAR_EVERY_US, FOLLOW_EVERY_US, RESTLESS_EVERY_US = 150_000, 450_000, 950_000
 """Least time between two runs of the detector: for motion without an event, for objects that have
 one, and where only leaves or water move."""
 SPARSE_US = 900_000
@@ -118,7 +117,7 @@ class PictureAnalysis:
         is_slow = recent is not None and bool(recent.grey) and at_us - recent.at_us >= SPARSE_US
         is_sparse = is_slow or (is_first and self._options.is_sparse)
         scene = Scene(grey, usual, motion, picture.width / picture.height, is_sparse)
-        is_due = change.changed if is_first else self._is_due(at_us, motion, recent)
+        is_due = change.changed if is_first else self._is_due(at_us, scene, recent)
         boxes: list[JudgedBox] = []
         if has_run := self._options.detects_objects and (must_detect or is_due):
             boxes = self._search.search(picture, scene, is_first=is_first)
@@ -140,16 +139,15 @@ class PictureAnalysis:
         )
         return PictureResult(grey=grey, changed=changed, has_detector_run=has_run)
 
-    def _is_due(self, at_us: int, motion: PictureMotion, recent: RecentMotion | None) -> bool:
+    def _is_due(self, at_us: int, scene: Scene, recent: RecentMotion | None) -> bool:
         """Whether the detector gets a picture within a window: most often while it is unsure."""
         waited_us = abs(at_us - recent.detected_us) if recent else RESTLESS_EVERY_US
-        known = self._tracker.moving_boxes(at_us)
-        for region in motion.regions:
-            if all(covered_share(region.box, box) < OBJECT_SHARE for box in known):
-                return waited_us >= UNCLEAR_EVERY_US
-        if known or self._tracker.is_undecided(at_us):
+        if self._tracker.is_undecided(at_us) or self._search.unclear_regions(scene, at_us):
+            return waited_us >= UNCLEAR_EVERY_US
+        if self._tracker.moving_boxes(at_us):
             return waited_us >= FOLLOW_EVERY_US
-        return waited_us >= RESTLESS_EVERY_US and int(np.count_nonzero(motion.moving)) >= MIN_CELLS
+        is_moving = int(np.count_nonzero(scene.motion.moving)) >= MIN_CELLS
+        return is_moving and waited_us >= RESTLESS_EVERY_US
 
 
 def _shown(motion: PictureMotion, changed: Box | None) -> tuple[Box, ...]:

@@ -332,11 +332,12 @@ class _Analysis:
         self._grey: Grey | None = None
         self._blocks: PixelBlocks | None = None
         self.stages = StageCounter(stopwatch_ns, progress.stages if progress else {})
+        first = self.continued.window if self.continued else task.window
         self.tracker: Tracker = (
             # The tracker was pickled by an earlier analysis and stored by the parent process.
             pickle.loads(task.state.tracker)  # noqa: S301
             if task.state.tracker
-            else Tracker(task.key, _event_kind(task))
+            else Tracker(task.key, _event_kind(task), window_us=first.start_us)
         )
         self._pictures = PictureAnalysis(
             detector,

@@ -228,8 +228,13 @@ class TrackedObject:
         """Find out whether the picture shows the same as at the last detection."""
         if scene is None or self.place is None or not self.event_id:
             self.is_in_place = False
-        else:
-            self.is_in_place = not scene.compare(self.place).differs
+            return
+        parked = self.movement.place if self.movement and self.movement.has_stood else None
+        is_adrift = parked and parked.cells and iou(parked.box, self.box) < STILL_OVERLAP
+        if parked and is_adrift and not scene.compare(parked).differs:  # a passing car took it
+            self.place, self.box, self.velocity = parked, parked.box, (0.0, 0.0)
+            self.anchor = parked.box
+        self.is_in_place = not scene.compare(self.place).differs
 
     def predicted(self, at_us: int) -> Box:
         """Predicted box at a time."""
@@ -308,6 +313,8 @@ class TrackedObject:
         predicted = self.predicted(found.at_us)
         (x, y), (found_x, found_y) = middle_of(predicted), middle_of(found.box)
         gain = VELOCITY_GAIN / max(elapsed, 0.5) if self.hits > 1 else 1 / elapsed
+        if self.hits > 2 and self.kind not in THING_KINDS and touches_edge(found.box):
+            gain /= 2  # the middle of a box that is cut moves at half the speed
         speed_x, speed_y = self.velocity
         self.velocity = (speed_x + gain * (found_x - x), speed_y + gain * (found_y - y))
         self.box = _between(predicted, found.box, POSITION_GAIN)
