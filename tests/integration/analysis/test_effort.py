@@ -24,6 +24,7 @@ from kilocam.analysis.scheduling.types import ActivityBaseline, ScheduledWindow
 from kilocam.analysis.window_tasks import plan_task
 from kilocam.bus import StreamPosition
 from kilocam.core import GopRef
+from kilocam.core.ids import parse_timed_id
 from kilocam.core.types.analysis_effort import Effort
 from kilocam.media.video_decoder import StreamDecoder
 
@@ -171,6 +172,19 @@ def test_no_frame_is_decoded_or_analysed_twice(encoding: dict, monkeypatch) -> N
     assert len(camera.pictures) == len(set(camera.pictures)) >= 3 * (SECONDS - 2)
     assert len(camera.events) == 1
     assert sum(outcome.has_news for _, _, outcome in camera.outcomes) <= 2
+
+
+def test_visits_that_begin_between_key_frames_have_ids_of_their_own() -> None:
+    times = [
+        parse_timed_id(*LiveCamera(film(range(at, at + 15)), Effort.FULL).play().events)
+        for at in (43, 63)
+    ]
+    assert times == [T0 + 4 * S, T0 + 6 * S]
+
+
+def test_quiet_camera_is_checked_once_between_key_frames() -> None:
+    camera = LiveCamera(film(range(0)), Effort.FULL).play()
+    assert sum(task.is_follow_up for _, task, _ in camera.outcomes) == SECONDS // 2
 
 
 def test_result_does_not_depend_on_open_decoders() -> None:

@@ -191,6 +191,11 @@ class Tracker:
             for track in self.tracks
         )
 
+    def is_active(self, at_us: int) -> bool:
+        """Whether an object or a region of motion is on its way."""
+        has_motion = any(t.at_us == at_us and t.is_steady for t in self.trails)
+        return has_motion or self.is_undecided(at_us) or bool(self.moving_boxes(at_us))
+
     def named_boxes(self, at_us: int) -> list[Box]:
         """Where the objects should be that a detector has found lately, except parked ones."""
         return [

@@ -15,7 +15,7 @@ from kilocam.analysis.detection.motion_detection import (
     absorb_change,
     detect_motion,
 )
-from kilocam.analysis.detection.object_search import ObjectSearch
+from kilocam.analysis.detection.object_search import PLAIN_CELLS, ObjectSearch
 from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.places import Scene
 from kilocam.analysis.detection.plugins import Detector
@@ -81,17 +81,13 @@ class PictureAnalysis:
         self._options = options
         self._analysed: list[AnalysedPicture] = []
         self.background = background
+        self.is_active = False
+        """The next picture is worth an analysis: this one had new motion, or a moving object."""
 
     @property
     def unexplained(self) -> UnexplainedMotion | None:
         """Motion in which no object was found, of the last window's first picture."""
         return self._search.unexplained
-
-    @property
-    def is_active(self) -> bool:
-        """Whether the next picture is worth an analysis: there is motion, or a moving object."""
-        recent = self.background.recent if self.background else None
-        return self._tracker.moving or bool(recent and recent.grey)
 
     def take_analysed(self) -> tuple[AnalysedPicture, ...]:
         """Remove and return the pictures since the last call."""
@@ -133,6 +129,8 @@ class PictureAnalysis:
             if recent and has_run:
                 recent = recent._replace(detected_us=at_us)
             learnt = learnt._replace(recent=recent)
+        is_plain = bool(motion.regions) and motion.regions[0].cell_count >= PLAIN_CELLS
+        self.is_active = is_plain or self._tracker.is_active(at_us)
         self.background, changed = learnt, change.box if change.changed else None
         self._analysed.append(
             AnalysedPicture(at_us, _shown(motion, changed), has_run, tuple(boxes))

@@ -241,7 +241,7 @@ class WindowAnalyser:
     def _analyse_window(self, run: "_Analysis", task: AnalysisTask) -> None:
         """The first picture is decoded before any is analysed, so that a retry repeats none."""
         start_us, end_us = task.window.start_us, task.window.end_us
-        has_rest = run.continued is not None and run.wants_more
+        has_rest = run.continued is not None and run.wants_more and not run.may_skip_rest
         source = self._pictures if run.expects_objects else self._quiet_pictures
         needs_all_frames = has_rest or task.effort is Effort.FULL or not _has_key_frame(task)
         if task.is_followed and needs_all_frames:
@@ -363,6 +363,12 @@ class _Analysis:
         if task.effort.reaches(Effort.MEDIUM) and task.detects_objects:
             return self._is_active
         return self.tracker.moving
+
+    @property
+    def may_skip_rest(self) -> bool:
+        """Whether the key frame makes the end of a quiet window needless: it shows who has come."""
+        task = self._task
+        return task.is_followed and not self._is_active and _has_key_frame(task)
 
     @property
     def continue_from_us(self) -> int:

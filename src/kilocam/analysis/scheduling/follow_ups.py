@@ -14,6 +14,8 @@ _MARGIN_US = 20_000
 """For the jitter of reading and writing."""
 _MAX_FOLLOW_UPS = 5
 """Of one window; its footage is complete by then."""
+_QUIET_FOLLOW_UP = 2
+"""A quiet camera gets this one alone, in the middle of its window."""
 
 
 class FollowUps:
@@ -23,10 +25,14 @@ class FollowUps:
         self._due: list[tuple[int, int, CameraQueueState]] = []
         self._order = count()
 
-    def plan(self, camera: CameraQueueState, offered_us: int, taken_us: int) -> None:
+    def plan(
+        self, camera: CameraQueueState, offered_us: int, taken_us: int, *, is_quiet: bool
+    ) -> None:
         """Plan the follow-up of an analysis that began at `taken_us`, if its window lasts."""
         number = max(0, taken_us - offered_us) // FOLLOW_UP_US + 1
-        if number <= _MAX_FOLLOW_UPS:
+        if is_quiet:
+            number = max(number, _QUIET_FOLLOW_UP)
+        if number <= (_QUIET_FOLLOW_UP if is_quiet else _MAX_FOLLOW_UPS):
             camera.follow_up_us = offered_us + number * FOLLOW_UP_US + _MARGIN_US
 
     def add(self, camera: CameraQueueState) -> None:

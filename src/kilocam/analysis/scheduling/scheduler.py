@@ -449,7 +449,8 @@ class Scheduler:
         )
         if is_followed and not pending.left_to_camera:
             camera.open_window = pending
-            self._follow_ups.plan(camera, pending.offered_us, job.taken_us)
+            is_quiet = not (changed or found)
+            self._follow_ups.plan(camera, pending.offered_us, job.taken_us, is_quiet=is_quiet)
         elif found:
             camera.open_window = pending
 

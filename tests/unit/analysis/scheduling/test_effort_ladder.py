@@ -75,19 +75,20 @@ def at_step(effort: Effort) -> SchedulerWithClock:
     return harness
 
 
-def test_follow_ups_come_with_each_piece_and_count_as_no_window() -> None:
+@pytest.mark.parametrize(("moves", "expected"), [(True, [0.5, 1, 1.5, 2, 2.5]), (False, [1])])
+def test_follow_ups_come_with_each_piece_and_count_as_no_window(moves, expected) -> None:
     harness = at_step(FULL)
     harness.offer("gate", 0)
-    harness.analyse_next()
+    harness.analyse_next(found=moves)
     times = []
     while (due_us := harness.scheduler.next_due_us(T0 + round(harness.now * S))) is not None:
         assert harness.take() is None
         harness.now = (due_us - T0) / S
         job = harness.must_take()
         assert (job.queue, job.pending.start_us) == (WindowQueue.FOLLOW_UP, T0)
-        harness.complete(job)
+        harness.complete(job, found=moves)
         times.append(round(harness.now, 1))
-    assert times == [0.5, 1.0, 1.5, 2.0, 2.5]
+    assert times == expected
     counts = harness.scheduler.counts()[_key("gate")]
     assert (counts.offered, counts.looked, counts.pending) == (1, 1, 0)
 
@@ -95,7 +96,7 @@ def test_follow_ups_come_with_each_piece_and_count_as_no_window() -> None:
 def test_failed_follow_up_skips_nothing_and_the_next_window_continues() -> None:
     harness = at_step(FULL)
     harness.offer("gate", 0)
-    harness.analyse_next()
+    harness.analyse_next(found=True)
     harness.now = 0.6
     harness.scheduler.give_up(harness.must_take(), cost_us=1, reason=SkipReason.FAILED)
     harness.now = 2
@@ -107,7 +108,7 @@ def test_failed_follow_up_skips_nothing_and_the_next_window_continues() -> None:
 def test_new_window_goes_before_follow_ups_of_other_cameras() -> None:
     harness = at_step(FULL)
     harness.offer("gate", 0)
-    harness.analyse_next()
+    harness.analyse_next(found=True)
     harness.now = 1
     harness.offer("yard", 1)
     assert [harness.must_take().key.camera for _ in range(2)] == ["yard", "gate"]
