@@ -26,6 +26,8 @@ from kilocam.client.schemas import (
     Changes,
     CodeKeyOut,
     ControlsOut,
+    CorrectionList,
+    CorrectionOut,
     CountList,
     CreatedAlert,
     DefaultLossOut,
@@ -50,6 +52,8 @@ from kilocam.client.schemas import (
     HitList,
     HourlyCountsOut,
     HttpsOut,
+    IgnoredAreaList,
+    IgnoredAreaOut,
     ImportOut,
     IncidentCount,
     IncidentDays,
@@ -1051,9 +1055,50 @@ class ClientOperations:
     def preview_retention(self, *, changes: list[PlannedChange]) -> FootageLossOut:
         """Get how much stored footage changes of retention would delete."""
 
+    @operation("PUT", "/v1/cameras/{id}/corrections/{event_id}")
+    def correct_event(
+        self, *, id: str, event_id: str, class_: str | None = ..., dismissed: bool = ...
+    ) -> CorrectionOut:
+        """Give an event another class, or dismiss it."""
+
+    @operation("DELETE", "/v1/cameras/{id}/corrections/{event_id}")
+    def undo_correction(self, *, id: str, event_id: str) -> None:
+        """Make an event again what analysis found."""
+
+    @operation("GET", "/v1/cameras/{id}/corrections")
+    def list_corrections(
+        self, *, id: str, limit: int = ..., cursor: str | None = ...
+    ) -> CorrectionList:
+        """List the corrections of a camera, newest first."""
+
+    @operation("GET", "/v1/cameras/{id}/corrections/{event_id}/picture.jpg")
+    def get_correction_picture(self, *, id: str, event_id: str) -> bytes:
+        """Get the picture of a corrected object."""
+
     @operation("GET", "/v1/cameras/{id}/crop.jpg")
     def get_crop(self, *, id: str, at: str, part: str = ...) -> bytes:
         """Get a part of a past picture, up to 640 pixels wide; cached."""
+
+    @operation("GET", "/v1/cameras/{id}/ignored-areas")
+    def list_ignored_areas(self, *, id: str) -> IgnoredAreaList:
+        """List the areas of a camera that detection ignores."""
+
+    @operation("PUT", "/v1/cameras/{id}/ignored-areas/{name}")
+    def put_ignored_area(
+        self,
+        *,
+        id: str,
+        name: str,
+        polygon: list[list[float]],
+        classes: list[str] = ...,
+        schedule: Schedule | None = ...,
+        title: str = ...,
+    ) -> IgnoredAreaOut:
+        """Create or change an area that detection ignores."""
+
+    @operation("DELETE", "/v1/cameras/{id}/ignored-areas/{name}")
+    def remove_ignored_area(self, *, id: str, name: str) -> None:
+        """Detect objects in an ignored area again."""
 
     @operation("GET", "/v1/incidents")
     def list_incidents(

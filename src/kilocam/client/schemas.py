@@ -1388,6 +1388,56 @@ class PlannedChange(TypedDict):
     groups: NotRequired[list[str] | None]
 
 
+CorrectionOut = TypedDict(
+    "CorrectionOut",
+    {
+        "event_id": str,
+        "camera": str,
+        "detected": str,
+        "class": str | None,
+        "is_remembered": bool,
+        "start": str,
+        "best": str,
+        "box": list[float],
+        "by": str,
+        "at": str,
+    },
+)
+
+
+class CorrectionList(TypedDict):
+    items: list[CorrectionOut]
+    next_cursor: str | None
+
+
+Hours = TypedDict(
+    "Hours",
+    {
+        "days": list[Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]],
+        "from": str,
+        "to": str,
+    },
+)
+
+
+class Schedule(TypedDict):
+    time_zone: NotRequired[str]
+    hours: NotRequired[list[Hours]]
+
+
+class IgnoredAreaOut(TypedDict):
+    polygon: list[list[float]]
+    classes: NotRequired[list[str]]
+    schedule: NotRequired[Schedule | None]
+    name: str
+    title: str
+
+
+class IgnoredAreaList(TypedDict):
+    items: list[IgnoredAreaOut]
+    next_cursor: NotRequired[None]
+
+
 ClassTallyOut = TypedDict("ClassTallyOut", {"class": str, "events": int, "at_once": int})
 
 
@@ -1454,21 +1504,6 @@ class SeenEvents(TypedDict):
     silent_regions: NotRequired[list[str]]
     events: list[str]
     seen_by: list[str]
-
-
-Hours = TypedDict(
-    "Hours",
-    {
-        "days": list[Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]],
-        "from": str,
-        "to": str,
-    },
-)
-
-
-class Schedule(TypedDict):
-    time_zone: NotRequired[str]
-    hours: NotRequired[list[Hours]]
 
 
 class RuleOut(TypedDict):

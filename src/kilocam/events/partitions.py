@@ -31,6 +31,7 @@ _SQL = load_event_queries()
 PARTITIONED_TABLES = (
     "window_state", "window_count", "stage_count", "contribution", "event", "rule_hit", "likeness",
     "withdrawal", "unsought", "window_state_folded", "picture_check", "window_pictures",
+    "dismissed_contribution",
 )  # fmt: skip
 KEEP_PICTURES_US = 7 * DAY_US
 """How long the motion and the boxes of analysed pictures are stored at least."""
@@ -145,11 +146,10 @@ async def drop_partitions(control: ControlDatabase, before_us: int) -> list[str]
     """
     dropped = await _drop_days(control, PARTITIONED_TABLES, before_us)
     for location in await control.schema_locations():
-        await delete_in_batches(
-            partial(control.all_tenants, location),
-            _SQL["drop_old_marks"],
-            before_us // DAY_US * DAY_US,
-        )
+        for query in ("drop_old_marks", "drop_old_corrections"):
+            await delete_in_batches(
+                partial(control.all_tenants, location), _SQL[query], before_us // DAY_US * DAY_US
+            )
     return dropped
 
 

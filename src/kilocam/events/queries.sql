@@ -575,6 +575,12 @@ delete from seen_mark where ctid = any(array(
   select ctid from seen_mark where ends <= $1
     and tenant not in (select fenced_tenants()) limit $2));
 
+-- name: drop_old_corrections
+-- Deletes up to $2 corrections of all tenants that were made before a time. Those with a pattern stay.
+delete from correction where ctid = any(array(
+  select ctid from correction where pattern is null and at < $1
+    and tenant not in (select fenced_tenants()) limit $2));
+
 -- name: remember_clock
 -- Saves the time that `clock_memory` returns.
 insert into retention_clock (memory) values ($1) on conflict (single) do update set memory = $1;

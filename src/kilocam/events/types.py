@@ -135,7 +135,7 @@ class Event(EventAttributes):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WithdrawnEvent:
-    """An event that no longer exists: repeated analysis of its only window did not find it."""
+    """An event that no longer exists: a user dismissed it, or a new analysis did not find it."""
 
     id: str
     camera: str

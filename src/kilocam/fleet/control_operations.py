@@ -77,8 +77,10 @@ class FleetControl:
         Also adds missing tenants and the default one. A second call changes nothing.
         """
         wanted: dict[str, list[CameraInput]] = defaultdict(list)
+        areas: dict[str, dict[str, list[dict[str, object]]]] = defaultdict(dict)
         for camera in cameras:
             wanted[camera.tenant].append(_input(camera))
+            areas[camera.tenant][camera.id] = [each.definition for each in camera.ignore]
         for tenant in wanted.keys() & await TenantErasure(self._control).erased_tenants():
             del wanted[tenant]
             _log.error(
@@ -96,6 +98,9 @@ class FleetControl:
                     continue
                 counts = await self._fleet.set_declared_cameras(
                     tenant, wanted[tenant], actor=CONFIG_ACTOR, fate_of=fate_of
+                )
+                await self._fleet.rules.set_declared_areas(
+                    tenant, areas[tenant], actor=CONFIG_ACTOR
                 )
             except FleetUnavailable as error:
                 if not is_partial_outage(error):

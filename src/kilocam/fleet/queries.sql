@@ -131,6 +131,16 @@ delete from rule where tenant = $1 and camera = $2 and name = $3;
 select distinct camera from rule where tenant = $1 and definition->>'kind' in ('mask', 'blur')
 order by camera;
 
+-- name: ignore_rules
+-- The ignored areas of all cameras.
+select camera, name, definition, version from rule
+where tenant = $1 and definition->>'kind' = 'ignore' order by camera, name;
+
+-- name: rules_version
+-- Changes whenever a rule of the tenant does.
+select count(*) || '/' || coalesce(sum(version + extract(epoch from updated)), 0) from rule
+where tenant = $1;
+
 -- name: rules
 -- The rules of one camera by name.
 select camera, name, definition, version, updated as updated_us from rule

@@ -5,10 +5,13 @@ The rules of a removed camera stay, as its footage does. A new camera with the s
 
 import json
 import logging
-from collections.abc import AsyncIterator, Mapping, Sequence
+import re
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from functools import lru_cache
+from itertools import groupby
+from operator import itemgetter
 from typing import Any
 
 from kilocam.core import ConfigError
@@ -24,7 +27,7 @@ from kilocam.core.types.camera_rules import (
     rules_using_zone,
 )
 from kilocam.core.types.zone_name import ZoneName
-from kilocam.database import TenantDatabase, Transaction
+from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.database.named_queries import load_queries
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
@@ -39,6 +42,8 @@ from kilocam.fleet.types import StoredRule
 _SQL = load_queries("kilocam.fleet")
 
 _log = logging.getLogger(__name__)
+DECLARED_AREA_NAME = re.compile(r"settings-file-\d+")
+"""Of an ignored area in `[[camera]]`."""
 MOST_RULES = 64
 """Largest number for a camera; every change of an event applies all of them."""
 
@@ -95,8 +100,23 @@ async def load_camera_rules(transaction: Transaction, tenant: str, camera: str) 
     Rules that this release cannot read are logged and left out: a newer release wrote them, or this
     machine does not know their time zone.
     """
+    return _parse_rows(camera, await transaction.fetch(_SQL["rules"], tenant, camera))
+
+
+async def load_ignore_rules(transaction: Transaction, tenant: str) -> Mapping[str, Sequence[Rule]]:
+    """The ignored areas of a tenant by camera, read in a transaction of that tenant."""
+    rows = await transaction.fetch(_SQL["ignore_rules"], tenant)
+    return {name: _parse_rows(name, own) for name, own in groupby(rows, itemgetter("camera"))}
+
+
+async def load_rules_version(transaction: Transaction, tenant: str) -> str:
+    """A text that changes with the rules of a tenant."""
+    return str(await transaction.fetchval(_SQL["rules_version"], tenant))
+
+
+def _parse_rows(camera: str, rows: Iterable[Row]) -> list[Rule]:
     found = []
-    for row in await transaction.fetch(_SQL["rules"], tenant, camera):
+    for row in rows:
         try:
             definition = json.dumps(row["definition"], sort_keys=True)
             found.append(_parsed(row["name"], definition, row["version"]))
@@ -195,6 +215,7 @@ class CameraRuleStore:
             FleetConflict: another request changed it at the same time.
         """
         async with self._locked_camera(tenant, camera) as transaction:
+            await _refuse_declared(transaction, tenant, camera, name)
             stored = await _stored_rules(transaction, tenant, camera)
             others = [
                 r for r in await load_camera_rules(transaction, tenant, camera) if r.name != name
@@ -220,6 +241,7 @@ class CameraRuleStore:
         """
         async with self._locked_camera(tenant, camera) as transaction:
             _find_rule(await _stored_rules(transaction, tenant, camera), camera, name)
+            await _refuse_declared(transaction, tenant, camera, name)
             if users := rules_using_zone(
                 name, await load_camera_rules(transaction, tenant, camera)
             ):
@@ -235,6 +257,29 @@ class CameraRuleStore:
                 actor=actor,
             )  # fmt: skip
 
+    async def set_declared_areas(
+        self, tenant: str, areas: Mapping[str, Sequence[Mapping[str, Any]]], *, actor: str
+    ) -> None:
+        """Make the ignored areas of the settings file, by camera, rules of these cameras."""
+        async with tenant_transaction(self._database, tenant) as transaction:
+            stored = {
+                (row["camera"], row["name"]): row["definition"]
+                for row in await transaction.fetch(_SQL["ignore_rules"], tenant)
+                if row["camera"] in areas and DECLARED_AREA_NAME.fullmatch(row["name"])
+            }
+            wanted = {
+                (camera, f"settings-file-{number}"): definition
+                for camera, own in areas.items()
+                for number, definition in enumerate(own, 1)
+            }
+            for camera, name in sorted({*stored, *wanted}):
+                if (definition := wanted.get((camera, name))) != stored.get((camera, name)):
+                    await _append(
+                        transaction, tenant=tenant, camera=camera, name=name, actor=actor,
+                        kind=RULE_PUT if definition else RULE_REMOVED,
+                        data={"definition": definition} if definition else {},
+                    )  # fmt: skip
+
     @asynccontextmanager
     async def _locked_camera(self, tenant: str, camera: str) -> AsyncIterator[Transaction]:
         """A transaction that locks the camera and its rules."""
@@ -242,6 +287,16 @@ class CameraRuleStore:
             if await transaction.fetchrow(_SQL["camera"], tenant, camera) is None:
                 raise _unknown_camera(tenant, camera)
             yield transaction
+
+
+async def _refuse_declared(transaction: Transaction, tenant: str, camera: str, name: str) -> None:
+    if DECLARED_AREA_NAME.fullmatch(name):
+        row = await transaction.fetchrow(_SQL["camera"], tenant, camera)
+        if row is not None and row["declared"]:
+            raise FleetConflict(
+                f"rule {name!r} belongs to the settings file: change `ignore` of camera {camera!r} "
+                "there"
+            )
 
 
 def _redactions(camera: str, stored: Sequence[StoredRule]) -> Redactions:

@@ -2,7 +2,7 @@
 
 from collections import Counter
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from kilocam.database import Row, TenantDatabase
 from kilocam.database.named_queries import load_queries
@@ -113,6 +113,13 @@ class Inbox:
     async def claim_due(self, tenant: str, limit: int, region: str = "") -> list[Notification]:
         """Notifications that the caller has to send, and then to `settle`."""
         return [Notification(**row) for row in await self._run("claim_due", tenant, limit, region)]
+
+    async def correct(self, tenant: str, stored: Notification) -> Notification | None:
+        """With the class that a user has given its only event since; None if that is dismissed."""
+        if stored.event and stored.count == 1:
+            for row in await self._run("correction", tenant, stored.camera, stored.event):
+                return replace(stored, label=row["label"]) if row["label"] else None
+        return stored
 
     async def settle(self, tenant: str, sent: Notification, retry_s: float | None) -> None:
         """Store the result of an attempt."""

@@ -17,12 +17,15 @@ on conflict do nothing returning key;
 delete from notified where tenant = $1 and is_fault and key <> all($2::text[]);
 
 -- name: join_group
--- Count an occurrence in the newest notification that it follows closely.
+-- Count an occurrence in the newest notification that it follows closely. A real visit must not
+-- vanish in the notification of a false event.
 update notification set count = count + 1, last = greatest(last, $5)
 where tenant = $1 and id = (
-  select max(id) from notification
+  select max(id) from notification n
   where tenant = $1 and rule = $2 and kind = $3 and ($4::text is null or camera = $4)
     and last > $6 and at > $7 and at < $8 and not_checked = $9
+    and not exists (select from correction c
+      where c.tenant = $1 and c.camera = n.camera and c.event::text = n.event)
 );
 
 -- name: add
@@ -32,12 +35,13 @@ insert into notification (tenant, owner, rule, rule_name, kind, camera, label, e
 values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $9, $10, $11);
 
 -- name: newest
--- The newest notifications of a user before an id.
-select id, rule, rule_name, kind, camera, label, event, at as at_us, count, acknowledged, attempts,
-  reached, problem, not_checked, region
-from notification
-where tenant = $1 and owner = $2 and ($3::text[] is null or camera = any($3))
-  and ($4::bigint is null or id < $4)
+-- The newest notifications of a user before an id, but none that is only about a dismissed event.
+select id, rule, rule_name, kind, n.camera, coalesce(c.label, n.label) as label, n.event,
+  n.at as at_us, count, acknowledged, attempts, reached, problem, not_checked, region
+from notification n
+  left join correction c on c.tenant = $1 and c.camera = n.camera and c.event::text = n.event
+where n.tenant = $1 and owner = $2 and ($3::text[] is null or n.camera = any($3))
+  and ($4::bigint is null or id < $4) and (c.event is null or c.label is not null or count > 1)
 order by id desc limit $5;
 
 -- name: last_fired
@@ -59,6 +63,10 @@ where tenant = $1 and id in (
 )
 returning id, rule, rule_name, kind, camera, label, event, at as at_us, count, acknowledged,
   attempts, reached, problem, not_checked, region;
+
+-- name: correction
+-- The class that a user has given an event; null if it is dismissed, and no row if it is neither.
+select label from correction where tenant = $1 and camera = $2 and event::text = $3;
 
 -- name: settle
 -- The result of an attempt; without a wait there is no further one.

@@ -12,7 +12,7 @@ from kilocam.core.failures import LastingFailure
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.retry import backoff
 from kilocam.core.types.plates import PLATE_LABELS
-from kilocam.events import Event
+from kilocam.events import Event, stored_labels
 from kilocam.events.public_event import describe_plate
 from kilocam.fleet import AddressCipher, DecryptionFailed, DocumentStore, Principal, hash_secret
 from kilocam.ingest.tenant_networks import TenantNetworks
@@ -64,10 +64,13 @@ class NotificationSender:
 
     async def _attempt(self, tenant: str, notification: Notification) -> None:
         sent, waits_s = replace(notification, problem=""), [backoff(notification.attempts, 10, 900)]
+        corrected = await self.inbox.correct(tenant, notification)
         for rule in await self.documents.list(tenant, NotificationRule, [notification.rule]):
             user = self.users.principal(tenant, rule.user)
+            if corrected is None or not _still_fits(rule, notification.label, corrected.label):
+                break
             if user and user.sees(notification.camera):
-                sent = await self.send(user, rule, notification)
+                sent = await self.send(user, rule, corrected)
                 _report_to_health(tenant, rule, sent.problem)
                 if sent.problem:
                     waits_s += map(self.push.wait_s, await self.devices(user))
@@ -138,6 +141,13 @@ class NotificationSender:
             except AddressClosed as error:
                 return f"{name}: {error}"
         return f"{name} did not take the message: check its address in the rule"
+
+
+def _still_fits(rule: NotificationRule, detected: str, label: str) -> bool:
+    """Whether a rule asks for an event whose class may be corrected. A saved search may not."""
+    if label == detected:
+        return True
+    return rule.trigger == "event" and (not rule.classes or label in stored_labels(rule.classes))
 
 
 def _report_to_health(tenant: str, rule: NotificationRule, problem: str) -> None:

@@ -14,6 +14,8 @@ from typing import ParamSpec, TypeVar
 
 from kilocam.core import CameraKey, Clock, SystemClock
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.corrections import PatternGrid, PlacePattern
+from kilocam.core.types.geometry import Box
 from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.media import (
     UNALTERED_VIEW,
@@ -278,6 +280,17 @@ class Playback:
             return crop_object(taken.picture.rgb, taken.picture.display_size, box), taken.taken_us
 
         return await self._take_snapshot(key, at_us, view, encode)
+
+    async def place(self, key: CameraKey, at_us: int, box: Box) -> tuple[PlacePattern, bytes]:
+        """Like `snapshot`: the pattern of an object's place and its JPEG, both without masks."""
+
+        def encode(taken: Snapshot) -> tuple[PlacePattern, bytes]:
+            picture, grid = taken.picture, PatternGrid.under(box)
+            cells = picture.grey(grid.width, grid.height)[grid.slices].tobytes()
+            crop = crop_object(picture.rgb, picture.display_size, box)
+            return PlacePattern(box=box, grid=grid, cells=cells), crop.jpeg
+
+        return await self._take_snapshot(key, at_us, UNALTERED_VIEW, encode)
 
     async def _take_snapshot(
         self, key: CameraKey, at_us: int | None, view: ViewOptions, encode: Callable[[Snapshot], _T]

@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.asyncio, pytest.mark.full]
 AT_NAMED_SITE = {"add_camera", "discover_cameras", "probe_camera", "find_streams"}
 SET_UP = AT_NAMED_SITE | {
     "change_camera", "remove_camera", "restore_camera", "find_sub_stream", "put_rule",
-    "remove_rule",
+    "remove_rule", "put_ignored_area", "remove_ignored_area",
 }  # fmt: skip
 
 

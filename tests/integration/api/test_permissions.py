@@ -56,6 +56,9 @@ TABLE = [
     (GATE_OPERATORS, OPERATORS, """get_pipeline put_rule remove_rule evaluate_rule keep_footage
         remove_case add_case_note get_kept_clip export_case share_case revoke_share_link"""),
     (GATE_OPERATORS, OPERATORS, "get_card get_device add_event"),
+    (GATE_OPERATORS, OPERATORS, """correct_event undo_correction list_corrections
+        get_correction_picture put_ignored_area remove_ignored_area"""),
+    (PEOPLE, VIEWERS, "list_ignored_areas"),
     (PEOPLE, None, "list_event_classes"),
     (GATE_OPERATORS, OPERATORS, """get_controls move_camera stop_camera go_home list_presets
         save_preset go_to_preset remove_preset"""),
@@ -89,7 +92,7 @@ TABLE = [
 ]  # fmt: skip
 EXPECTED = {name: (gate, yard) for gate, yard, names in TABLE for name in names.split()}
 VALUES = {
-    "incident": "gate.1.1", "class": "till",
+    "incident": "gate.1.1", "class": "till", "event_id": str(uuid.UUID(int=3)),
     **SPAN, "name": str(uuid.UUID(int=2)), "role": "viewer", "url": "rtsp://127.0.0.1:9/",
     "rule": {"name": "people"},
     "query": "person", "plan": {"intent": "alert", "classes": ["person"]},

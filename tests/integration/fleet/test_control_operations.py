@@ -140,3 +140,26 @@ async def test_interrupted_registration_of_a_tenant_is_completed(env: FleetFixtu
     await env.database.place_tenant("half")
     assert await env.fleet.ensure_tenant("half", actor="a")
     assert "half" in [tenant.id for tenant in (await env.fleet.tenants()).items]
+
+
+async def test_ignored_areas_of_the_settings_file_are_rules_that_only_it_changes(
+    env: FleetFixture,
+) -> None:
+    async def apply(*areas: dict[str, object]) -> dict[str, object]:
+        await env.control.apply_declared([CameraSettings(id="gate", url=URL, ignore=areas)])
+        rules = await env.fleet.rules.rules("default", "gate")
+        return {each.name: (each.version, each.definition.get("classes")) for each in rules}
+
+    area = {"polygon": [[0, 0], [1, 0], [1, 1]]}
+    await apply(area, area)
+    await env.fleet.rules.put("default", "gate", "drawn", {"kind": "ignore", **area}, actor="ann")
+    changed = area | {"classes": ["person"]}
+    assert await apply(area, changed) == {
+        "drawn": (1, None), "settings-file-1": (1, None), "settings-file-2": (2, ["person"]),
+    }  # fmt: skip
+    with pytest.raises(FleetConflict, match="settings file"):
+        await env.fleet.rules.remove("default", "gate", "settings-file-1", actor="ann")
+    assert await apply() == {"drawn": (1, None)}
+    for wrong, why in (({"classes": ["tree"]}, "tree"), ({"polygon": [[0, 0], [9, 9]]}, "outside")):
+        with pytest.raises(ValueError, match=why):
+            await apply(area | wrong)

@@ -10,6 +10,7 @@ from kilocam.camera_setup.frigate.conversion import convert_settings
 from kilocam.camera_setup.frigate.known_plates import convert_known_plates
 from kilocam.camera_setup.frigate.settings_file import read_settings
 from kilocam.core import ConfigError
+from kilocam.core.types.camera_rules import parse_rule
 from kilocam.core.types.geometry import contains
 from kilocam.core.units import DAY_US
 
@@ -37,13 +38,28 @@ def test_yaml_and_json_give_streams_zones_and_what_is_left_out():
     assert convert_settings(as_json, VARIABLES) == converted
 
 
-def test_masks_hide_nothing_and_become_the_zone_around_them():
+def test_masks_hide_nothing_and_motion_masks_become_the_zone_around_them():
     rules = convert_settings(SAMPLE, VARIABLES)[0][0].rules
     assert "mask" not in {each["kind"] for each in rules.values()}
-    for name, label, inside in (("unmasked", "person", True), ("unmasked-car", "car", False)):
-        assert rules[name]["classes"] == [label]
-        polygon = rules[name]["polygon"]
-        assert [contains(polygon, (0.5, y)) for y in (0.1, 0.6, 1)] == [False, inside, True]
+    polygon = rules["unmasked"]["polygon"]
+    assert [contains(polygon, (0.5, y)) for y in (0.1, 0.6, 1)] == [False, True, True]
+    parked = [(0.4, 0.5), (0.6, 0.5), (0.6, 0.7), (0.4, 0.7)]
+    assert rules["ignored-car"] == {"kind": "ignore", "polygon": parked, "classes": ["car"]}
+
+
+def test_object_masks_become_ignored_areas():
+    camera = convert(
+        "detect: {width: 100, height: 100}, objects: {track: [person, dog, cat], filters: {"
+        "person: {mask: ['0,0,50,0,50,50', '0.5,0.5,1,1,1,0.5,0.5,1']}, cat: {mask: '0,1'}}}",
+        top="objects: {mask: '0,0,1,0,1,0.1', filters: {dog: {mask: '0,0.5,1,0.5,1,1'}}}",
+    )
+    assert {name: each["classes"] for name, each in camera.rules.items()} == {
+        "ignored": [], "ignored-dog": ["dog"], "ignored-person": ["person"],
+        "ignored-person-2": ["person"], "ignored-person-3": ["person"],
+    }  # fmt: skip
+    assert {parse_rule(name, each).kind for name, each in camera.rules.items()} == {"ignore"}
+    assert camera.rules["ignored-person"]["polygon"] == [(0, 0), (0.5, 0), (0.5, 0.5)]
+    assert "masks of cat" in str(camera.notes)
 
 
 @pytest.mark.parametrize(

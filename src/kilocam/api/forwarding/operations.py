@@ -42,6 +42,13 @@ def forward_to_sites(
         is_region = site.events == "stay"
         return await (at_site(own, caller, site, given) if is_region else own.call(caller, given))
 
+    async def at_analysis(
+        own: AnyOperation, caller: Caller, site: LinkedSite, given: Any
+    ) -> object:
+        """A site that only lets users watch keeps its event; then the copy here is corrected."""
+        is_there = site.events == "stay" or site.allow != "view"
+        return await (at_site(own, caller, site, given) if is_there else own.call(caller, given))
+
     async def route(handler: _Handler, own: AnyOperation, caller: Caller, given: Any) -> object:
         if name := getattr(given, "site", ""):
             return await handler(own, caller, await setup.named_site(caller, name), given)
@@ -58,6 +65,8 @@ def forward_to_sites(
         (at_site, "get_controls move_camera stop_camera go_home"),
         (at_site, "list_presets save_preset go_to_preset remove_preset"),
         (at_region, "list_hits count_hits get_heat_map search_area evaluate_rule"),
+        (at_analysis, "correct_event undo_correction list_corrections get_correction_picture"),
+        (at_site, "list_ignored_areas put_ignored_area remove_ignored_area"),
         (rules.list, "list_rules"),
         (rules.one, "get_rule put_rule remove_rule"),
         (setup.search, "discover_cameras probe_camera find_streams"),

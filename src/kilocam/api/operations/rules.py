@@ -16,6 +16,7 @@ from kilocam.api.operations.footage import Moment, RangeIn
 from kilocam.api.problems import Problem
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.camera_rules import IGNORE_KIND
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
 from kilocam.fleet import Fleet, OptionalName, Role, StoredRule
 from kilocam.fleet.rules import RuleTitle, load_rule_titles
@@ -265,12 +266,15 @@ class RuleOperations:
 
     async def list(self, caller: Caller, given: RulesOfCamera) -> RuleList:
         """All rules of a camera."""
-        stored = await self._rules.rules(caller.tenant, given.id)
+        every = await self._rules.rules(caller.tenant, given.id)
+        stored = [rule for rule in every if rule.definition["kind"] != IGNORE_KIND]
         return RuleList(items=[*await self._out(caller, stored)])
 
     async def get(self, caller: Caller, given: OneRule) -> RuleOut:
         """One rule."""
         rule = await self._rules.rule(caller.tenant, given.id, given.name)
+        if rule.definition["kind"] == IGNORE_KIND:
+            raise Problem(404, "not-found", f"{given.name!r} is an ignored area, and no rule")
         return (await self._out(caller, [rule]))[0]
 
     async def put(self, caller: Caller, given: PutRule) -> RuleOut:

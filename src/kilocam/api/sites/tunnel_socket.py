@@ -30,6 +30,7 @@ _USE = re.compile(
     rf"GET /v1/(cameras|events|incidents|timeline|operations)(/.*)?"
     rf"|GET /v1/(status|health|active-cameras|brands|zones)"
     rf"|(POST|DELETE) {_CAMERA}/(ptz/[^/]+|presets(/.*)?|rules/[^/]+/evaluate)"
+    rf"|(PUT|DELETE) {_CAMERA}/corrections/[^/]+"
     rf"|POST /v1/(search|events|site/calls/[^/]+)"
     rf"|DELETE /v1/operations/[^/]+"
 )
@@ -37,7 +38,7 @@ _USE = re.compile(
 _SET_UP = re.compile(
     rf"POST /v1/(probe|cameras|cameras\.csv|cameras/(probe|discover))"
     rf"|(PATCH|DELETE) {_CAMERA}|POST {_CAMERA}/(sub-stream|restore)"
-    rf"|(PUT|DELETE) {_CAMERA}/rules/[^/]+"
+    rf"|(PUT|DELETE) {_CAMERA}/(rules|ignored-areas)/[^/]+"
 )
 """Requests that also need `allow = "admin"`: they change masks, or reach the site's network."""
 _CASES = re.compile("(GET|DELETE) /v1/cases/.+|POST /v1/cases(/[^/]+/notes)?")

@@ -1,7 +1,8 @@
 """Converts zones and masks to rules of a camera.
 
-Frigate's masks hide nothing: they keep objects from counting. So they become the zone of all the
-rest of the picture, to which alerts can be limited.
+Frigate's masks hide nothing. Object masks reject a box by the middle of its lower edge, as ignored
+areas do. Motion masks reject no object, so they only become the zone of all the rest of the
+picture, to which alerts can be limited.
 """
 
 from collections.abc import Sequence
@@ -82,29 +83,43 @@ def _zone_rules(name: str, zone: Setting, camera: Setting, notes: list[str]) -> 
 
 
 def convert_masks(camera: Setting, classes: Sequence[str], notes: list[str]) -> Rules:
-    """The zone `unmasked`, and one such as `unmasked-car` for each class with further masks."""
-    objects, rules = camera["objects"], Rules()
+    """Ignored areas such as `ignored` and `ignored-car-2`, and the zone `unmasked`."""
+    objects = camera["objects"]
     labels = [label for each in classes for label in OBJECT_GROUPS[each]] or list(KIND_OF)
+    rules = _ignored_areas(objects["mask"], [], camera, notes)
+    for label in labels:
+        rules |= _ignored_areas(objects["filters"][label]["mask"], [label], camera, notes)
+    return rules | _unmasked_zones(camera, notes)
+
+
+def _ignored_areas(masks: Setting, classes: list[str], camera: Setting, notes: list[str]) -> Rules:
+    name, areas = "-".join(["ignored", *classes]), list[_Polygon]()
     try:
-        common = _read_masks(camera["motion"]["mask"], camera, notes)
-        common += _read_masks(objects["mask"], camera, notes)
-        own = {e: _read_masks(objects["filters"][e]["mask"], camera, notes) for e in labels}
-        zones = {f"{_UNMASKED}-{e}": ([e], common + masks) for e, masks in own.items() if masks}
-        others = [label for label, masks in own.items() if not masks]
-        if others and (common or zones):
-            zones[_UNMASKED] = (others if zones else [], common)
-        for name, (counted, masks) in sorted(zones.items()):
-            for number, polygon in enumerate(_outlines(1 - _draw(masks), _MIN_WIDTH), 1):
-                id_ = name if number == 1 else f"{name}-{number}"
-                rules[id_] = {"kind": "zone", "polygon": polygon, "classes": counted}
+        for each in _read_masks(masks, camera, notes):
+            areas += [each] if _is_valid(each) else _outlines(_draw([each]), min_width=3)
     except ConfigError as error:
-        notes.append(f"the masks are left out: {error}")
+        notes.append(f"the masks of {', '.join(classes) or 'all objects'} are left out: {error}")
         return {}
+    return _numbered(name, [{"kind": "ignore", "polygon": e, "classes": classes} for e in areas])
+
+
+def _unmasked_zones(camera: Setting, notes: list[str]) -> Rules:
+    try:
+        masks = _read_masks(camera["motion"]["mask"], camera, notes)
+        areas = _outlines(1 - _draw(masks), _MIN_WIDTH) if masks else []
+    except ConfigError as error:
+        notes.append(f"the motion masks are left out: {error}")
+        return {}
+    rules = _numbered(_UNMASKED, [{"kind": "zone", "polygon": e, "classes": []} for e in areas])
     if rules:
-        notes.append(f"to ignore what its masks cover, limit alerts to: {', '.join(rules)}")
-    elif zones:
-        notes.append("the masks are left out: they cover the whole picture")
+        notes.append(f"to ignore what its motion masks cover, limit alerts to: {', '.join(rules)}")
+    elif masks:
+        notes.append("the motion masks are left out: they cover the whole picture")
     return rules
+
+
+def _numbered(name: str, rules: Sequence[dict[str, object]]) -> Rules:
+    return {name if n == 1 else f"{name}-{n}": rule for n, rule in enumerate(rules, 1)}
 
 
 def _read_masks(masks: Setting, camera: Setting, notes: list[str]) -> list[_Polygon]:

@@ -194,7 +194,8 @@ class _Importer:
                 kept.append(f"{name} stays {present[name]}: shorten it with --shorten-retention")
             elif wanted_us != present_us:
                 changes[name] = wanted_us
-        known = {each["name"] for each in self._call("GET", f"/v1/cameras/{id_}/rules")["items"]}
+        lists = (self._call("GET", f"/v1/cameras/{id_}/{e}") for e in ("rules", "ignored-areas"))
+        known = {each["name"] for listed in lists for each in listed["items"]}
         rules = {name: rule for name, rule in camera.rules.items() if name not in known}
         stored = self._store(id_, changes, rules)
         self._report(id_, "changed" if stored else "unchanged", "", *stored, *kept, *camera.notes)
@@ -207,7 +208,11 @@ class _Importer:
             if times:
                 self._call("PATCH", _RETENTION, body={"camera": id_, **times})
             for name, rule in rules.items():
-                self._call("PUT", f"/v1/cameras/{id_}/rules/{name}", body=rule)
+                path, body = "rules", dict(rule)
+                if rule["kind"] == "ignore":
+                    path = "ignored-areas"
+                    del body["kind"]
+                self._call("PUT", f"/v1/cameras/{id_}/{path}/{name}", body=body)
         lists = {"retention": [*map(" ".join, times.items())], "zones and rules": [*rules]}
         return [f"{title}: {', '.join(parts)}" for title, parts in lists.items() if parts]
 

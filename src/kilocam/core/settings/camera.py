@@ -1,7 +1,10 @@
 """The tables `[[camera]]`."""
 
-from typing import Annotated
+from typing import Annotated, Self
 
+from pydantic import Field, model_validator
+
+from kilocam.core.errors import ConfigError
 from kilocam.core.settings.fields import (
     EventMargin,
     OptionalRetention,
@@ -11,6 +14,30 @@ from kilocam.core.settings.fields import (
     checked_id,
 )
 from kilocam.core.types.camera_options import CameraOptions, Transport
+from kilocam.core.types.camera_rules import parse_rule
+from kilocam.core.types.object_classes import OBJECT_GROUPS
+
+
+class IgnoredAreaSettings(Section):
+    """An area in which objects are not detected."""
+
+    polygon: tuple[tuple[float, float], ...]
+    classes: tuple[str, ...] = ()
+
+    @property
+    def definition(self) -> dict[str, object]:
+        """As a rule."""
+        return {"kind": "ignore", **self.model_dump(mode="json", exclude_defaults=True)}
+
+    @model_validator(mode="after")
+    def _check(self) -> Self:
+        for each in set(self.classes) - OBJECT_GROUPS.keys():
+            raise ValueError(f"classes: {each!r} is not one of {', '.join(OBJECT_GROUPS)}")
+        try:
+            parse_rule("area", self.definition)
+        except ConfigError as error:
+            raise ValueError(str(error).removeprefix("rule 'area': ")) from None
+        return self
 
 
 class _CameraBasics(Section):
@@ -39,6 +66,9 @@ class _CameraBasics(Section):
     weight: Weight = 1.0
     """How often this camera is analysed if the machine is overloaded: `2` means twice as often as
     others. Between 0.1 and 10."""
+    ignore: Annotated[tuple[IgnoredAreaSettings, ...], Field(max_length=32)] = ()
+    """Areas in which objects are not detected, such as `[{polygon = [[0, 0], [0.3, 0], [0.3, 0.5]],
+    classes = ["person"]}]`. Corners are fractions of the picture. Without `classes`: all."""
 
 
 class CameraSettings(CameraOptions, _CameraBasics):

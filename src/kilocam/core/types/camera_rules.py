@@ -56,6 +56,13 @@ class Mask:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Ignore:
+    """An area of the picture in which objects are not detected."""
+
+    polygon: tuple[Point, ...]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Blur:
     """Moving objects that are hidden from viewers."""
 
@@ -106,15 +113,16 @@ class Speed:
     above_kmh: float
 
 
-RuleCondition = Zone | Mask | Blur | Line | Loitering | LeftObject | Crowd | Speed
+RuleCondition = Zone | Mask | Ignore | Blur | Line | Loitering | LeftObject | Crowd | Speed
 KINDS: Mapping[str, type[RuleCondition]] = {
     "zone": Zone, "line": Line, "loitering": Loitering, "left_object": LeftObject,
-    "crowd": Crowd, "speed": Speed, "mask": Mask, "blur": Blur,
+    "crowd": Crowd, "speed": Speed, "mask": Mask, "blur": Blur, "ignore": Ignore,
 }  # fmt: skip
 assert set(KINDS.values()) == set(get_args(RuleCondition))
 _FIELDS: Mapping[str, tuple[str, ...]] = {
     "zone": ("polygon",),
     "mask": ("polygon",),
+    "ignore": ("polygon",),
     "blur": ("hides",),
     "line": ("line",),
     "loitering": ("zone", "seconds"),
@@ -124,6 +132,8 @@ _FIELDS: Mapping[str, tuple[str, ...]] = {
 }
 REDACTION_KINDS = ("mask", "blur")
 """Kinds that hide parts of pictures from viewers; they have no classes and no schedule."""
+IGNORE_KIND = "ignore"
+KINDS_WITHOUT_HITS = (*REDACTION_KINDS, IGNORE_KIND)
 BLUR_TARGETS = ("heads", "people", "plates", "vehicles")
 _DEFAULTS: Mapping[str, object] = {"reach": 3.0}
 _LEFT_OBJECT_CLASSES = ("backpack", "suitcase", "handbag")
@@ -178,7 +188,7 @@ class Rule:
     @property
     def zone(self) -> str | None:
         """The name of the zone that the rule uses."""
-        return None if isinstance(self.test, Zone | Mask | Blur | Line | Speed) else self.test.zone
+        return self.test.zone if isinstance(self.test, Loitering | LeftObject | Crowd) else None
 
 
 def parse_rule(name: str, definition: Mapping[str, Any], version: int = 0) -> Rule:
@@ -256,6 +266,8 @@ def _test(kind: str, given: Mapping[str, Any]) -> RuleCondition:
             return Zone(polygon=_polygon("polygon", given["polygon"]))
         case "mask":
             return Mask(polygon=_polygon("polygon", given["polygon"]))
+        case "ignore":
+            return Ignore(polygon=_polygon("polygon", given["polygon"]))
         case "blur":
             return _blur(given["hides"])
         case "line":

@@ -1,7 +1,8 @@
 """Contributions of windows to events, and rebuilding events from them.
 
 An event is computed from all contributions with its id. So the same windows give the same rows, in
-whatever order and however often they are written.
+whatever order and however often they are written. Corrections of users are applied here too, so
+that no later write undoes them.
 """
 
 from collections import Counter
@@ -13,11 +14,13 @@ from kilocam.core import CameraKey, Window
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.object_classes import label_precision
 from kilocam.database import Row, Transaction
+from kilocam.database.named_queries import load_queries
 from kilocam.events.columns import encode_attributes, load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.types import ChangeKind, EventChange
 
 _SQL = load_event_queries()
+_CORRECTED_SQL = load_queries("kilocam.events.store", "corrected_events.sql")
 
 EVENTS_TOPIC = "insights"
 """Outbox topics are `insights.<camera>`."""
@@ -36,6 +39,10 @@ class ContributionKind(StrEnum):
     CAMERA = "camera"
     HEALTH = "health"
     EXTERNAL = "external"
+
+
+_OF_OBJECTS = (ContributionKind.DETECTION, ContributionKind.BACKFILL, ContributionKind.CAMERA)
+"""Only their events can be corrected."""
 
 
 async def replace_contributions(
@@ -61,9 +68,9 @@ async def add_contributions(
 ) -> list[str]:
     """Add contributions of one kind, after the windows' earlier ones were deleted.
 
-    `lost` are the ids of events that lost a contribution. Each event is rebuilt and published once,
-    however many windows add to it. Returns the ids of all events that were created, rebuilt or
-    withdrawn.
+    `lost` are the ids of events whose stored contributions have changed. Each event is rebuilt and
+    published once, however many windows add to it. Returns the ids of all events that were
+    created, rebuilt or withdrawn.
     """
     parts = Counter(each.event_id for _, each in added)
     touched = sorted({*parts, *lost})
@@ -71,7 +78,8 @@ async def add_contributions(
         return touched
     since_us = earliest_row_us(touched, *{window.start_us for window, _ in added})
     before = await transaction.fetch(_SQL["drop_events"], tenant, touched, since_us)
-    known = {row["id"] for row in before}
+    corrected = await _find_corrected(transaction, tenant, touched) if kind in _OF_OBJECTS else []
+    known = {*(row["id"] for row in before), *corrected}
     added = _with_plates(added, before)
     whole: list[tuple[Window, Contribution]] = []
     others: list[tuple[Window, Contribution]] = []
@@ -82,11 +90,20 @@ async def add_contributions(
         await transaction.execute(_SQL["open_events"], tenant, kind, *_columns(whole), EVENTS_TOPIC)
     if others:
         await transaction.execute(_SQL["put_contributions"], tenant, kind, *_columns(others))
-    again = sorted({*known, *(each.event_id for _, each in others)})
+    if corrected:
+        await transaction.execute(_CORRECTED_SQL["apply"], tenant, corrected, since_us)
+    again = sorted({*touched} - {each.event_id for _, each in whole})
     after = await _rebuild_events(transaction, tenant, again, before, since_us)
     if bodies := _bodies(compare_events(tenant, before, after)):
         await transaction.execute(_SQL["add_changes_to_outbox"], tenant, EVENTS_TOPIC, bodies)
     return touched
+
+
+async def _find_corrected(
+    transaction: Transaction, tenant: str, events: Sequence[str]
+) -> list[str]:
+    rows = await transaction.fetch(_CORRECTED_SQL["corrected"], tenant, events)
+    return [row["id"] for row in rows]
 
 
 def _with_plates(
@@ -152,6 +169,7 @@ async def _drop_picture_results(transaction: Transaction, tenant: str, ids: Sequ
 async def _withdraw(transaction: Transaction, tenant: str, gone: Sequence[Row]) -> None:
     ids = [row["id"] for row in gone]
     await _drop_picture_results(transaction, tenant, ids)
+    await transaction.execute(_CORRECTED_SQL["drop_hits"], tenant, ids, earliest_row_us(ids))
     await transaction.execute(
         _SQL["withdraw"], tenant, ids,
         *([row[name] for row in gone] for name in ("start_us", "camera", "label")), _classes(gone),

@@ -14,6 +14,7 @@ from kilocam.core.metrics import counts_by_label
 from kilocam.database import TenantDatabase
 from kilocam.events import BackfillQueue
 from kilocam.fleet import load_camera_rules
+from kilocam.roles.analyst.corrections import CorrectingWorkers, CorrectionCache
 from kilocam.supervisor.role_process import RoleProcess
 
 _OPTIONS = PoolOptions(workers=1, start_s=300.0, task_s=120.0)
@@ -44,7 +45,10 @@ async def backfill_service(
     on_created(workers)
     queue = BackfillQueue(database, clock, load_camera_rules)
     try:
-        yield BackfillService(workers=workers, sink=queue, partitions=partitions, on_saved=on_saved)
+        correcting = CorrectingWorkers(workers, CorrectionCache(database, clock))
+        yield BackfillService(
+            workers=correcting, sink=queue, partitions=partitions, on_saved=on_saved
+        )
     finally:
         await workers.__aexit__()
 

@@ -61,6 +61,7 @@ from kilocam.operations import OperationKind, OperationStore, OperationWorker
 from kilocam.record import Archive
 from kilocam.roles.analyst.backfill import backfill_service, show_metrics
 from kilocam.roles.analyst.camera_settings import CameraAnalysisSettings
+from kilocam.roles.analyst.corrections import CorrectingWorkers, CorrectionCache
 from kilocam.roles.analyst.detector_selection import DetectorSelection
 from kilocam.roles.analyst.enrichments import Enrichments, enrichment_services
 from kilocam.roles.analyst.machine_share import (
@@ -169,6 +170,7 @@ class _AnalystProcess:
         self._clock = SystemClock()
         self._bus = create_bus(child)
         self._database = TenantDatabase(installation.shards, installation.database_secrets)
+        self._corrections = CorrectionCache(self._database, self._clock)
         self._command = _worker_command(installation)
         self._model_file = installation.data.model_status(child.name)
         self._models = DetectorSelection(
@@ -265,14 +267,14 @@ class _AnalystProcess:
         strong = StrongLookService(
             footage=footage, workers=strong_workers, sink=storage, states=states, clock=self._clock,
             core_share=self._limits.shares.divide(1).strong_look,
-            labels=by_camera.labels_of,
+            labels=by_camera.labels_of, corrections=self._corrections.of_camera,
             is_installed=partial(is_installed, STRONG_MODEL, models_directory()),
             find_embedder=partial(find_embedder, enrichments, settings.likeness),
         )  # fmt: skip
         analyst = AnalysisService(
             source=BusWindowSource(self._bus, leases),
             sink=storage,
-            workers=self._models.guard(batcher),
+            workers=CorrectingWorkers(self._models.guard(batcher), self._corrections),
             options=AnalysisOptions(
                 scheduler=scheduler,
                 labels=by_camera.labels_of,

@@ -35,7 +35,9 @@ from kilocam.api.operations.player.timeline import TimelineOperations
 from kilocam.api.operations.privacy import PrivacyOperations
 from kilocam.api.operations.retention import RetentionOperations
 from kilocam.api.operations.retention_preview import RetentionPreview
+from kilocam.api.operations.review.corrections import CorrectionOperations
 from kilocam.api.operations.review.crops import CropOperations
+from kilocam.api.operations.review.ignored_areas import IgnoredAreaOperations
 from kilocam.api.operations.review.incidents import IncidentOperations
 from kilocam.api.operations.review.seen_events import SeenEventOperations
 from kilocam.api.operations.rules import RuleOperations
@@ -61,6 +63,7 @@ from kilocam.events import (
 )
 from kilocam.events.alerts.checker import EventJudge
 from kilocam.events.charts.service import ChartService
+from kilocam.events.corrections.store import CorrectionStore
 from kilocam.events.review.service import ReviewService
 from kilocam.events.timeline.event_timeline import EventTimeline
 from kilocam.fleet import (
@@ -162,6 +165,7 @@ async def event_operations(
     )
     backfills = BackfillRequestStore(database, installation.limits.shares.divide(1).backfill)
     hits = RuleHitStore(database, load_camera_rules)
+    corrections = CorrectionStore(database, load_camera_rules)
     importer = site_footage_receiver(installation)
     answers = await stack.enter_async_context(question_service(settings.llm, settings.site))
     digests = DigestOperations(
@@ -205,6 +209,8 @@ async def event_operations(
         ),
         CropOperations(stores.playback, cameras),
         SeenEventOperations(ReviewService(database), stores.users, stores.regions),
+        CorrectionOperations(corrections, events, stores.playback, cameras, stores.users),
+        IgnoredAreaOperations(fleet),
         RuleOperations(fleet, hits, cameras),
         RuleEvaluation(fleet, hits, stores.operations),
         TimeZoneOperations(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),

@@ -46,7 +46,9 @@ async def test_import_can_be_tried_and_repeated_and_shortens_nothing_unasked(api
     assert not await retention(api)
     assert "1 added, 1 changed" in await run(*frigate)
     assert await retention(api) == {"front_door": ("3d", "30d"), "yard": ("7d", "30d")}
-    assert len(ok(await api.admin().get("/v1/cameras/front_door/rules"))["items"]) == 4
+    assert len(ok(await api.admin().get("/v1/cameras/front_door/rules"))["items"]) == 3
+    [area] = ok(await api.admin().get("/v1/cameras/front_door/ignored-areas"))["items"]
+    assert (area["name"], area["classes"]) == ("ignored-car", ["car"])
     assert "2 unchanged" in await run(*frigate)
     await run(*frigate, "--shorten-retention")
     assert (await retention(api))["yard"] == ("3d", "30d")

@@ -42,6 +42,9 @@ _FIELDS = {
     "timezone": translatable("Time zone"),
     "reviewed": translatable("Seen"),
     "seen": translatable("Seen"),
+    "event_id": translatable("Event"),
+    "right_class": translatable("Right class"),
+    "dismissed": translatable("Dismissed"),
     "password": translatable("Password"),
     "method": translatable("Method"),
 }
@@ -63,6 +66,7 @@ _VIEWS = {
     "get_snapshot": "cameras",
     "get_still": "cameras",
     "get_crop": "cameras",
+    "get_correction_picture": "cameras",
     "get_kept_picture": "cases",
 }
 """One look at a view causes many of these. Those with the same value form one line."""

@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping, Sequence
 
 from kilocam.core.languages import join_all, translate, translate_noun, translate_term
-from kilocam.core.types.camera_rules import REDACTION_KINDS
+from kilocam.core.types.camera_rules import KINDS_WITHOUT_HITS
 from kilocam.events.ask.caller_data import CallerData, CameraRule, ToolRefused
 from kilocam.events.ask.coverage import MAX_CAMERAS, find_coverage
 from kilocam.events.ask.coverage_text import describe_missing, is_complete
@@ -129,7 +129,7 @@ async def _fetch_rules(data: CallerData, camera: str) -> Sequence[CameraRule]:
         if error.status != 404:
             raise
         return ()  # the camera was removed; its events still exist
-    return [rule for rule in rules if rule.kind not in REDACTION_KINDS]  # masks have no hits
+    return [rule for rule in rules if rule.kind not in KINDS_WITHOUT_HITS]
 
 
 def _words_of(rule: CameraRule, asked: set[str]) -> set[str]:

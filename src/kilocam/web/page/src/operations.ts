@@ -151,6 +151,12 @@ export type RetentionDurations = { keep?: string | null; keep_events?: string | 
 export type RetentionRuleOut = { camera: string; group: string; own: RetentionDurations; rule: RetentionDurations; };
 export type RetentionRuleList = { default: RetentionDurations; items: Array<RetentionRuleOut>; next_cursor?: null; };
 export type PlannedChange = { keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; groups?: Array<string> | null; };
+export type CorrectionOut = { event_id: string; camera: string; detected: string; class: string | null; is_remembered: boolean; start: string; best: string; box: Array<number>; by: string; at: string; };
+export type CorrectionList = { items: Array<CorrectionOut>; next_cursor: string | null; };
+export type Hours = { days: Array<"mon" | "tue" | "wed" | "thu" | "fri" | "sat" | "sun">; from: string; to: string; };
+export type Schedule = { time_zone?: string; hours?: Array<Hours>; };
+export type IgnoredAreaOut = { polygon: Array<Array<number>>; classes?: Array<string>; schedule?: Schedule | null; name: string; title: string; };
+export type IgnoredAreaList = { items: Array<IgnoredAreaOut>; next_cursor?: null; };
 export type ClassTallyOut = { class: string; events: number; at_once: number; };
 export type IncidentCardOut = { id: string; start: string; end: string; cameras: Array<string>; classes: Array<ClassTallyOut>; zones: Array<string>; pictures: Array<EventOut>; seen: boolean; seen_by: string; unusual: string; };
 export type IncidentList = { silent_regions?: Array<string>; items: Array<IncidentCardOut>; next_cursor: string | null; as_of: string; day: string; };
@@ -161,8 +167,6 @@ export type BlindTimeOut = { camera: string; start: string; end: string; cause: 
 export type ReviewNotes = { silent_regions?: Array<string>; unusual: Array<IncidentCardOut>; quieter: Array<QuietTimeOut>; missing: Array<BlindTimeOut>; missing_cameras: number; analysed: boolean; };
 export type SeenMark = { silent_regions?: Array<string>; id: string; };
 export type SeenEvents = { silent_regions?: Array<string>; events: Array<string>; seen_by: Array<string>; };
-export type Hours = { days: Array<"mon" | "tue" | "wed" | "thu" | "fri" | "sat" | "sun">; from: string; to: string; };
-export type Schedule = { time_zone?: string; hours?: Array<Hours>; };
 export type RuleOut = { kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; name: string; title: string; version: number; updated: string; };
 export type RuleList = { items: Array<RuleOut>; next_cursor?: null; };
 export type HitOut = { rule: string; kind: string; version: number; camera: string; at: string; event_id: string | null; class: string; direction: string | null; value: number | null; uncertainty: number | null; snapshot_url: string; clip_url: string; };
@@ -335,7 +339,14 @@ export type Operations = {
   list_retention_rules: [{ }, RetentionRuleList];
   change_retention_rule: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; }, RetentionRuleOut];
   preview_retention: [{ changes: Array<PlannedChange>; }, FootageLossOut];
+  correct_event: [{ id: string; event_id: string; class?: string | null; dismissed?: boolean; }, CorrectionOut];
+  undo_correction: [{ id: string; event_id: string; }, null];
+  list_corrections: [{ id: string; limit?: number; cursor?: string | null; }, CorrectionList];
+  get_correction_picture: [{ id: string; event_id: string; }, Blob];
   get_crop: [{ id: string; at: string; part?: string; }, Blob];
+  list_ignored_areas: [{ id: string; }, IgnoredAreaList];
+  put_ignored_area: [{ id: string; name: string; polygon: Array<Array<number>>; classes?: Array<string>; schedule?: Schedule | null; title?: string; }, IgnoredAreaOut];
+  remove_ignored_area: [{ id: string; name: string; }, null];
   list_incidents: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; limit?: number; cursor?: string | null; region?: string; }, IncidentList];
   count_incidents: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; since?: string; region?: string; }, IncidentCount];
   list_incident_days: [{ camera?: string; class?: string; group?: string; zone?: string; day?: string | null; days?: number; timezone?: string; as_of?: string; unseen?: boolean; region?: string; }, IncidentDays];
@@ -525,7 +536,14 @@ export const ROUTES = {
   list_retention_rules: ["GET", "/v1/retention/rules"],
   change_retention_rule: ["PATCH", "/v1/retention/rules"],
   preview_retention: ["POST", "/v1/retention/preview"],
+  correct_event: ["PUT", "/v1/cameras/{id}/corrections/{event_id}"],
+  undo_correction: ["DELETE", "/v1/cameras/{id}/corrections/{event_id}"],
+  list_corrections: ["GET", "/v1/cameras/{id}/corrections"],
+  get_correction_picture: ["GET", "/v1/cameras/{id}/corrections/{event_id}/picture.jpg"],
   get_crop: ["GET", "/v1/cameras/{id}/crop.jpg"],
+  list_ignored_areas: ["GET", "/v1/cameras/{id}/ignored-areas"],
+  put_ignored_area: ["PUT", "/v1/cameras/{id}/ignored-areas/{name}"],
+  remove_ignored_area: ["DELETE", "/v1/cameras/{id}/ignored-areas/{name}"],
   list_incidents: ["GET", "/v1/incidents"],
   count_incidents: ["GET", "/v1/incidents/count"],
   list_incident_days: ["GET", "/v1/incidents/days"],

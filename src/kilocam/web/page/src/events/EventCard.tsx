@@ -2,9 +2,11 @@
 import { Scissors, Check, Images, Route } from "lucide-preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { EventFields, withQuality } from "../api";
+import { CorrectButtons } from "../corrections/CorrectButtons";
 import { EventPicture } from "./EventPicture";
 import { IconButton } from "../ui/IconButton";
 import { PlateFields, PlateLabel } from "./PlateLabel";
+import { attempt } from "../ui/Dialog";
 import { avoidH265, withH265 } from "../h265";
 import { classFamily, classIcon, className } from "../ui/classes";
 import { formatWhen } from "../format";
@@ -12,6 +14,7 @@ import { keepFootage } from "../evidence/KeepFootage";
 import { operates, useCameraName, useShared } from "../session";
 import { t } from "../i18n";
 import { linkToEvent } from "../player/address";
+import { undoCorrection, useCorrections } from "../corrections/changes";
 import "./search.css";
 
 /** The server's names of colours are also those of CSS. */
@@ -67,7 +70,23 @@ type Playable = {
   markSeen?: (ids: string[], seen: boolean) => void;
 };
 
-export function EventCard({ card, playing, play, words, opened, open, seen, markSeen }: Playable) {
+/** A list of results holds still, so the card itself shows a correction. */
+export function EventCard(given: Playable) {
+  const { card, opened, open } = given;
+  const label = useCorrections().get(card.id);
+  if (label !== null) return <PlayableCard {...given} card={label ? { ...card, class: label } : card} />;
+  return (
+    <article class="card event-card dismissed">
+      {t("Dismissed")}
+      <button onClick={attempt(() => undoCorrection(card))}>{t("Undo")}</button>
+      {open && !opened && !!card.beside.length && (
+        <button onClick={() => open(card.id)}>{t("{0} more", card.beside.length)}</button>
+      )}
+    </article>
+  );
+}
+
+function PlayableCard({ card, playing, play, words, opened, open, seen, markSeen }: Playable) {
   const nameOf = useCameraName();
   const [quote] = card.text;
   // Only the server has names for faults.
@@ -163,6 +182,7 @@ function Actions({ card }: { card: Card }) {
       {operates(session, card.camera) && (
         <IconButton icon={Scissors} label={t("Save a clip")} onClick={save} />
       )}
+      <CorrectButtons event={card} />
     </>
   );
 }

@@ -2,8 +2,10 @@
 import { useState } from "preact/hooks";
 import { ChevronLeft, SlidersHorizontal } from "lucide-preact";
 import { CameraControls } from "../controls/CameraControls";
+import { CorrectionList } from "../corrections/CorrectionList";
 import { ClipForm } from "../evidence/KeepFootage";
 import { t } from "../i18n";
+import { operates, useShared } from "../session";
 import { IconButton } from "../ui/IconButton";
 import { TURNED_PHONE, useMedia } from "../ui/useMedia";
 import { Period } from "./address";
@@ -37,6 +39,7 @@ type Props = {
 export function CameraPage({ id, query, listed, silentSince }: Props) {
   const player = usePlayer(id, query);
   const { ids, camera, several, rules, clip } = player;
+  const { session } = useShared();
   usePlayerKeys(player);
   // A camera that was removed is not listed either, but its footage is there.
   if (listed && !camera && player.footage.trouble?.status === 404) return <NoCamera id={id} />;
@@ -64,6 +67,7 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
       {!several && (
         <div class="player-rules">
           <RulesEditor camera={id} {...rules} />
+          {operates(session, id) && <CorrectionList camera={id} />}
         </div>
       )}
     </section>

@@ -1,6 +1,7 @@
 // The events of the shown time as pictures, or the hits of a search or a box.
 import { useMemo, useState } from "preact/hooks";
 import { Route, X } from "lucide-preact";
+import { CorrectButtons } from "../corrections/CorrectButtons";
 import { EventPicture } from "../events/EventPicture";
 import { formatClock, formatDate, formatDay, humanise } from "../format";
 import { language, t } from "../i18n";
@@ -140,6 +141,7 @@ function EventItem({ event, player: { playback, jumps, several } }: { event: Lis
           {several && <small class="caption">{nameOf(event.camera)}</small>}
         </button>
         {hasRoute && <IconButton icon={Route} label={t("Follow")} href={`#/follow/${event.id}`} />}
+        <CorrectButtons event={event} />
       </li>
     ),
     [event, isCurrent, nameOf(event.camera)],

@@ -1,6 +1,7 @@
 // An incident: its best picture, when, what and where, and what can be done with it.
 import { Scissors, Check, Layers, Route, Sparkles } from "lucide-preact";
 import { ClassTallyOut, IncidentCardOut } from "../operations";
+import { CorrectButtons } from "../corrections/CorrectButtons";
 import { EventPicture } from "../events/EventPicture";
 import { IconButton } from "../ui/IconButton";
 import { IncidentEvents, canFollow, incidentLink, playerLink } from "./IncidentEvents";
@@ -106,6 +107,7 @@ function Actions({ card, scope, mark, leave, title }: Given & { title: string })
           {count}
         </button>
       )}
+      {count === 1 && <CorrectButtons event={best} />}
       {canFollow(best) && (
         <IconButton class="follow-it" icon={Route} label={t("Follow")} href={`#/follow/${best.id}`} />
       )}

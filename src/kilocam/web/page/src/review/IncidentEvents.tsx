@@ -1,6 +1,7 @@
 // The single events of an incident, in order of time.
 import { Route } from "lucide-preact";
 import { useState } from "preact/hooks";
+import { CorrectButtons } from "../corrections/CorrectButtons";
 import { EventOut, IncidentCardOut } from "../operations";
 import { EventPicture } from "../events/EventPicture";
 import { IconButton } from "../ui/IconButton";
@@ -44,6 +45,7 @@ export function IncidentEvents({ incident, scope, seen, leave }: Given) {
             {canFollow(event) && (
               <IconButton icon={Route} label={t("Follow")} href={`#/follow/${event.id}`} />
             )}
+            <CorrectButtons event={event} />
           </li>
         ))}
       </ul>

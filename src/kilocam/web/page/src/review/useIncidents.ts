@@ -1,6 +1,7 @@
 // A list of incidents. It holds still: what arrives later is only counted, until the user asks for it.
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ApiError, api } from "../api";
+import { countCorrections, useCorrections } from "../corrections/changes";
 import { Filters, Scope, scopeOf } from "./filters";
 import { IncidentCardOut, ReviewNotes } from "../operations";
 
@@ -74,6 +75,13 @@ export function useIncidents(filters: Filters) {
     if (listing?.filters !== filters || !listing.notes) void reload(listing);
     return () => void round.current++;
   }, [filters]);
+  useCorrections();
+  const corrections = useRef(countCorrections());
+  useLayoutEffect(() => {
+    // An event that comes back by an undo is a new arrival, so the list is a new one.
+    if (corrections.current !== countCorrections()) void reload();
+    corrections.current = countCorrections();
+  }, [countCorrections()]);
   const showMore = async () => {
     const { scope, cursor } = listing!;
     const { items, next_cursor } = await api("list_incidents", { ...scope, cursor, unseen: !filters.show });

@@ -2,13 +2,12 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { ArrowLeftRight, Eraser } from "lucide-preact";
 import { ApiError, api } from "../api";
-import { BLURRED, KINDS, hidesParts } from "./kinds";
+import { BLURRED, KINDS, Rule, hidesParts } from "./kinds";
 import { Choices, Field, Form, Option, Values } from "../ui/Form";
 import { DRAWING_KEYS } from "./RulesOverlay";
 import { Draft, Rules } from "./useRules";
 import { HoursFields } from "../notifications/RuleForm";
 import { IconButton } from "../ui/IconButton";
-import { RuleOut } from "../operations";
 import { chooseName, clockOf, hoursOf, readDefinition, sidesOf } from "./definition";
 import { className } from "../ui/classes";
 import { forgetZones } from "./useZoneTitle";
@@ -26,7 +25,9 @@ async function store(values: Values, { camera, draft, rules, draw, reload }: Giv
   if (same && draft.rule) throw ApiError.at("title", t("Another rule has this name."));
   if (same && !confirm(t("Replace the rule {0}?", same.title))) return;
   const name = (draft.rule ?? same)?.name ?? chooseName(wanted, rules);
-  await api("put_rule", { ...definition, id: camera, name });
+  const { kind, polygon, classes, schedule, title } = definition;
+  if (kind !== "ignore") await api("put_rule", { ...definition, kind, id: camera, name });
+  else await api("put_ignored_area", { id: camera, name, title, polygon: polygon!, classes, schedule });
   forgetZones();
   reload();
   draw(null);
@@ -100,7 +101,7 @@ function ClassField({ kind, rule }: Draft) {
   return <Field name="classes" label={t("Of what")} {...{ options, initial }} />;
 }
 
-function KindFields({ kind, rule, rules }: Draft & { rules: RuleOut[] }) {
+function KindFields({ kind, rule, rules }: Draft & { rules: Rule[] }) {
   const zones = rules.filter((each) => each.kind === "zone").map(({ name, title }): Option => [name, title]);
   const [width, length] = sidesOf(rule?.ground);
   const number = (name: string, label: string, value: unknown, min: number, max: number, step = "any") => (
@@ -127,7 +128,7 @@ function KindFields({ kind, rule, rules }: Draft & { rules: RuleOut[] }) {
   );
 }
 
-function Times({ rule }: { rule?: RuleOut }) {
+function Times({ rule }: { rule?: Rule }) {
   const hours = hoursOf(rule?.schedule);
   if (rule?.schedule?.hours?.[1])
     return <small>{t("Its times were set through the API, and they stay.")}</small>;

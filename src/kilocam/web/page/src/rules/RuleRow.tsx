@@ -2,18 +2,19 @@
 import { BellPlus, ChartColumn, History, Pencil, Trash2 } from "lucide-preact";
 import { api } from "../api";
 import { ApplyToPast } from "./ApplyToPast";
-import { BLURRED, KINDS, pointsOf } from "./kinds";
-import { CountOut, RuleOut } from "../operations";
+import { BLURRED, KINDS, Rule, hasHits, pointsOf } from "./kinds";
+import { CountOut } from "../operations";
 import { IconButton } from "../ui/IconButton";
 import { Menu } from "../ui/Menu";
 import { RuleForm } from "../notifications/RuleForm";
 import { Rules } from "./useRules";
 import { announce, attempt, openDialog } from "../ui/Dialog";
+import { className } from "../ui/classes";
 import { labelsOf } from "../notifications/ruleText";
 import { operates, useShared } from "../session";
 import { t } from "../i18n";
 
-export function RuleRow({ camera, rule, rules, counts, draw, reload }: Rules & { camera: string; rule: RuleOut }) {
+export function RuleRow({ camera, rule, rules, counts, draw, reload }: Rules & { camera: string; rule: Rule }) {
   const { session } = useShared();
   const { name, title, kind } = rule;
   const { icon: Icon, name: kindName } = KINDS[kind];
@@ -23,7 +24,8 @@ export function RuleRow({ camera, rule, rules, counts, draw, reload }: Rules & {
   const remove = async () => {
     const users = rules.filter(({ zone }) => zone === name).map((each) => each.title);
     if (users.length) return announce(t("First remove the rules that use this zone: {0}.", users.join(", ")));
-    if (await confirmRemoval(camera, rule)) await api("remove_rule", { id: camera, name }).then(reload);
+    const operation = kind === "ignore" ? "remove_ignored_area" : "remove_rule";
+    if (await confirmRemoval(camera, rule)) await api(operation, { id: camera, name }).then(reload);
   };
   return (
     <li class="card" data-kind={kind}>
@@ -57,7 +59,7 @@ export function RuleRow({ camera, rule, rules, counts, draw, reload }: Rules & {
             onClick={() => draw({ kind, rule, points: pointsOf(rule), corner: 0 })}
             showLabel
           />
-          {kind !== "mask" && kind !== "blur" && (
+          {hasHits(kind) && (
             <IconButton icon={History} label={t("Apply to the past")} onClick={applyToPast} showLabel />
           )}
           <IconButton icon={Trash2} label={t("Remove")} onClick={attempt(remove)} showLabel />
@@ -68,7 +70,7 @@ export function RuleRow({ camera, rule, rules, counts, draw, reload }: Rules & {
 }
 
 /** The question names the alerts that wait for a zone. */
-async function confirmRemoval(camera: string, { name, title, kind }: RuleOut): Promise<boolean> {
+async function confirmRemoval(camera: string, { name, title, kind }: Rule): Promise<boolean> {
   const zones = kind === "zone" ? (await api("list_zones", {})).items : [];
   const { rules = [], other_rules = 0 } = zones.find((zone) => zone.camera === camera && zone.name === name) ?? {};
   const names = [...rules, ...(other_rules ? [t("{0} of other people", other_rules)] : [])];
@@ -78,8 +80,12 @@ async function confirmRemoval(camera: string, { name, title, kind }: RuleOut): P
 }
 
 /** `Today 4 in, 6 out`. */
-function describeToday(rule: RuleOut, counts?: CountOut[]): string {
+function describeToday(rule: Rule, counts?: CountOut[]): string {
   if (rule.kind === "mask") return t("not shown to viewers");
+  if (rule.kind === "ignore") {
+    const classes = rule.classes?.map((each) => className(each, 2)).join(", ");
+    return classes ? t("Not detected here: {0}", classes) : t("nothing is detected here");
+  }
   if (rule.hides) return t("Mostly blurred for viewers: {0}", labelsOf(rule.hides, BLURRED).join(", "));
   if (!counts) return "…";
   const mine = counts.filter((count) => count.rule === rule.name);

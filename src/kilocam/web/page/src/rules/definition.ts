@@ -1,19 +1,19 @@
 // From the form of a rule to the request that stores it.
-import { ActiveHours, Operations, RuleOut, Schedule } from "../operations";
+import { ActiveHours, Operations, Schedule } from "../operations";
 import { ApiError } from "../api";
 import { Draft } from "./useRules";
-import { KINDS } from "./kinds";
+import { KINDS, Kind, Rule } from "./kinds";
 import { Values, newId } from "../ui/Form";
 import { cameraZone, slug } from "../format";
 import { distance } from "./drawing";
 import { readHours } from "../notifications/RuleForm";
 import { t } from "../i18n";
 
-type Definition = Omit<Operations["put_rule"][0], "id" | "name">;
+type Definition = Omit<Operations["put_rule"][0], "id" | "name" | "kind"> & { kind: Kind };
 const DAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"] as const;
 
 /** The fixed name for a new rule, from its title as far as that has Latin letters. */
-export function chooseName(title: string, rules: RuleOut[]): string {
+export function chooseName(title: string, rules: Rule[]): string {
   const words = slug(title).slice(0, 48);
   const name = /^[a-z\d][\w-]*$/.test(words) ? words : `rule-${newId()}`;
   const choices = [name, ...rules.map((_, n) => `${name}-${n + 2}`)];
@@ -65,6 +65,6 @@ export function readDefinition(values: Values, { kind, points, rule }: Draft): D
     ...Object.fromEntries(numbers.map((name) => [name, Number(text(name))])),
     ...(shape && { [shape.field]: points }),
     ...(kind === "speed" && { ground: readGround(values, rule?.ground) }),
-    ...(kind === "blur" && { hides: all("hides") as RuleOut["hides"] }),
+    ...(kind === "blur" && { hides: all("hides") as Rule["hides"] }),
   };
 }

@@ -1,11 +1,13 @@
 // The kinds of rules that a camera can have.
-import { EyeOff, Gauge, Grip, Hourglass, LucideIcon, Luggage, Pentagon, Spline, Users } from "lucide-preact";
+import { Ban, EyeOff, Gauge, Grip, Hourglass, LucideIcon, Luggage, Pentagon, Spline, Users } from "lucide-preact";
 import { Option } from "../ui/Form";
 import { RuleOut } from "../operations";
 import { t } from "../i18n";
 
 export type Point = [number, number];
-export type Kind = RuleOut["kind"];
+export type Kind = RuleOut["kind"] | "ignore";
+/** The API lists ignored areas apart, but they are drawn like rules. */
+export type Rule = Omit<RuleOut, "kind" | "version" | "updated"> & { kind: Kind };
 /** The field that holds the points of a rule, and how many it takes. */
 type Shape = { field: "polygon" | "line" | "image"; least: number; most: number };
 type KindInfo = { icon: LucideIcon; name: string; how: string; shape?: Shape; needsZone?: boolean };
@@ -44,6 +46,12 @@ export const KINDS: Record<Kind, KindInfo> = {
     how: t("Counts bags that stay in a zone with nobody near"),
     needsZone: true,
   },
+  ignore: {
+    icon: Ban,
+    name: t("Ignored area"),
+    how: t("Mark the corners. Objects whose feet or wheels are inside make no events"),
+    shape: AREA,
+  },
   mask: {
     icon: EyeOff,
     name: t("Mask"),
@@ -66,4 +74,6 @@ export const BLURRED: Option[] = [
 
 export const hidesParts = (kind: Kind): boolean => kind === "mask" || kind === "blur";
 
-export const pointsOf = (rule: RuleOut) => (rule.polygon ?? rule.image ?? rule.line ?? []) as Point[];
+export const hasHits = (kind: Kind): boolean => !hidesParts(kind) && kind !== "ignore";
+
+export const pointsOf = (rule: Rule) => (rule.polygon ?? rule.image ?? rule.line ?? []) as Point[];

@@ -1,6 +1,5 @@
 // Where the names of rules stand in the picture. Their sizes are measured, because fonts differ.
-import { RuleOut } from "../operations";
-import { pointsOf } from "./kinds";
+import { Rule, pointsOf } from "./kinds";
 
 const NAME_PX = 13; // on the screen, however large the picture is
 const MARGIN_PX = 4; // also holds the outline of the letters
@@ -32,7 +31,7 @@ function fit(name: string, room: number) {
 const within = (value: number, low: number, high: number) => Math.max(low, Math.min(high, value));
 
 /** Names at their rules' first points, inside the picture, none upon another; in screen pixels. */
-export function placeLabels(rules: RuleOut[], width: number, height: number): Label[] {
+export function placeLabels(rules: Rule[], width: number, height: number): Label[] {
   ruler ??= document.createElement("canvas").getContext("2d")!;
   ruler.font = labelFont();
   const named = rules.flatMap((rule) => {

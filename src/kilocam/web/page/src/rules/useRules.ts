@@ -1,18 +1,18 @@
 // The rules of a camera, what they counted today, and the one that is being drawn or changed.
 import { useState } from "preact/hooks";
 import { api, iso } from "../api";
-import { CountOut, RuleOut } from "../operations";
-import { Kind, Point, hidesParts } from "./kinds";
+import { CountOut } from "../operations";
+import { Kind, Point, Rule, hasHits } from "./kinds";
 import { midnight } from "../format";
 import { useLoad } from "../ui/useLoad";
 
 const COUNT_MS = 10_000;
 
 /** `corner` is the chosen point, and `rule` the stored rule that the draft replaces. */
-export type Draft = { kind: Kind; points: Point[]; corner: number; rule?: RuleOut };
+export type Draft = { kind: Kind; points: Point[]; corner: number; rule?: Rule };
 
 export type Rules = {
-  rules: RuleOut[];
+  rules: Rule[];
   counts?: CountOut[];
   isLoaded: boolean;
   draft: Draft | null;
@@ -23,10 +23,13 @@ export type Rules = {
 /** The player already says when the camera is gone or the database is away. */
 export function useRules(id: string): Rules {
   const [draft, draw] = useState<Draft | null>(null);
-  const { data, reload } = useLoad(() => api("list_rules", { id }), [id], COUNT_MS);
-  const rules = data?.items ?? [];
+  const { data, reload: reloadRules } = useLoad(() => api("list_rules", { id }), [id], COUNT_MS);
+  const areas = useLoad(() => api("list_ignored_areas", { id }), [id], COUNT_MS);
+  const ignored = areas.data?.items.map((area): Rule => ({ ...area, kind: "ignore" })) ?? [];
+  const rules: Rule[] = [...(data?.items ?? []), ...ignored];
+  const reload = () => [reloadRules, areas.reload].forEach((each) => each());
   const counts = useLoad(async () => {
-    if (rules.every(({ kind }) => hidesParts(kind))) return undefined;
+    if (!rules.some(({ kind }) => hasHits(kind))) return undefined;
     return (await api("count_hits", { id, from: iso(midnight(Date.now())), to: iso(Date.now()) })).items;
   }, [data]).data;
   return { rules, counts, isLoaded: !!data, draft, draw, reload };

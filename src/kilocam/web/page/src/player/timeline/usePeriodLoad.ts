@@ -1,6 +1,7 @@
 // Data for the time that the strip shows, with one request at a time however fast it is dragged.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ApiError, iso } from "../../api";
+import { countCorrections } from "../../corrections/changes";
 import { clamp } from "../gestures";
 import { ShownPeriod } from "./useShownPeriod";
 
@@ -25,11 +26,12 @@ export function usePeriodLoad<T>(
   newest.current = { shown, everyMs, load };
   useEffect(() => {
     if (!subject) return;
-    let [timer, moves, loadedAt, isCurrent] = [0, NaN, 0, true];
+    let [timer, moves, corrections, loadedAt, isCurrent] = [0, NaN, NaN, 0, true];
     const check = async () => {
       const { shown, everyMs, load } = newest.current;
-      if (!document.hidden && (moves !== shown.moves || Date.now() - loadedAt >= everyMs)) {
-        moves = shown.moves;
+      const isChanged = moves !== shown.moves || corrections !== countCorrections();
+      if (!document.hidden && (isChanged || Date.now() - loadedAt >= everyMs)) {
+        [moves, corrections] = [shown.moves, countCorrections()];
         const result = await load({ from: iso(shown.from), to: iso(shown.to) }).then(
           (data) => ({ data, trouble: undefined }),
           (trouble: ApiError) => ({ trouble }),

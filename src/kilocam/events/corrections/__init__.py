@@ -1,0 +1,1 @@
+"""Corrections of events by users: another class, or no event at all."""

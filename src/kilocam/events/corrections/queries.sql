@@ -1,0 +1,74 @@
+-- name: corrections
+-- A camera's corrections, the newest first: that of an event, or a page after one.
+select event::text as event_id, camera, detected, label, start as start_us, ends as end_us,
+  best as best_us, box, pattern is not null as has_pattern, actor, at as at_us
+from correction
+where tenant = $1 and camera = $2 and ($3::text is null or event = $3::text::uuid)
+  and ($4::timestamptz is null or (at, event) < ($4, $5::text::uuid))
+order by at desc, event desc limit $6;
+
+-- name: picture
+-- The picture of a correction with a pattern.
+select picture from correction where tenant = $1 and camera = $2 and event = $3::text::uuid;
+
+-- name: count_patterns
+-- How many corrections of a camera have a pattern.
+select count(*) from correction where tenant = $1 and camera = $2 and pattern is not null;
+
+-- name: add
+-- Corrects an event that began since a time; returns nothing if the camera has no such event.
+insert into correction (tenant, event, camera, detected, label, start, ends, best, box, pattern, grid,
+  picture, actor)
+select $1, id, camera, class, $5, start, ends, coalesce($7, best), coalesce($8, box), $9, $10, $11, $6
+from event
+where tenant = $1 and camera = $2 and id = $3::text::uuid
+  and start >= coalesce($4, '-infinity'::timestamptz)
+order by start limit 1
+returning true;
+
+-- name: change
+-- Replaces what an earlier correction said.
+update correction set label = $3, actor = $4, at = clock_timestamp()
+where tenant = $1 and event = $2::text::uuid;
+
+-- name: remove
+-- Deletes a correction.
+delete from correction where tenant = $1 and event = $2::text::uuid;
+
+-- name: restore_contributions
+-- Brings back the contributions of a dismissed event. $3 has the values of columns that they lack.
+with restored as (
+  delete from dismissed_contribution where tenant = $1 and event = $2::text::uuid
+    and start >= coalesce($4, '-infinity'::timestamptz)
+  returning content
+)
+insert into contribution
+select part.* from restored, jsonb_populate_record(null::contribution, $3::jsonb || content) part
+on conflict do nothing;
+
+-- name: restore_label
+-- Gives the contributions of an event since a time the class that analysis gave it.
+update contribution set label = $3
+where tenant = $1 and event = $2::text::uuid and start >= coalesce($4, '-infinity'::timestamptz)
+  and label <> $3;
+
+-- name: follow_class
+-- Gives an event's embeddings its class, and deletes its alerts of searches for other classes.
+with embeddings as (
+  update likeness set label = $3
+  where tenant = $1 and event = $2::text::uuid and start >= coalesce($4, '-infinity'::timestamptz)
+)
+delete from alert a using saved_search s
+where a.tenant = $1 and s.tenant = $1 and a.search = s.name and a.event = $2::text::uuid
+  and s.labels <> '{}' and $3 <> all(s.labels);
+
+-- name: version
+-- Changes whenever a correction of the tenant does.
+select count(*) || '/' || coalesce(sum(extract(epoch from at)), 0) from correction where tenant = $1;
+
+-- name: followed
+-- The corrections that matter to analysis, the newest first: those with a pattern, and those whose
+-- event may still have a track.
+select camera, event::text as event_id, label, at as made_us, box, pattern, grid from correction
+where tenant = $1 and (pattern is not null or at > now() - interval '1 day')
+order by at desc;

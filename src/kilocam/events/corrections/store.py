@@ -1,0 +1,259 @@
+"""Stores, lists and undoes corrections.
+
+A correction changes the contributions of its event, which is then computed again. So no reader of
+events needs to know of corrections, and outputs see an ordinary change or withdrawal.
+`store/contributions.py` does the same to whatever analysis adds to the event later.
+"""
+
+from collections import defaultdict
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
+from dataclasses import astuple, dataclass
+from itertools import pairwise
+from uuid import UUID
+
+from kilocam.core import CameraKey, Window
+from kilocam.core.types.analysis_results import TimedBox
+from kilocam.core.types.corrections import EventCorrection, PatternGrid, PlacePattern
+from kilocam.core.types.event_attributes import ATTRIBUTES
+from kilocam.core.types.geometry import Box, iou
+from kilocam.core.units import HOUR_US, SECOND_US
+from kilocam.database import Row, TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
+from kilocam.events.columns import load_event_queries
+from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
+from kilocam.events.partitions import earliest_row_us
+from kilocam.events.rules.hits import LoadRules, apply_rules
+from kilocam.events.store.contributions import ContributionKind, add_contributions
+from kilocam.events.types import ResultPage
+
+_SQL = load_queries("kilocam.events.corrections")
+
+MAX_PATTERNS = 100
+"""Of one camera; they travel with each of its analyses."""
+_SAME_PLACE, _MIN_SHARE_IN_PLACE = 0.5, 0.7
+_MAX_STEP_US = 30 * SECOND_US
+_MAX_RECOUNTED_US = HOUR_US
+"""Rules of several objects are evaluated again for so much of an event; writers wait meanwhile."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Correction:
+    """What a user has said about an event, and the event as it was then."""
+
+    event_id: str
+    camera: str
+    detected: str
+    """The class that analysis gave."""
+    label: str | None
+    """The right class; None if the event is dismissed."""
+    start_us: int
+    end_us: int
+    best_us: int
+    box: Box
+    has_pattern: bool
+    """Analysis applies it to whatever looks the same at this place."""
+    actor: str
+    at_us: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlaceSample:
+    """The place of an object in one picture, for analysis and for people."""
+
+    at_us: int
+    pattern: PlacePattern
+    jpeg: bytes
+
+
+def find_resting_positions(positions: Sequence[TimedBox], box: Box) -> list[TimedBox]:
+    """The positions at a box, if the object spent most of its time there; otherwise none.
+
+    Time counts, and not positions, because an object at rest has few of them.
+    """
+    there = [each for each in positions if iou(each.box, box) >= _SAME_PLACE]
+    resting_us = total_us = 0
+    for one, following in pairwise(positions):
+        step_us = min(following.at_us - one.at_us, _MAX_STEP_US)
+        total_us += step_us
+        if min(iou(one.box, box), iou(following.box, box)) >= _SAME_PLACE:
+            resting_us += step_us
+    return there if resting_us >= _MIN_SHARE_IN_PLACE * total_us else []
+
+
+class CorrectionStore:
+    """The corrections of all cameras; methods raise `EventsUnavailable` without the database."""
+
+    def __init__(self, database: TenantDatabase, rules_of: LoadRules) -> None:
+        self._database = database
+        self._rules_of = rules_of
+
+    async def find(self, key: CameraKey, event_id: str) -> Correction | None:
+        """The correction of an event, if it has one."""
+        async with self._for(key.tenant) as transaction:
+            return await _find(transaction, key, event_id)
+
+    async def page(self, key: CameraKey, cursor: str | None, limit: int) -> ResultPage[Correction]:
+        """A camera's corrections, newest first; raises `InvalidEventRequest` for a bad cursor."""
+        after = _parse_cursor(cursor) if cursor else (None, None)
+        async with self._for(key.tenant) as transaction:
+            rows = await transaction.fetch(
+                _SQL["corrections"], key.tenant, key.camera, None, *after, limit + 1
+            )
+        items = tuple(map(_correction, rows[:limit]))
+        more = f"{items[-1].at_us}.{items[-1].event_id}" if len(rows) > limit else None
+        return ResultPage(items=items, next_cursor=more)
+
+    async def picture(self, key: CameraKey, event_id: str) -> bytes | None:
+        """The JPEG of a correction with a pattern."""
+        async with self._for(key.tenant) as transaction:
+            row = await transaction.fetchrow(_SQL["picture"], key.tenant, key.camera, event_id)
+        return row["picture"] if row else None
+
+    async def correct(
+        self, key: CameraKey, event_id: str, label: str | None, *, actor: str,
+        sample: PlaceSample | None = None,
+    ) -> Correction:  # fmt: skip
+        """Give an event another class, or dismiss it. A second call keeps the first sample.
+
+        Raises:
+            EventsNotFound: the camera has no such event.
+            InvalidEventRequest: analysis gave it this class, or the camera has too many patterns.
+        """
+        async with self._locked(key) as transaction:
+            if before := await _find(transaction, key, event_id):
+                if before.label == label:
+                    return before
+                await transaction.execute(_SQL["change"], key.tenant, event_id, label, actor)
+                await _restore(transaction, key, before)
+            else:
+                await _add(transaction, key, (event_id, label, actor), sample)
+            correction = await _find(transaction, key, event_id)
+            assert correction is not None
+            if label == correction.detected:
+                raise InvalidEventRequest(
+                    f"class: the event was detected as {label}: name another class, or undo its "
+                    "correction"
+                )
+            await self._rebuild(transaction, key, correction, label)
+        return correction
+
+    async def undo(self, key: CameraKey, event_id: str) -> None:
+        """Make an event what analysis found; raises `EventsNotFound` if it has no correction."""
+        async with self._locked(key) as transaction:
+            correction = await _find(transaction, key, event_id)
+            if correction is None:
+                raise no_correction(key, event_id)
+            await transaction.execute(_SQL["remove"], key.tenant, event_id)
+            await _restore(transaction, key, correction)
+            await self._rebuild(transaction, key, correction, correction.detected)
+
+    async def _rebuild(
+        self, transaction: Transaction, key: CameraKey, correction: Correction, label: str | None
+    ) -> None:
+        """Compute the event again, with all that depends on its class."""
+        events = [correction.event_id]
+        await add_contributions(transaction, key.tenant, ContributionKind.DETECTION, [], events)
+        if label is not None:
+            since_us = earliest_row_us(events)
+            await transaction.execute(_SQL["follow_class"], key.tenant, *events, label, since_us)
+        start_us = max(correction.start_us, correction.end_us - _MAX_RECOUNTED_US)
+        span = Window(
+            tenant=key.tenant, camera=key.camera, start_us=start_us, end_us=correction.end_us + 1
+        )
+        await apply_rules(transaction, self._rules_of, span, events)
+
+    @asynccontextmanager
+    async def _locked(self, key: CameraKey) -> AsyncIterator[Transaction]:
+        """A transaction that locks out writers of the camera's windows."""
+        async with self._for(key.tenant) as transaction:
+            await transaction.execute(load_event_queries()["hold"], key.tenant, [key.partition])
+            yield transaction
+
+    @asynccontextmanager
+    async def _for(self, tenant: str) -> AsyncIterator[Transaction]:
+        with map_event_errors():
+            async with self._database.for_tenant(tenant) as transaction:
+                yield transaction
+
+
+def no_correction(key: CameraKey, event_id: str) -> EventsNotFound:
+    """The error for an event without a correction."""
+    return EventsNotFound(f"camera {key.camera!r} has no correction of event {event_id!r}")
+
+
+async def load_corrections_version(transaction: Transaction, tenant: str) -> str:
+    """A text that changes with the corrections of a tenant."""
+    return str(await transaction.fetchval(_SQL["version"], tenant))
+
+
+async def load_event_corrections(
+    transaction: Transaction, tenant: str
+) -> Mapping[str, Sequence[EventCorrection]]:
+    """By camera: the corrections that analysis follows, the newest first."""
+    by_camera: dict[str, list[EventCorrection]] = defaultdict(list)
+    for row in await transaction.fetch(_SQL["followed"], tenant):
+        pattern = None
+        if row["pattern"] is not None:
+            grid = PatternGrid(*row["grid"])
+            pattern = PlacePattern(box=tuple(row["box"]), grid=grid, cells=row["pattern"])
+        by_camera[row["camera"]].append(
+            EventCorrection(
+                event_id=row["event_id"], label=row["label"], made_us=row["made_us"],
+                pattern=pattern,
+            )
+        )  # fmt: skip
+    return by_camera
+
+
+async def _add(
+    transaction: Transaction,
+    key: CameraKey,
+    said: tuple[str, str | None, str],
+    sample: PlaceSample | None,
+) -> None:
+    event_id, label, actor = said
+    place: tuple[object, ...] = (None,) * 5
+    if sample is not None:
+        count = await transaction.fetchval(_SQL["count_patterns"], key.tenant, key.camera)
+        if count >= MAX_PATTERNS:
+            raise InvalidEventRequest(
+                f"camera {key.camera!r} remembers {MAX_PATTERNS} corrected places: undo some, or "
+                "draw an ignored area in their place"
+            )
+        pattern = sample.pattern
+        place = (sample.at_us, pattern.box, pattern.cells, astuple(pattern.grid), sample.jpeg)
+    event = (key.tenant, key.camera, event_id, earliest_row_us([event_id]))
+    if not await transaction.fetchval(_SQL["add"], *event, label, actor, *place):
+        raise EventsNotFound(f"camera {key.camera!r} has no event {event_id!r}")
+
+
+async def _restore(transaction: Transaction, key: CameraKey, correction: Correction) -> None:
+    """Make the contributions of an event what they were before a correction."""
+    event, since_us = (key.tenant, correction.event_id), earliest_row_us([correction.event_id])
+    empty = dict.fromkeys(ATTRIBUTES, "")
+    await transaction.execute(_SQL["restore_contributions"], *event, empty, since_us)
+    await transaction.execute(_SQL["restore_label"], *event, correction.detected, since_us)
+
+
+async def _find(transaction: Transaction, key: CameraKey, event_id: str) -> Correction | None:
+    row = await transaction.fetchrow(
+        _SQL["corrections"], key.tenant, key.camera, event_id, None, None, 1
+    )
+    return _correction(row) if row else None
+
+
+def _correction(row: Row) -> Correction:
+    return Correction(**{**row, "box": tuple(row["box"])})
+
+
+def _parse_cursor(text: str) -> tuple[int, str]:
+    at, _, event = text.partition(".")
+    try:
+        if at.isdecimal() and len(at) <= 17:
+            return int(at), str(UUID(event))
+    except ValueError:
+        pass
+    raise InvalidEventRequest(
+        f"cursor {text[:80]!r} is not valid: pass it unchanged from an earlier response"
+    )

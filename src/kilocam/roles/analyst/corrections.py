@@ -1,0 +1,101 @@
+"""Gives each task of analysis the corrections and ignored areas of its camera."""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+
+from kilocam.analysis import TaskWorkers
+from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
+from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
+from kilocam.core import CameraKey, Clock
+from kilocam.core.failures import task_failure
+from kilocam.core.types.camera_rules import Ignore
+from kilocam.core.types.corrections import IgnoredArea
+from kilocam.database import DatabaseError, TenantDatabase, Transaction, UnknownTenant
+from kilocam.events.corrections.store import load_corrections_version, load_event_corrections
+from kilocam.events.rules.track_rules import rule_labels
+from kilocam.fleet.rules import load_ignore_rules, load_rules_version
+
+_FRESH_US = 2_000_000
+_RETRY_US = 10_000_000
+_FIRST_WAIT_S, _WAIT_S = 10.0, 2.0
+
+
+@dataclass(slots=True)
+class _TenantCorrections:
+    by_camera: Mapping[str, CameraCorrections] = field(default_factory=dict)
+    version: tuple[str, str] | None = None
+    due_us: int | None = None
+    lock: asyncio.Lock = field(default_factory=asyncio.Lock)
+
+
+class CorrectionCache:
+    """Loads them before they are used, so that no dismissed object opens an event after a start.
+
+    While the database is away, the last known ones apply.
+    """
+
+    def __init__(self, database: TenantDatabase, clock: Clock) -> None:
+        self._database = database
+        self._clock = clock
+        self._tenants: dict[str, _TenantCorrections] = defaultdict(_TenantCorrections)
+
+    async def of_camera(self, key: CameraKey) -> CameraCorrections:
+        """The corrections of a camera, at most 2 s old."""
+        known = self._tenants[key.tenant]
+        async with known.lock:
+            if known.due_us is None or self._clock.monotonic_us() >= known.due_us:
+                await self._refresh(key.tenant, known)
+        return known.by_camera.get(key.camera, NO_CORRECTIONS)
+
+    async def _refresh(self, tenant: str, known: _TenantCorrections) -> None:
+        failure = task_failure("loading corrections", "analysis", tenant=tenant)
+        wait_s, pause_us = _FIRST_WAIT_S if known.due_us is None else _WAIT_S, _FRESH_US
+        try:
+            async with asyncio.timeout(wait_s), self._database.for_tenant(tenant) as transaction:
+                version = (
+                    await load_corrections_version(transaction, tenant),
+                    await load_rules_version(transaction, tenant),
+                )
+                if version != known.version:
+                    known.by_camera, known.version = await _load(transaction, tenant), version
+        except UnknownTenant:
+            known.by_camera, known.version = {}, None
+        except (DatabaseError, TimeoutError) as error:
+            failure.report(str(error) or "the database does not answer", valid_s=60)
+            pause_us = _RETRY_US
+        else:
+            failure.clear()
+        known.due_us = self._clock.monotonic_us() + pause_us
+
+
+async def _load(transaction: Transaction, tenant: str) -> dict[str, CameraCorrections]:
+    events = await load_event_corrections(transaction, tenant)
+    rules = await load_ignore_rules(transaction, tenant)
+    return {
+        camera: CameraCorrections(
+            events=tuple(events.get(camera, ())),
+            areas=tuple(
+                IgnoredArea(polygon=e.test.polygon, labels=rule_labels(e), schedule=e.schedule)
+                for e in rules.get(camera, ())
+                if isinstance(e.test, Ignore)
+            ),
+        )
+        for camera in {*events, *rules}
+    }
+
+
+@dataclass(frozen=True, slots=True)
+class CorrectingWorkers:
+    """Workers whose tasks get the corrections of their camera."""
+
+    workers: TaskWorkers[AnalysisTask, AnalysisOutcome]
+    cache: CorrectionCache
+
+    async def do(self, task: AnalysisTask) -> AnalysisOutcome:
+        """Run a task."""
+        corrections = await self.cache.of_camera(task.key)
+        return await self.workers.do(
+            replace(task, corrections=corrections) if corrections else task
+        )

@@ -1,0 +1,44 @@
+// The buttons that dismiss an event, or give it another class.
+import { Ban, Tag } from "lucide-preact";
+import { t } from "../i18n";
+import { operates, useShared } from "../session";
+import { classIcon, className } from "../ui/classes";
+import { attempt } from "../ui/Dialog";
+import { IconButton } from "../ui/IconButton";
+import { Menu } from "../ui/Menu";
+import { Corrected, correct } from "./changes";
+import "./corrections.css";
+
+const CLASSES = [
+  ...["person", "car", "truck", "bus", "motorcycle", "bicycle", "cat", "dog", "bird"],
+  ...["horse", "sheep", "cow", "bear", "boat", "train", "backpack", "suitcase", "handbag"],
+];
+const OBJECTS = [...CLASSES, "vehicle", "animal", "unknown"];
+
+type Given = { event: Corrected & { class?: string; source?: string } };
+
+export function CorrectButtons({ event }: Given) {
+  const { session } = useShared();
+  const label = event.class ?? "";
+  if (!OBJECTS.includes(label) || event.source === "external" || !operates(session, event.camera)) return null;
+  return (
+    <div class="correct-buttons">
+      <IconButton
+        icon={Ban}
+        label={label === "person" ? t("Not a person") : t("Dismiss as false")}
+        onClick={attempt(() => correct(event, null))}
+      />
+      <Menu icon={Tag} label={t("Correct the class")}>
+        {CLASSES.filter((each) => each !== label).map((each) => (
+          <IconButton
+            key={each}
+            icon={classIcon(each)}
+            label={className(each)}
+            onClick={attempt(() => correct(event, each))}
+            showLabel
+          />
+        ))}
+      </Menu>
+    </div>
+  );
+}
