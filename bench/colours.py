@@ -25,8 +25,8 @@ import av
 from kilocam.analysis import cache_directory, models_directory
 from kilocam.analysis.detection.colours import COLOURS, Pixels, main_colours, measure_colours
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.plugins import make_detector
+from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.models.manifest import DETECTOR_MODEL, load_model
 from kilocam.core import CameraKey, Detection
 

@@ -34,7 +34,7 @@ from numpy.typing import NDArray
 
 from kilocam.analysis import DETECTOR_MODEL, load_model, models_directory
 from kilocam.analysis.detection.detector import SsdliteDetector
-from kilocam.analysis.detection.object_tracker import Tracker
+from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.core import CameraKey
 
 WIDTH, HEIGHT, FPS = 640, 360, 5

@@ -4,10 +4,10 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH
-from kilocam.analysis.detection.object_tracker import Tracker
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH
 from kilocam.analysis.detection.picture_analysis import PictureAnalysis, PictureOptions
 from kilocam.analysis.detection.stage_counter import StageCounter
+from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.core import CameraKey, Detection
 
 STEP_US = 250_000

@@ -5,7 +5,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH
 from kilocam.analysis.health.features import (
     MEASURES,
     blend_edges,

@@ -15,7 +15,7 @@ from itertools import product
 from blake3 import blake3
 
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.tracked_object import CONFIDENT_SCORE
+from kilocam.analysis.detection.tracking.tracked_object import CONFIDENT_SCORE
 from kilocam.core import CameraKey, Detection, wilson_interval
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import KIND_OF

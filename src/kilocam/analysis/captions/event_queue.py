@@ -9,7 +9,7 @@ take turns, so that a busy camera or a large tenant does not block others.
 from collections import Counter
 from dataclasses import dataclass, field
 
-from kilocam.analysis.detection.object_tracker import MOVED_OVERLAP
+from kilocam.analysis.detection.tracking.object_tracker import MOVED_OVERLAP
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey
 from kilocam.core.cache import Cache

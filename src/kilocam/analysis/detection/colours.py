@@ -11,7 +11,7 @@ from operator import mul
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.motion_detection import PIXEL_LOOPS
+from kilocam.analysis.detection.motion.motion_detection import PIXEL_LOOPS
 from kilocam.core.types.geometry import Box
 
 COLOURS = (

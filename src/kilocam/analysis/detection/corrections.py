@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.object_tracker import Tracker
+from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.pictures import Picture, box_slices
 from kilocam.core import Detection
 from kilocam.core.types.analysed_pictures import Verdict

@@ -7,16 +7,17 @@ from typing import cast
 from kilocam.analysis.detection.colours import Pixels, is_monochrome
 from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.evidence import CLEAR_SCORE
+from kilocam.analysis.detection.motion.motion_detection import share_under
+from kilocam.analysis.detection.motion.unexplained_motion import (
+    UnexplainedMotion,
+    find_unexplained_motion,
+)
 from kilocam.analysis.detection.motion_crops import (
     MAX_CROPS,
     MIN_SHARED,
     add_crop_objects,
     detect_in_crops,
 )
-from kilocam.analysis.detection.motion_detection import share_under
-from kilocam.analysis.detection.motion_trails import MAX_TRAILS, OBJECT_SHARE, follow_regions
-from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.picture_detection import (
     MOVING_SCORE,
     MOVING_SHARE,
@@ -27,15 +28,21 @@ from kilocam.analysis.detection.picture_detection import (
     detect_closer,
     detect_whole,
 )
-from kilocam.analysis.detection.places import Scene
 from kilocam.analysis.detection.plugins import Detector, ScalingDetector, has_fixed_size
 from kilocam.analysis.detection.stage_counter import StageCounter
-from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion, find_unexplained_motion
+from kilocam.analysis.detection.tracking.evidence import CLEAR_SCORE
+from kilocam.analysis.detection.tracking.motion_trails import (
+    MAX_TRAILS,
+    OBJECT_SHARE,
+    follow_regions,
+)
+from kilocam.analysis.detection.tracking.object_tracker import Tracker
+from kilocam.analysis.detection.tracking.places import Scene
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
 from kilocam.core.types.analysed_pictures import JudgedBox, Verdict
 from kilocam.core.types.geometry import Box, covered_share, iou
-from kilocam.core.types.object_classes import KIND_OF, UNKNOWN
+from kilocam.core.types.object_classes import ANIMAL, KIND_OF, UNKNOWN
 
 SAME_OBJECT = 0.3
 """Overlap of a detection with a track or a trail that shows the same."""
@@ -161,8 +168,10 @@ class ObjectSearch:
         """In infra-red, the detector takes an animal that turns away for a person.
 
         The camera's own lamp casts no shadows, so the motion of a person is not wider than high.
+        Or the strong look has named the animal.
         """
         lying = [trail.box for trail in self.tracker.trails if trail.is_lying]
+        lying += (t.box for t in self.tracker.tracks if t.is_unnamed and t.kind == ANIMAL)
         if not lying or not is_monochrome(pixels):
             return []
         return [

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
-from kilocam.analysis.detection.motion_detection import (
+from kilocam.analysis.detection.motion.motion_detection import (
     HEIGHT,
     MIN_CELLS,
     WIDTH,
@@ -15,13 +15,17 @@ from kilocam.analysis.detection.motion_detection import (
     absorb_change,
     detect_motion,
 )
+from kilocam.analysis.detection.motion.recent_motion import (
+    PictureMotion,
+    compare_motion,
+    learn_motion,
+)
+from kilocam.analysis.detection.motion.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.detection.object_search import PLAIN_CELLS, ObjectSearch
-from kilocam.analysis.detection.object_tracker import Tracker
-from kilocam.analysis.detection.places import Scene
 from kilocam.analysis.detection.plugins import Detector
-from kilocam.analysis.detection.recent_motion import PictureMotion, compare_motion, learn_motion
 from kilocam.analysis.detection.stage_counter import StageCounter
-from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
+from kilocam.analysis.detection.tracking.object_tracker import Tracker
+from kilocam.analysis.detection.tracking.places import Scene
 from kilocam.analysis.pictures import Picture
 from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox
 from kilocam.core.types.geometry import Box
@@ -29,8 +33,9 @@ from kilocam.core.types.geometry import Box
 UNCLEAR_EVERY_US, FOLLOW_EVERY_US, RESTLESS_EVERY_US = 150_000, 450_000, 950_000
 """Least time between two runs of the detector: for motion without an event, for objects that have
 one, and where only leaves or water move."""
-SPARSE_US = 900_000
-"""If pictures with motion are so far apart, the camera or the machine gives no more."""
+SPARSE_US, SPARSE_FIRST_US = 900_000, 1_500_000
+"""If pictures with motion are so far apart, the camera or the machine gives no more. The second
+value is for the first picture of a window, because the end of the last one may be left out."""
 MAX_SHOWN_REGIONS = 4
 
 
@@ -110,7 +115,8 @@ class PictureAnalysis:
         motion = compare_motion(recent, change, grey, at_us)
         if is_first:
             self._stages.count("difference", started_ns, passed=change.changed)
-        is_slow = recent is not None and bool(recent.grey) and at_us - recent.at_us >= SPARSE_US
+        gap_us = at_us - recent.at_us if recent and recent.grey else 0
+        is_slow = gap_us >= (SPARSE_FIRST_US if is_first else SPARSE_US)
         is_sparse = is_slow or (is_first and self._options.is_sparse)
         scene = Scene(grey, usual, motion, picture.width / picture.height, is_sparse)
         is_due = change.changed if is_first else self._is_due(at_us, scene, recent)

@@ -5,7 +5,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, PIXEL_LOOPS
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, PIXEL_LOOPS
 from kilocam.analysis.pictures import Picture
 from kilocam.analysis.streams.alignment import AlignedPicture
 

@@ -10,15 +10,15 @@ the last ones, so a window that is caught up late needs the stored events around
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
-from kilocam.analysis.detection.motion_detection import Background
+from kilocam.analysis.detection.motion.motion_detection import Background
+from kilocam.analysis.detection.motion.residual_check import ResidualState
 from kilocam.analysis.detection.pipeline import (
     AnalysisOutcome,
     DetectionState,
     WindowFindings,
     WindowProgress,
 )
-from kilocam.analysis.detection.residual_check import ResidualState
-from kilocam.analysis.detection.tracked_object import LOST_STILL_US, REJOIN_US
+from kilocam.analysis.detection.tracking.tracked_object import LOST_STILL_US, REJOIN_US
 from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import Box

@@ -12,7 +12,7 @@ import numpy as np
 
 from kilocam.analysis.detection.colours import Pixels
 from kilocam.analysis.detection.detector import MAX_OVERLAP
-from kilocam.analysis.detection.motion_detection import MIN_CELLS, Mask
+from kilocam.analysis.detection.motion.motion_detection import MIN_CELLS, Mask
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box, covered_share, iou

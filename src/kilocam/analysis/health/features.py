@@ -5,7 +5,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.motion_detection import WIDTH, Grey
+from kilocam.analysis.detection.motion.motion_detection import WIDTH, Grey
 from kilocam.analysis.detection.pixel_blocks import OVERLAY_ROWS
 from kilocam.core.compiled import load_compiled
 

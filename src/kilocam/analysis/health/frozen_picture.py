@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from kilocam.analysis.detection.motion_detection import WIDTH, Grey
+from kilocam.analysis.detection.motion.motion_detection import WIDTH, Grey
 from kilocam.analysis.detection.pixel_blocks import OVERLAY_ROWS, PixelBlocks
 from kilocam.analysis.health.features import MEASURES
 

@@ -4,7 +4,7 @@ A picture is compared with the camera's usual view: the directions of its edges,
 little, and its sharpness. A dark picture that still shows the usual edges is a night, not a fault.
 """
 
-from kilocam.analysis.detection.motion_detection import Grey
+from kilocam.analysis.detection.motion.motion_detection import Grey
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks
 from kilocam.analysis.health.features import (
     MEASURES,

@@ -6,7 +6,7 @@ from functools import cache
 
 import numpy as np
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH
 from kilocam.analysis.health.features import (
     MEASURES,
     Edges,

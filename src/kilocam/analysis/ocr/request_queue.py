@@ -11,7 +11,7 @@ from collections import Counter, deque
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-from kilocam.analysis.detection.motion_detection import Grey
+from kilocam.analysis.detection.motion.motion_detection import Grey
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.ocr.camera_clock import CameraClocks
 from kilocam.analysis.ocr.plate_lines import VehiclePlaces, remove_plates

@@ -5,7 +5,13 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Grey, Mask, cells_under
+from kilocam.analysis.detection.motion.motion_detection import (
+    HEIGHT,
+    WIDTH,
+    Grey,
+    Mask,
+    cells_under,
+)
 from kilocam.analysis.pictures import box_slices
 from kilocam.core.types.geometry import Box
 

@@ -7,7 +7,7 @@ read once more. The small grey pictures only choose that picture: they cannot te
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-from kilocam.analysis.detection.motion_detection import Grey
+from kilocam.analysis.detection.motion.motion_detection import Grey
 from kilocam.analysis.ocr.scene_changes import looks_different
 from kilocam.analysis.ocr.text_matching import match_score
 from kilocam.analysis.ocr.text_tracker import MAX_VISIT_GAP_US

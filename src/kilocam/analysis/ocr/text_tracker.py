@@ -13,7 +13,7 @@ a text ends only on evidence, and the same text later is a new event:
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-from kilocam.analysis.detection.motion_detection import Grey
+from kilocam.analysis.detection.motion.motion_detection import Grey
 from kilocam.analysis.ocr.scene_changes import has_other_light, shows_the_same
 from kilocam.analysis.ocr.text_matching import (
     is_same_display,

@@ -8,8 +8,8 @@ import math
 from collections.abc import Sequence
 
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.tiling import is_same_object
+from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.pictures import TOLERANCE_US
 from kilocam.analysis.strong_look.neighbours import events_beside
 from kilocam.core import Detection, Window

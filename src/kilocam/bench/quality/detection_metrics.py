@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from kilocam.analysis.detection.assignment import assign_pairs
+from kilocam.analysis.detection.tracking.assignment import assign_pairs
 from kilocam.bench.quality.labels import Box, LabelledObject, LabelledPicture
 from kilocam.core.types.geometry import intersection, iou
 

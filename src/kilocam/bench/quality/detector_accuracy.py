@@ -5,8 +5,12 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from kilocam.analysis.detection.detector import MIN_SCORE, THRESHOLD
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Background, detect_motion
-from kilocam.analysis.detection.object_tracker import Tracker
+from kilocam.analysis.detection.motion.motion_detection import (
+    HEIGHT,
+    WIDTH,
+    Background,
+    detect_motion,
+)
 from kilocam.analysis.detection.picture_detection import (
     add_appearances,
     add_closer,
@@ -14,6 +18,7 @@ from kilocam.analysis.detection.picture_detection import (
     detect_whole,
 )
 from kilocam.analysis.detection.plugins import Detector
+from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.picture_reader import StoredPicture
 from kilocam.bench.quality.detection_metrics import (
@@ -189,7 +194,7 @@ def tracker_section(spans: Sequence[DetectedSpan]) -> MeasureSection:
             notes.append(f"{name}, {rate}: {ours.objects} people became {ours.tracks} events")
     return MeasureSection(
         name="tracker",
-        model="kilocam.analysis.detection.object_tracker, people, with the detector above",
+        model="kilocam.analysis.detection.tracking.object_tracker, people, with the detector above",
         figures=tuple(figures),
         notes=(*notes, _PUBLISHED),
     )

@@ -14,7 +14,7 @@ from PIL import Image
 
 from kilocam.analysis.detection.default_detector import make_default_detector
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Mask, detect_motion
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Mask, detect_motion
 from kilocam.analysis.detection.picture_detection import add_closer, detect_closer, detect_whole
 from kilocam.analysis.detection.plugins import Detector
 from kilocam.analysis.models.manifest import OCR_MODEL, load_model

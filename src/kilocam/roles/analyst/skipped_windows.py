@@ -13,7 +13,7 @@ from itertools import pairwise
 from kilocam.analysis import PIPELINE_VERSION, BackfillService, WindowResult
 from kilocam.analysis.backfill.skipped_windows import LateAnalysis
 from kilocam.analysis.detection.pipeline import WindowFindings
-from kilocam.analysis.detection.tracked_object import LOST_STILL_US
+from kilocam.analysis.detection.tracking.tracked_object import LOST_STILL_US
 from kilocam.analysis.throttled_service import throttle
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Window

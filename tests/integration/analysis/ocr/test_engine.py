@@ -13,7 +13,7 @@ from av.video.frame import VideoFrame
 from PIL import Image, ImageDraw, ImageFont
 from tests.fakes.encoded_footage import T0, Recording, encode, pictures_of, record
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.models.manifest import OCR_MODEL, load_model, models_directory

@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 
 from kilocam.analysis.detection.detector import SsdliteDetector
-from kilocam.analysis.detection.object_tracker import Tracker
+from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.models.manifest import (
     DETECTOR_MODEL,
     cache_directory,

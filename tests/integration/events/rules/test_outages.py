@@ -10,8 +10,8 @@ from tests.integration.events.conftest import EventsFixture
 from tests.integration.events.rules.test_hits import HALL, LINE, STAY, RuleList, at, kept
 
 from kilocam.analysis import Contribution
-from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.state_store import DetectionStateStore
+from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.core import Detection
 from kilocam.events import EventFilter, RuleHitStore, WindowWriter
 

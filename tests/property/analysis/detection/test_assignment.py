@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from hypothesis.extra.numpy import array_shapes, arrays
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.assignment import assign_pairs
+from kilocam.analysis.detection.tracking.assignment import assign_pairs
 
 COSTS = arrays(
     np.float64,

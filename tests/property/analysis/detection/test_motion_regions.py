@@ -2,8 +2,8 @@ import numpy as np
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, MIN_CELLS, WIDTH
-from kilocam.analysis.detection.motion_regions import find_regions
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, MIN_CELLS, WIDTH
+from kilocam.analysis.detection.motion.motion_regions import find_regions
 
 
 def _flood_fill(cells):

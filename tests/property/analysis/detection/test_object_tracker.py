@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.analysis.detection.object_tracker import MAX_TRACKS, Tracker
+from kilocam.analysis.detection.tracking.object_tracker import MAX_TRACKS, Tracker
 from kilocam.core import CameraKey, Detection
 from kilocam.core.types.object_classes import KIND_OF
 

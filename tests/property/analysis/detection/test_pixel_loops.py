@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.analysis.detection import motion_detection
 from kilocam.analysis.detection.colours import COLOURS, count_colours
-from kilocam.analysis.detection.motion_detection import (
+from kilocam.analysis.detection.motion import motion_detection
+from kilocam.analysis.detection.motion.motion_detection import (
     HEIGHT,
     PIXEL_LOOPS,
     WIDTH,

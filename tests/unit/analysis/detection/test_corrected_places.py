@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from kilocam.analysis.detection.corrections import MOVING_TRACK_US, CameraCorrections
-from kilocam.analysis.detection.object_tracker import Tracker
+from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.pictures import box_slices
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection

@@ -6,8 +6,8 @@ from bench.harness.sample_windows import make_contribution, window_at
 
 from kilocam.analysis.detection.appearance import measure_quality
 from kilocam.analysis.detection.detector import select_detections
-from kilocam.analysis.detection.object_tracker import Tracker
 from kilocam.analysis.detection.state_store import DetectionStateStore
+from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.core import CameraKey, Detection
 from kilocam.core.ids import MAX_BEFORE_ID_US
 from kilocam.core.types.analysis_results import Contribution

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.motion_detection import (
+from kilocam.analysis.detection.motion.motion_detection import (
     HEIGHT,
     WIDTH,
     Background,

@@ -5,10 +5,10 @@ from collections.abc import Sequence
 import numpy as np
 import pytest
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Grey, detect_motion
-from kilocam.analysis.detection.object_tracker import Tracker
-from kilocam.analysis.detection.places import Scene
-from kilocam.analysis.detection.recent_motion import compare_motion
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Grey, detect_motion
+from kilocam.analysis.detection.motion.recent_motion import compare_motion
+from kilocam.analysis.detection.tracking.object_tracker import Tracker
+from kilocam.analysis.detection.tracking.places import Scene
 from kilocam.core import CameraKey, Detection
 
 S = 1_000_000

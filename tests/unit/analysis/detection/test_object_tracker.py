@@ -2,7 +2,7 @@ from dataclasses import replace
 
 import pytest
 
-from kilocam.analysis.detection.object_tracker import MAX_TRACKS, Tracker
+from kilocam.analysis.detection.tracking.object_tracker import MAX_TRACKS, Tracker
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection
 from kilocam.core.types.analysis_results import Contribution

@@ -2,7 +2,7 @@ from types import SimpleNamespace
 
 import numpy as np
 
-from kilocam.analysis.detection.residual_check import (
+from kilocam.analysis.detection.motion.residual_check import (
     MAX_KEY_FRAME_INTERVAL_US,
     ResidualCheck,
     ResidualState,

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Mask
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Mask
 from kilocam.analysis.detection.tiling import (
     MAX_TILES,
     MIN_PICTURE_HEIGHT,

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 from tests.fakes import pieces as made
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Grey
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Grey
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.ocr.request_queue import OcrOptions, OcrQueue

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 import numpy as np
 import pytest
 
-from kilocam.analysis.detection.motion_detection import (
+from kilocam.analysis.detection.motion.motion_detection import (
     HEIGHT,
     WIDTH,
     Grey,

@@ -5,7 +5,7 @@ import json
 import pytest
 from click.testing import CliRunner
 
-from kilocam.analysis.detection.residual_check import MIN_PIXELS
+from kilocam.analysis.detection.motion.residual_check import MIN_PIXELS
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.cli.commands.plan import plan
 from kilocam.cli.planning import costs

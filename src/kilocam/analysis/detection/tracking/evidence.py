@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from kilocam.analysis.detection.appearance import EDGE_MARGIN
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.places import Novelty
+from kilocam.analysis.detection.tracking.places import Novelty
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.object_classes import KIND_OF, VEHICLE

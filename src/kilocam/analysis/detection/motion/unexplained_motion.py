@@ -7,7 +7,7 @@ import numpy as np
 
 from kilocam.analysis.detection.colours import Pixels, is_monochrome
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Mask, cells_under
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Mask, cells_under
 from kilocam.core import Detection
 
 MIN_UNEXPLAINED_CELLS = 8

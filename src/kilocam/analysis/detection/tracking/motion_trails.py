@@ -8,9 +8,9 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from kilocam.analysis.detection.evidence import travel
-from kilocam.analysis.detection.motion_regions import MotionRegion
-from kilocam.analysis.detection.places import Scene
+from kilocam.analysis.detection.motion.motion_regions import MotionRegion
+from kilocam.analysis.detection.tracking.evidence import travel
+from kilocam.analysis.detection.tracking.places import Scene
 from kilocam.core.types.geometry import Box, covered_share, iou, middle_of
 
 MAX_TRAILS = 8

@@ -13,8 +13,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kilocam.analysis.detection.appearance import EDGE_MARGIN
-from kilocam.analysis.detection.evidence import MAX_JUMP_US, travel
-from kilocam.analysis.detection.places import Novelty, Place, Scene
+from kilocam.analysis.detection.tracking.evidence import MAX_JUMP_US, travel
+from kilocam.analysis.detection.tracking.places import Novelty, Place, Scene
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box, iou
 

@@ -12,7 +12,7 @@ from functools import cached_property
 
 import numpy as np
 
-from kilocam.analysis.detection.motion_detection import (
+from kilocam.analysis.detection.motion.motion_detection import (
     HEIGHT,
     MIN_STEP,
     WIDTH,
@@ -23,7 +23,7 @@ from kilocam.analysis.detection.motion_detection import (
     SceneChange,
     cells_under,
 )
-from kilocam.analysis.detection.motion_regions import MotionRegion, find_regions
+from kilocam.analysis.detection.motion.motion_regions import MotionRegion, find_regions
 from kilocam.core.types.geometry import Box
 
 MOMENT_US = 400_000

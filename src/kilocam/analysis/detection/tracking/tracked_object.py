@@ -9,9 +9,9 @@ from dataclasses import dataclass, field, replace
 from kilocam.analysis.detection.appearance import blend_appearances, touches_edge
 from kilocam.analysis.detection.colours import NEUTRAL_COLOURS, main_colours
 from kilocam.analysis.detection.detector import MIN_SCORE, THRESHOLD
-from kilocam.analysis.detection.evidence import Evidence
-from kilocam.analysis.detection.movement import PASSING_US, Movement
-from kilocam.analysis.detection.places import Place, Scene
+from kilocam.analysis.detection.tracking.evidence import Evidence
+from kilocam.analysis.detection.tracking.movement import PASSING_US, Movement
+from kilocam.analysis.detection.tracking.places import Place, Scene
 from kilocam.core import Detection
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.geometry import Box, covered_share, iou, middle_of

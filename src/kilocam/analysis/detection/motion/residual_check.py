@@ -14,7 +14,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, WIDTH, Grey
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Grey
 from kilocam.analysis.pictures import Picture
 from kilocam.media.grey import reduce_luma
 

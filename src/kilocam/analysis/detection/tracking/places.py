@@ -12,7 +12,7 @@ from functools import cached_property
 
 import numpy as np
 
-from kilocam.analysis.detection.motion_detection import (
+from kilocam.analysis.detection.motion.motion_detection import (
     HEIGHT,
     WIDTH,
     Background,
@@ -23,7 +23,7 @@ from kilocam.analysis.detection.motion_detection import (
     cells_under,
     share_under,
 )
-from kilocam.analysis.detection.recent_motion import PictureMotion
+from kilocam.analysis.detection.motion.recent_motion import PictureMotion
 from kilocam.analysis.pictures import box_slices
 from kilocam.core.types.geometry import Box
 

@@ -8,7 +8,7 @@ import math
 from collections.abc import Mapping
 
 from kilocam.analysis.detection.appearance import touches_edge
-from kilocam.analysis.detection.tracked_object import (
+from kilocam.analysis.detection.tracking.tracked_object import (
     LOST_US,
     MATCH_HORIZON_US,
     REJOIN_US,

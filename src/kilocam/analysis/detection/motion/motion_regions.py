@@ -4,7 +4,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from kilocam.analysis.detection.motion_detection import HEIGHT, MIN_CELLS, WIDTH, Mask
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, MIN_CELLS, WIDTH, Mask
 from kilocam.core.types.geometry import Box
 
 _GAP_CELLS = 1

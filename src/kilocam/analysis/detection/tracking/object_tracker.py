@@ -14,11 +14,11 @@ from functools import partial
 import numpy as np
 
 from kilocam.analysis.detection.appearance import touches_edge
-from kilocam.analysis.detection.assignment import assign_pairs
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.detection.evidence import MAX_JUMP_US, MIN_VOTES
-from kilocam.analysis.detection.fixtures import Fixture, is_fixture, learn_fixtures
-from kilocam.analysis.detection.match_cost import (
+from kilocam.analysis.detection.tracking.assignment import assign_pairs
+from kilocam.analysis.detection.tracking.evidence import MAX_JUMP_US, MIN_VOTES
+from kilocam.analysis.detection.tracking.fixtures import Fixture, is_fixture, learn_fixtures
+from kilocam.analysis.detection.tracking.match_cost import (
     hidden_cost,
     in_place_cost,
     is_beside,
@@ -29,9 +29,9 @@ from kilocam.analysis.detection.match_cost import (
     walk_cost,
     weak_cost,
 )
-from kilocam.analysis.detection.motion_trails import Trail
-from kilocam.analysis.detection.places import Novelty, Scene
-from kilocam.analysis.detection.tracked_object import MATCH_HORIZON_US, TrackedObject
+from kilocam.analysis.detection.tracking.motion_trails import Trail
+from kilocam.analysis.detection.tracking.places import Novelty, Scene
+from kilocam.analysis.detection.tracking.tracked_object import MATCH_HORIZON_US, TrackedObject
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection
 from kilocam.core.ids import MAX_BEFORE_ID_US, parse_timed_id

@@ -1,0 +1,1 @@
+"""Follows objects from picture to picture, and decides when they get an event."""
