@@ -4,8 +4,8 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequen
 from typing import Protocol, TypeVar
 
 from kilocam.analysis.detection.motion.motion_detection import Grey
-from kilocam.analysis.detection.motion.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.bus import LeaseChange, StreamBacklog, StreamPosition
 from kilocam.core import CameraKey, GopRef, Window
 from kilocam.core.light_values import light_value

@@ -8,10 +8,6 @@ from kilocam.analysis.detection.colours import Pixels, is_monochrome
 from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.motion.motion_detection import share_under
-from kilocam.analysis.detection.motion.unexplained_motion import (
-    UnexplainedMotion,
-    find_unexplained_motion,
-)
 from kilocam.analysis.detection.motion_crops import (
     MAX_CROPS,
     MIN_SHARED,
@@ -38,6 +34,10 @@ from kilocam.analysis.detection.tracking.motion_trails import (
 )
 from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.detection.tracking.places import Scene
+from kilocam.analysis.detection.unexplained_motion import (
+    UnexplainedMotion,
+    find_unexplained_motion,
+)
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
 from kilocam.core.types.analysed_pictures import JudgedBox, Verdict

@@ -20,12 +20,12 @@ from kilocam.analysis.detection.motion.recent_motion import (
     compare_motion,
     learn_motion,
 )
-from kilocam.analysis.detection.motion.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.detection.object_search import PLAIN_CELLS, ObjectSearch
 from kilocam.analysis.detection.plugins import Detector
 from kilocam.analysis.detection.stage_counter import StageCounter
 from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.detection.tracking.places import Scene
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.pictures import Picture
 from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox
 from kilocam.core.types.geometry import Box

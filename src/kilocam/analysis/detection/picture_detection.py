@@ -13,7 +13,6 @@ from kilocam.analysis.detection.appearance import measure_appearance, measure_qu
 from kilocam.analysis.detection.colours import Pixels, is_monochrome, measure_colours
 from kilocam.analysis.detection.detector import MAX_OVERLAP, THRESHOLD
 from kilocam.analysis.detection.motion.motion_detection import MIN_CELLS, Mask, share_under
-from kilocam.analysis.detection.motion.unexplained_motion import unexplained_cells
 from kilocam.analysis.detection.plugins import (
     Detector,
     GuessingDetector,
@@ -27,6 +26,7 @@ from kilocam.analysis.detection.tiling import (
     merge_detections,
     to_picture_boxes,
 )
+from kilocam.analysis.detection.unexplained_motion import unexplained_cells
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
 from kilocam.core.types.geometry import intersection, iou

@@ -18,12 +18,12 @@ from dataclasses import dataclass, replace
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
 from kilocam.analysis.detection.motion.motion_detection import Background, Grey
 from kilocam.analysis.detection.motion.residual_check import Marks, ResidualCheck, ResidualState
-from kilocam.analysis.detection.motion.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.detection.picture_analysis import PictureAnalysis, PictureOptions
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks, sample_blocks
 from kilocam.analysis.detection.plugins import Detector
 from kilocam.analysis.detection.stage_counter import StageCounter, StageCounts
 from kilocam.analysis.detection.tracking.object_tracker import Tracker
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.detection.window_pictures import PictureCursor, earliest_sample_us
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.pictures import (

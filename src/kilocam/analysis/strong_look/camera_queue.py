@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from kilocam.analysis.detection.motion.unexplained_motion import UnexplainedMotion
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.analysis_results import Contribution
 

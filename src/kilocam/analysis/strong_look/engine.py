@@ -10,10 +10,10 @@ from typing import Self
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.motion.motion_detection import share_under
-from kilocam.analysis.detection.motion.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.detection.picture_detection import add_appearances, add_colours
 from kilocam.analysis.detection.plugins import Detector, detector_pixels
 from kilocam.analysis.detection.tiling import is_same_object
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.embeddings.types import ObjectEmbeddingTask
 from kilocam.analysis.models.manifest import STRONG_MODEL, load_model
 from kilocam.analysis.pictures import Picture, PictureSource, StoredPieces, picture_at

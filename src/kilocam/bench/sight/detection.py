@@ -12,12 +12,12 @@ import numpy as np
 from kilocam.analysis.detection.default_detector import make_default_detector
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Mask, detect_motion
-from kilocam.analysis.detection.motion.unexplained_motion import (
+from kilocam.analysis.detection.picture_detection import add_closer, detect_closer, detect_whole
+from kilocam.analysis.detection.plugins import Detector
+from kilocam.analysis.detection.unexplained_motion import (
     UnexplainedMotion,
     find_unexplained_motion,
 )
-from kilocam.analysis.detection.picture_detection import add_closer, detect_closer, detect_whole
-from kilocam.analysis.detection.plugins import Detector
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed
 from kilocam.analysis.pictures import Picture

@@ -11,8 +11,8 @@ import pytest
 from kilocam.analysis import AnalysisSummary, ModelError
 from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.detection.motion.motion_detection import cells_under
-from kilocam.analysis.detection.motion.unexplained_motion import find_unexplained_motion
 from kilocam.analysis.detection.state_store import DetectionStateStore
+from kilocam.analysis.detection.unexplained_motion import find_unexplained_motion
 from kilocam.analysis.strong_look.class_votes import ClassVotes
 from kilocam.analysis.strong_look.crop_classifier import CLASS_TEXTS, CropClassifier
 from kilocam.analysis.strong_look.engine import StrongLookOutcome

@@ -10,11 +10,11 @@ import pytest
 
 from kilocam.analysis import AnalysisSummary, ModelError
 from kilocam.analysis.detection.motion.motion_detection import cells_under
-from kilocam.analysis.detection.motion.unexplained_motion import (
+from kilocam.analysis.detection.state_store import DetectionStateStore
+from kilocam.analysis.detection.unexplained_motion import (
     UnexplainedMotion,
     find_unexplained_motion,
 )
-from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.strong_look.camera_queue import StrongLookQueue, StrongLookRequest
 from kilocam.analysis.strong_look.engine import StrongLookOutcome, StrongLookTask
 from kilocam.analysis.strong_look.service import StrongLookService
