@@ -421,6 +421,7 @@ async def test_rest_of_a_window_with_motion_is_written_with_the_next_window() ->
 
 async def test_follow_up_is_written_only_with_news() -> None:
     async with _running(effort=Effort.FULL) as stage:
+        stage.workers.found = True
         stage.grant()
         start = stage.queue.offer()
         await stage.until(lambda: len(stage.workers.tasks) >= 2)

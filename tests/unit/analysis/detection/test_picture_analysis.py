@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 from tests.fakes.drawn_scene import DrawnCamera, Patch
 
+from kilocam.core.ids import parse_timed_id
 from kilocam.core.types.analysed_pictures import Verdict
 
 WALKER = Patch(0, "person", 0.8)
@@ -132,6 +133,24 @@ def test_parked_car_that_drives_off_has_moved():
     camera = camera_with(replace(CAR, x=30))
     move(camera, CAR, range(31, 70, 2))
     assert camera.classes == ["car"]
+
+
+def test_parked_car_that_turns_as_it_sets_off_has_moved():
+    camera = camera_with(replace(CAR, x=30))
+    for step in range(1, 25):
+        camera.show(
+            replace(CAR, x=30 + step, y=24 + step // 4, w=max(10, 18 - step), h=10 + step // 2)
+        )
+    assert camera.classes == ["car"]
+
+
+def test_car_that_passes_does_not_take_the_event_of_a_parked_one():
+    camera = camera_with(parked := replace(CAR, x=40, score=0.5))
+    for x in range(38, 76, 2):
+        camera.show(replace(parked, label="car" if x > 60 else ""), replace(CAR, x=x, y=26, seed=9))
+    [event] = camera.events.values()
+    assert event.boxes[-1].box[0] > 0.7
+    assert parse_timed_id(event.event_id) >= 1_024_000_000
 
 
 def test_car_that_stops_in_its_own_light_has_moved():

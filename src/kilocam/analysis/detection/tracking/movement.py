@@ -16,7 +16,7 @@ from kilocam.analysis.detection.appearance import EDGE_MARGIN
 from kilocam.analysis.detection.tracking.evidence import MAX_JUMP_US, travel
 from kilocam.analysis.detection.tracking.places import Novelty, Place, Scene
 from kilocam.core import Detection
-from kilocam.core.types.geometry import Box, iou
+from kilocam.core.types.geometry import Box, covered_share, iou
 
 LEFT_OVERLAP, LEFT_TRAVEL = 0.6, 0.15
 """A box has left its place if it overlaps it less, and has gone so many of its sizes."""
@@ -26,6 +26,8 @@ UPSET_TRAVEL = 0.6
 """While something at the lens hides parts of all things, it takes this distance."""
 MAX_GROWTH = 1.35
 """A parked thing sets off at its own size; a smaller box shows a part of it."""
+OUTSIDE = 0.4
+"""A box with a smaller share in the place is no such part: the thing has turned."""
 IN_PLACE_OVERLAP = 0.85
 """A box that overlaps its place more renews its picture, which so follows the light."""
 PASSING_US = 1_500_000
@@ -117,7 +119,7 @@ class Movement:
         return (
             is_apart
             and distance >= least
-            and _is_same_size(self.place.box, box)
+            and (_is_same_size(self.place.box, box) or covered_share(self.place.box, box) < OUTSIDE)
             and scene.novelty(box) is not Novelty.SCENERY
         )
 

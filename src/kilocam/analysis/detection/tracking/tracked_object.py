@@ -202,7 +202,7 @@ class TrackedObject:
         return (
             other.is_unnamed
             and self.kind != UNKNOWN
-            and not self.is_resting_thing
+            and not (self.movement and self.movement.is_usual)
             and bool(other.event_id)
             and not other.has_left
             and covered_share(other.predicted(self.at_us), self.box) >= SAME_THING
@@ -216,6 +216,8 @@ class TrackedObject:
     def take_event(self, other: "TrackedObject") -> None:
         """Continue the event of another track."""
         self.event_id, self.opened_us = other.event_id, other.opened_us
+        if self.movement and other.is_unnamed:  # it has travelled before it had a name
+            self.movement.moved_us = self.at_us
         first_us = self.sightings[0].at_us
         self.sightings[:0] = (each for each in other.sightings if each.at_us < first_us)
 
