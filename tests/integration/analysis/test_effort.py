@@ -23,7 +23,7 @@ from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ActivityBaseline, ScheduledWindow
 from kilocam.analysis.window_tasks import plan_task
 from kilocam.bus import StreamPosition
-from kilocam.core import GopRef
+from kilocam.core import Detection, GopRef
 from kilocam.core.ids import parse_timed_id
 from kilocam.core.types.analysis_effort import Effort
 from kilocam.media.video_decoder import StreamDecoder
@@ -185,6 +185,14 @@ def test_visits_that_begin_between_key_frames_have_ids_of_their_own() -> None:
 def test_quiet_camera_is_checked_once_between_key_frames() -> None:
     camera = LiveCamera(film(range(0)), Effort.FULL).play()
     assert sum(task.is_follow_up for _, task, _ in camera.outcomes) == SECONDS // 2
+
+
+def test_parked_car_in_the_first_picture_may_get_a_follow_up(monkeypatch) -> None:
+    def detect(_self, _pixels, _aspect, at_us):
+        return [Detection(label="car", score=0.8, box=(0.1, 0.1, 0.3, 0.3), at_us=at_us)]
+
+    monkeypatch.setattr(CountingDetector, "detect", detect)
+    assert len(LiveCamera(film(range(0)), Effort.HIGH).play(4).events) == 1
 
 
 def test_result_does_not_depend_on_open_decoders() -> None:

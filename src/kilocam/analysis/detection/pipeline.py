@@ -471,7 +471,8 @@ class _Analysis:
             progress = replace(progress, stages={}, pictures=())
         changed = self._changed is not None or (task.is_followed and self._is_active)
         # A follow-up that ends the motion has counts and boxes that are not stored yet.
-        is_open = task.is_follow_up or self.wants_more or (task.is_followed and changed)
+        may_follow = task.is_followed and (changed or self.tracker.moving)
+        is_open = task.is_follow_up or self.wants_more or may_follow
         state = DetectionState(
             background=self._pictures.background,
             sub_stream_area=self._area,
