@@ -144,8 +144,9 @@ def test_why_steps_through_pictures_and_names_each_reason(page, system, start_us
 
 def test_why_tells_a_gap_from_footage_that_waits(page, system):
     strip = open_paused(page, system, system.hour.truth.spec.start_us + 1190 * S, why="1")
-    page.mouse.click(**point(strip, 80 / 120))
-    expect(page.get_by_test_id("why-reason")).to_contain_text("No footage")
+    page.mouse.click(**point(strip, 65 / 120))  # the player goes on to the end of the gap
+    expect(page.get_by_test_id("why-gap")).to_contain_text("No footage before this moment")
+    expect(page.get_by_test_id("why-gap")).to_contain_text("timed out")
 
 
 def test_why_fits_a_phone(phone, system, start_us):

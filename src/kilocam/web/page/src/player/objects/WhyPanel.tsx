@@ -8,7 +8,7 @@ import { placeIn } from "../gestures";
 import { colourOf, nameOfClass } from "../timeline/timelineEvents";
 import { contains, shareOf, timeAt } from "../timeline/useShownPeriod";
 import { Player } from "../usePlayer";
-import { explainPicture, explainVerdict, explainWindow, formatScore, hasEvent } from "./reasons";
+import { explainGapBefore, explainPicture, explainVerdict, explainWindow, formatScore, hasEvent } from "./reasons";
 import { sightAt } from "./tracks";
 import { Details, Picture, SAME_PICTURE_MS, pictureAt, windowAt } from "./useAnalysisDetails";
 import "./objects.css";
@@ -84,12 +84,14 @@ function PictureStrip({ player: { playback }, details }: Props) {
 function Explanation({ player: { playback, footage }, details }: Props) {
   const { now, paused } = playback;
   const picture = pictureAt(details, now);
+  const gap = explainGapBefore(now, footage.data?.[0]);
   const isTracked = !picture?.boxes.some(hasEvent) && details.tracks.some((track) => sightAt(track, now));
   return (
     <div class={paused ? "why-words" : "why-words playing"} role="status" aria-live={paused ? "polite" : "off"} tabIndex={0}>
       <p data-testid="why-reason">
         <b>{picture ? explainPicture(picture) : explainWindow(windowAt(details, now), now, footage.data?.[0])}</b>
       </p>
+      {gap && <p data-testid="why-gap">{gap}</p>}
       {picture && (
         <>
           <p class="dim">{describeTime(picture, now)}</p>

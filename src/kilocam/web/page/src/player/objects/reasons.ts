@@ -5,6 +5,7 @@ import { t } from "../../i18n";
 import { explainMoment, isInside } from "../timeline/footage";
 import { AnalysedWindow, Picture } from "./useAnalysisDetails";
 
+const AFTER_GAP_MS = 1000;
 const QUEUE_MS = 3_900_000; // older footage no longer waits for analysis
 
 /** A test compares these two tables with the server's `Verdict` and `SkipReason`. */
@@ -46,6 +47,13 @@ export function explainPicture({ motion, boxes, detector_ran }: Picture): string
   return detector_ran
     ? t("Something moved, but the detector found no object.")
     : t("Something moved, but the detector did not run on this picture.");
+}
+
+/** The player shows a moment in a gap as the first picture after it. */
+export function explainGapBefore(at: number, footage?: Footage): string {
+  const before = at - AFTER_GAP_MS;
+  if (!footage?.gaps.some((gap) => isInside(gap, before) && !isInside(gap, at))) return "";
+  return `${t("No footage before this moment")} (${explainMoment(footage, before)}).`;
 }
 
 /** For a moment without a picture. */
