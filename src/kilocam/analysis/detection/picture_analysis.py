@@ -30,9 +30,11 @@ from kilocam.analysis.pictures import Picture
 from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox
 from kilocam.core.types.geometry import Box
 
-UNCLEAR_EVERY_US, FOLLOW_EVERY_US, RESTLESS_EVERY_US = 150_000, 450_000, 950_000
+UNCLEAR_EVERY_US, FOLLOW_EVERY_US = 150_000, 450_000
 """Least time between two runs of the detector: for motion without an event, for objects that have
-one, and where only leaves or water move."""
+one ..."""
+RESTLESS_EVERY_US, CHANGED_EVERY_US = 1_900_000, 3_900_000
+"""... where only leaves or water move, and for a change that stays."""
 SPARSE_US, SPARSE_FIRST_US = 900_000, 1_500_000
 """If pictures with motion are so far apart, the camera or the machine gives no more. The second
 value is for the first picture of a window, because the end of the last one may be left out."""
@@ -119,7 +121,7 @@ class PictureAnalysis:
         is_slow = gap_us >= (SPARSE_FIRST_US if is_first else SPARSE_US)
         is_sparse = is_slow or (is_first and self._options.is_sparse)
         scene = Scene(grey, usual, motion, picture.width / picture.height, is_sparse)
-        is_due = change.changed if is_first else self._is_due(at_us, scene, recent)
+        is_due = self._is_due(at_us, scene, recent, is_first=is_first)
         boxes: list[JudgedBox] = []
         if has_run := self._options.detects_objects and (must_detect or is_due):
             boxes = self._search.search(picture, scene, is_first=is_first)
@@ -127,9 +129,9 @@ class PictureAnalysis:
             self._search.pass_over(scene, at_us)
         if usual is not None and not is_first:
             learnt = usual
-        elif usual and has_run and self._options.had_change and motion.for_detector is not None:
-            # Not at once: a change that is new may be somebody whom the detector has missed.
-            learnt = absorb_change(usual, grey, at_us, motion.changed, (e.box for e in boxes))
+        elif usual and self._learns_change(motion):
+            objects = [each.box for each in (boxes if has_run else self._tracker.tracks)]
+            learnt = absorb_change(usual, grey, at_us, motion.changed, objects)
         if recent or change.changed:
             recent = learn_motion(recent, motion, grey, at_us, self._tracker.moving_boxes(at_us))
             if recent and has_run:
@@ -143,15 +145,26 @@ class PictureAnalysis:
         )
         return PictureResult(grey=grey, changed=changed, has_detector_run=has_run)
 
-    def _is_due(self, at_us: int, scene: Scene, recent: RecentMotion | None) -> bool:
-        """Whether the detector gets a picture within a window: most often while it is unsure."""
-        waited_us = abs(at_us - recent.detected_us) if recent else RESTLESS_EVERY_US
-        if self._tracker.is_undecided(at_us) or self._search.unclear_regions(scene, at_us):
-            return waited_us >= UNCLEAR_EVERY_US
-        if self._tracker.moving_boxes(at_us):
-            return waited_us >= FOLLOW_EVERY_US
-        is_moving = int(np.count_nonzero(scene.motion.moving)) >= MIN_CELLS
-        return is_moving and waited_us >= RESTLESS_EVERY_US
+    def _learns_change(self, motion: PictureMotion) -> bool:
+        """Not at once: a change that is new may be somebody whom the detector has missed."""
+        options = self._options
+        return options.detects_objects and options.had_change and motion.for_detector is not None
+
+    def _is_due(
+        self, at_us: int, scene: Scene, recent: RecentMotion | None, *, is_first: bool
+    ) -> bool:
+        """Whether the detector gets a picture: most often while it is unsure."""
+        motion, tracker = scene.motion, self._tracker
+        waited_us = abs(at_us - recent.detected_us) if recent else CHANGED_EVERY_US
+        if is_first and (scene.is_sparse or not motion.has_change or motion.regions):
+            return motion.has_change
+        if tracker.is_undecided(at_us) or self._search.unclear_regions(scene, at_us):
+            return is_first or waited_us >= UNCLEAR_EVERY_US
+        if tracker.moving_boxes(at_us):
+            return is_first or waited_us >= FOLLOW_EVERY_US
+        if np.count_nonzero(motion.moving) >= MIN_CELLS:
+            return waited_us >= RESTLESS_EVERY_US
+        return is_first and waited_us >= CHANGED_EVERY_US
 
 
 def _shown(motion: PictureMotion, changed: Box | None) -> tuple[Box, ...]:

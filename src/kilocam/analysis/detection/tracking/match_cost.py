@@ -219,7 +219,7 @@ def _motion_cost(track: TrackedObject, found: Detection, aspect: float) -> float
     cost += math.log(spread * depth_spread / JITTER**2)
     if not (0 < x < 1 and 0 < y < 1):
         return cost + LEFT_COST
-    was_out = track.missed_us > OUT_US and touches_edge(track.box) and touches_edge(found.box)
+    was_out = track.missed_us > OUT_US and track.is_at_edge and touches_edge(found.box)
     return cost + LEFT_COST / 2 * was_out
 
 
@@ -227,7 +227,7 @@ def _return_cost(track: TrackedObject, found: Detection, aspect: float) -> float
     """Somebody who looks the same where the track ended has stood there, unless they hurried."""
     if not (track.appearance and found.appearance and track.event_id):
         return math.inf
-    is_hidden = not touches_edge(track.box)  # at the edge, the next person comes in
+    is_hidden = not track.is_at_edge  # at the edge, the next person comes in
     limit = HIDDEN_APPEARANCE if is_hidden else SAME_APPEARANCE
     is_alike = appearance_distance(track.appearance, found.appearance) < limit
     distance = math.hypot(*_offset(middle_of(track.box), found, aspect)) / found.box[3]

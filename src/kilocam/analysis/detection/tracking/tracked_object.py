@@ -181,6 +181,11 @@ class TrackedObject:
         return moved_us is None or self.at_us - moved_us >= STILL_US
 
     @property
+    def is_at_edge(self) -> bool:
+        """Whether the picture's edge cut it off when it was last found; `box` lags behind."""
+        return touches_edge(self.place.box if self.place else self.box)
+
+    @property
     def is_resting_thing(self) -> bool:
         """Whether it is a thing that has not moved lately."""
         return self.kind in THING_KINDS and self.is_at_rest
