@@ -51,8 +51,6 @@ from kilocam.media import MediaFile, VideoEncoding
 from kilocam.simulate import CameraGroup
 
 _EARLY_US = 300_000
-_LEAST_COST = '[analysis]\neffort = "low"\n'
-"""Higher steps take whatever CPU time is free. Up to 0.3.0 this was the highest one."""
 _SUB_LATER_S = 0.05
 """Earlier releases do not use a sub stream whose key frames come first."""
 _AFTER_S = 8
@@ -262,8 +260,7 @@ def main() -> int:
         for _ in range(options.rounds):
             pythons = options.python, sys.executable
             for which, python, cameras in zip(runs, pythons, fleets, strict=True):
-                settings = _LEAST_COST if python == sys.executable else ""
-                runs[which].append(measure(python, cameras, options.settling, settings))
+                runs[which].append(measure(python, cameras, options.settling))
                 print(name, which, runs[which][-1], file=sys.stderr, flush=True)
         figures[name] = {which: [vars(run) for run in some] for which, some in runs.items()}
         checks += checks_of(name, runs["before"], runs["now"])

@@ -138,7 +138,7 @@ def measure(it: RunningKilocam, count: int, seconds: float, analysed: str) -> di
 def main() -> int:
     options = parse_options(__doc__, cameras=6, sub_size="640x360", seconds=40.0)
     count, load = options.cameras, load_average()
-    with started(count, options.sub_size, '[analysis]\neffort = "low"\n') as (it, played):
+    with started(count, options.sub_size) as (it, played):
         for n in range(count):
             it.post_json("/v1/cameras", {"id": f"cam{n}", "url": played.url(2 * n)})
         of_main = measure(it, count, options.seconds, "main")
