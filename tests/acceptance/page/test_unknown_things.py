@@ -24,9 +24,9 @@ def test_thing_is_found_cited_and_offered_for_alerts(join, system: RunningSystem
     page.goto(f"{system.url}/#/search?q=something moved")
     titles = page.get_by_test_id("event").locator("b")
     expect(titles).to_have_text(["Something moved"])
-    ask(page, "when was the last bear here?")
+    ask(page, "when was the last bicycle here?")
     expect(page.get_by_test_id("answer")).to_contain_text("Something moved that I could not")
-    expect(titles.filter(has_text="Something moved")).to_have_count(1)  # beside any bear
+    expect(titles).to_have_text(["Something moved"])
 
     page.goto(f"{system.url}/#/notifications")
     page.get_by_role("button", name="New alert").click()
