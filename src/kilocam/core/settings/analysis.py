@@ -50,10 +50,10 @@ class AnalysisSettings(Section):
     """Analyst processes, which share the cameras and the workers. Default: as the load needs them,
     up to one for 8 workers."""
     effort: Literal["full", "high", "medium", "low", "minimal"] = "full"
-    """How closely cameras are watched at most; a full machine steps down by itself. `full`: four
-    pictures a second. `high`: one every 2 s, and four a second while there is motion. `medium`: the
-    same, but a quiet camera is checked by `quiet_rule`. `low`: two pictures a second while an
-    object moves. `minimal`: only key frames."""
+    """How closely cameras are watched at most; a full machine steps down by itself. `full`: each
+    second, and four pictures a second while there is motion. `high`: the same, but a quiet camera
+    every 2 s. `medium`: a quiet camera is checked by `quiet_rule`. `low`: two pictures a second
+    while an object moves. `minimal`: only key frames."""
     quiet_rule: Literal["adaptive", "fixed"] = "adaptive"
     """How a quiet camera is checked below the effort `high`. `adaptive`: every 4 to 18 s, by how
     well its packets have announced objects, and mostly without a key frame if its pictures are

@@ -23,7 +23,7 @@ class Effort(StrEnum):
     HIGH = "high"
     """Also the first picture of every window of quiet cameras."""
     FULL = "full"
-    """Four pictures a second of every camera."""
+    """Also a check of quiet cameras in the middle of each window."""
 
     @property
     def rank(self) -> int:
@@ -52,7 +52,9 @@ class EffortCause(StrEnum):
 
 
 _STEP_TEXTS = {
-    Effort.FULL: "Watched all the time: about four pictures a second.",
+    Effort.FULL: (
+        "Watched all the time: each second, and four times a second while something moves."
+    ),
     Effort.HIGH: "One picture every 2 seconds, and four a second while something moves.",
     Effort.MEDIUM: "One picture every few seconds, and four a second while something moves.",
     Effort.LOW: "One picture every few seconds, and two a second while an object moves.",
