@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.tracking.object_tracker import Tracker
+from kilocam.analysis.detection.tracking.places import neighbour_steps
 from kilocam.analysis.pictures import Picture, box_slices
 from kilocam.core import Detection
 from kilocam.core.types.analysed_pictures import Verdict
@@ -172,9 +173,7 @@ class _Place:
 
 def _edges(picture: _Cells, cells: NDArray[np.bool_]) -> _Cells:
     """The steps between neighbours. Large ones are limited, so a shadow's edge counts little."""
-    down = np.diff(picture, axis=0)[cells[1:] & cells[:-1]]
-    across = np.diff(picture, axis=1)[cells[:, 1:] & cells[:, :-1]]
-    steps = np.concatenate((down, across))
+    steps = neighbour_steps(picture, cells)
     usual = float(np.abs(steps).mean()) if steps.size else 0.0
     limited: _Cells = np.tanh(steps / (usual + _NOISE_LEVELS))
     return limited

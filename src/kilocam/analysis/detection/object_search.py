@@ -114,12 +114,12 @@ class ObjectSearch:
     def _look_closer(
         self, picture: Picture, scene: Scene, found: list[Detection], *, is_first: bool
     ) -> list[Detection]:
-        detector, regions = self.detector, self.unclear_regions(scene, picture.at_us)
-        if has_fixed_size(detector) or (is_first and (scene.is_sparse or len(regions) > MAX_CROPS)):
-            runs = detect_closer(detector, picture, scene.motion.fresh, found)
-            found = add_closer(detector, found, self._count_runs(runs))
+        detector = self.detector
         if has_fixed_size(detector):
-            return found
+            return self._add_enlarged(picture, scene, found)
+        regions = self.unclear_regions(scene, picture.at_us)
+        if is_first and (scene.is_sparse or len(regions) > MAX_CROPS):
+            found = self._add_enlarged(picture, scene, found)
         clear = [each.box for each in found if each.score >= CLEAR_SCORE]
         missed = [  # a distant object that has an event needs its crop, too
             box
@@ -130,6 +130,12 @@ class ObjectSearch:
         unclear = [box for box in regions if all(covered_share(box, e) < MIN_SHARED for e in clear)]
         runs = detect_in_crops(cast("ScalingDetector", detector), picture, [*unclear, *missed])
         return add_crop_objects(found, self._count_runs(runs))
+
+    def _add_enlarged(
+        self, picture: Picture, scene: Scene, found: list[Detection]
+    ) -> list[Detection]:
+        runs = detect_closer(self.detector, picture, scene.motion.fresh, found)
+        return add_closer(self.detector, found, self._count_runs(runs))
 
     def _count_runs(self, runs: Iterable[list[Detection]]) -> list[Detection]:
         stage, started_ns = closer_stage(self.detector), self.stages.now_ns()

@@ -9,9 +9,9 @@ from kilocam.analysis.detection.motion.motion_detection import (
     HEIGHT,
     WIDTH,
     Grey,
-    Mask,
     cells_under,
 )
+from kilocam.analysis.detection.motion.recent_motion import widen
 from kilocam.analysis.pictures import box_slices
 from kilocam.core.types.geometry import Box
 
@@ -96,11 +96,5 @@ class TextlessMotion:
         # Leaves leave their ranges here and there; a sign does in a block of 2 x 3 cells.
         rows = is_novel[1:] & is_novel[:-1]
         has_block = (rows[:, 2:] & rows[:, 1:-1] & rows[:, :-2]).any()
-        is_calm_elsewhere = (is_novel & ~_with_neighbours(is_restless)).sum() < MIN_CHANGED_CELLS
+        is_calm_elsewhere = (is_novel & ~widen(is_restless)).sum() < MIN_CHANGED_CELLS
         return bool(is_restless.any() and is_calm_elsewhere and not has_block)
-
-
-def _with_neighbours(cells: Mask) -> Mask:
-    padded = np.pad(cells, 1)
-    rows = padded[:-2] | padded[1:-1] | padded[2:]
-    return rows[:, :-2] | rows[:, 1:-1] | rows[:, 2:]

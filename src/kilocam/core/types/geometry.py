@@ -3,6 +3,7 @@
 A mirrored figure gives the mirrored answer, also for points on a border.
 """
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
@@ -42,6 +43,12 @@ def covered_share(a: Box, b: Box) -> float:
 def middle_of(box: Box) -> Point:
     """The middle of a box."""
     return (box[0] + box[2] / 2, box[1] + box[3] / 2)
+
+
+def distance_of_middles(a: Box, b: Box, aspect: float) -> float:
+    """In heights of the picture; `aspect` is its width by height."""
+    (x, y), (other_x, other_y) = middle_of(a), middle_of(b)
+    return math.hypot((other_x - x) * aspect, other_y - y)
 
 
 def enclosing_box(boxes: Sequence[Box]) -> Box:

@@ -16,7 +16,7 @@ from kilocam.analysis.detection.tracking.tracked_object import (
 )
 from kilocam.core import Detection
 from kilocam.core.types.appearances import SAME_APPEARANCE, appearance_distance
-from kilocam.core.types.geometry import Box, covered_share, iou, middle_of
+from kilocam.core.types.geometry import Box, covered_share, distance_of_middles, iou, middle_of
 from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, UNKNOWN, VEHICLE
 
 MIN_OVERLAP = 0.2
@@ -128,8 +128,7 @@ def hidden_cost(
 
 def is_beside(one: Box, other: Box, aspect: float) -> bool:
     """Whether two people are so near that their boxes get mixed up, away from the edge."""
-    (x, y), (other_x, other_y) = middle_of(one), middle_of(other)
-    distance = math.hypot((x - other_x) * aspect, y - other_y) / max(one[3], other[3])
+    distance = distance_of_middles(one, other, aspect) / max(one[3], other[3])
     return distance <= MAX_BESIDE and not (touches_edge(one) or touches_edge(other))
 
 
@@ -230,7 +229,7 @@ def _return_cost(track: TrackedObject, found: Detection, aspect: float) -> float
     is_hidden = not track.is_at_edge  # at the edge, the next person comes in
     limit = HIDDEN_APPEARANCE if is_hidden else SAME_APPEARANCE
     is_alike = appearance_distance(track.appearance, found.appearance) < limit
-    distance = math.hypot(*_offset(middle_of(track.box), found, aspect)) / found.box[3]
+    distance = distance_of_middles(track.box, found.box, aspect) / found.box[3]
     is_soon = is_hidden or abs(found.at_us - track.at_us) <= RETURN_US
     speed = math.hypot(track.velocity[0] * aspect, track.velocity[1]) / found.box[3]
     is_back = is_alike and is_soon and distance <= MIN_REACH and speed <= ENTERING_SPEED

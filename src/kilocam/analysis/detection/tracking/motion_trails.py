@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from kilocam.analysis.detection.motion.motion_regions import MotionRegion
 from kilocam.analysis.detection.tracking.evidence import travel
 from kilocam.analysis.detection.tracking.places import Scene
-from kilocam.core.types.geometry import Box, covered_share, iou, middle_of
+from kilocam.core.types.geometry import Box, covered_share, distance_of_middles, iou
 
 MAX_TRAILS = 8
 MAX_GAP_US, MAX_SPARSE_GAP_US = 1_500_000, 4_500_000
@@ -71,12 +71,12 @@ class Trail:
 
     def extend(self, box: Box, at_us: int, aspect: float, *, is_solid: bool) -> None:
         """Continue with the region of the next picture."""
-        self.way += _distance(self.box, box, aspect)
+        self.way += distance_of_middles(self.box, box, aspect)
         self.box, self.at_us = box, at_us
         self.picture_count += 1
         self.solid_count += is_solid
         self.lying_count += 1 if box[2] * aspect > box[3] else -(not self.has_travelled)
-        distance = _distance(self.first_box, box, aspect)
+        distance = distance_of_middles(self.first_box, box, aspect)
         if distance < MIN_STRAIGHTNESS * self.way and not self.has_travelled:
             self.first_box, self.first_us, self.way = box, at_us, 0.0  # it may yet set off
             self.picture_count, self.solid_count = 1, 0
@@ -102,7 +102,9 @@ def follow_regions(
     for region in filter(_is_compact, scene.motion.regions[:MAX_TRAILS]):
         box = region.box
         near = [each for each in waiting if _may_continue(each.box, box, scene.aspect)]
-        if trail := min(near, key=lambda e: _distance(e.box, box, scene.aspect), default=None):
+        if trail := min(
+            near, key=lambda e: distance_of_middles(e.box, box, scene.aspect), default=None
+        ):
             waiting.remove(trail)
             trail.extend(box, at_us, scene.aspect, is_solid=scene.hides_ground(box))
         else:
@@ -121,10 +123,4 @@ def _is_compact(region: MotionRegion) -> bool:
 def _may_continue(last: Box, box: Box, aspect: float) -> bool:
     smaller, larger = sorted((last[2] * last[3], box[2] * box[3]))
     reach = MAX_JUMP * math.sqrt(larger * aspect)
-    return larger <= MAX_AREA_RATIO * smaller and _distance(last, box, aspect) <= reach
-
-
-def _distance(one: Box, other: Box, aspect: float) -> float:
-    """Between the middles, in heights of the picture."""
-    (x, y), (other_x, other_y) = middle_of(one), middle_of(other)
-    return math.hypot((other_x - x) * aspect, other_y - y)
+    return larger <= MAX_AREA_RATIO * smaller and distance_of_middles(last, box, aspect) <= reach

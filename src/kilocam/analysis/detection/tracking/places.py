@@ -115,7 +115,7 @@ class Scene:
         around = _around(box)
         cells = (self.motion.changed & cells_under([box]))[around]
         before, now = (each[around].astype(np.float32) for each in (self._usual, self.grey))
-        return _correlation(_steps(before, cells), _steps(now, cells)) < GROUND_PATTERN
+        return not _shows_ground(before, now, cells)
 
     def compare(self, earlier: Place, covers: Sequence[Box] = ()) -> "PlaceChange":
         """Compare a place with this picture, without the cells under `covers`."""
@@ -130,8 +130,8 @@ class Scene:
         same_light = bool(outside.size) and float(np.median(outside)) <= SAME_LIGHT
         is_dark = _is_dark(before[visible]) or _is_dark(now[visible])
         # A vehicle's own lamps light the ground around it, which keeps its pattern.
-        same_ground = _correlation(_steps(before, ~inside), _steps(now, ~inside)) >= GROUND_PATTERN
-        return PlaceChange(differs=True, is_certain=(same_light or same_ground) and not is_dark)
+        is_certain = not is_dark and (same_light or _shows_ground(before, now, ~inside))
+        return PlaceChange(differs=True, is_certain=is_certain)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -161,11 +161,19 @@ def _is_same(before: Cells, now: Cells, cells: Mask) -> bool:
     )
 
 
-def _steps(picture: Cells, cells: Mask) -> Cells:
+def _shows_ground(before: Cells, now: Cells, cells: Mask) -> bool:
+    return _correlation(_steps(before, cells), _steps(now, cells)) >= GROUND_PATTERN
+
+
+def neighbour_steps(picture: Cells, cells: Mask) -> Cells:
     """The differences between neighbours among some cells."""
     down = np.diff(picture, axis=0)[cells[1:] & cells[:-1]]
     across = np.diff(picture, axis=1)[cells[:, 1:] & cells[:, :-1]]
-    steps: Cells = np.clip(np.concatenate((down, across)), -MAX_STEP, MAX_STEP)
+    return np.concatenate((down, across))
+
+
+def _steps(picture: Cells, cells: Mask) -> Cells:
+    steps: Cells = np.clip(neighbour_steps(picture, cells), -MAX_STEP, MAX_STEP)
     return steps
 
 
