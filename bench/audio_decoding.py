@@ -12,8 +12,8 @@ import time
 from bench.harness.audio_samples import Codec, encode_sound, tone
 from bench.harness.encoded_audio import T0, Scene, sounding
 
-from kilocam.analysis.audio.audio_reader import AudioReader
 from kilocam.analysis.pictures import StoredPieces
+from kilocam.enrichments.audio.audio_reader import AudioReader
 
 SECONDS, ROUNDS = 30, 5
 CODECS: tuple[tuple[Codec, int], ...] = (

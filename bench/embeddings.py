@@ -2,7 +2,7 @@
 
     python -m bench.embeddings                # people of the campus, with labelled identities
     python -m bench.embeddings --sent         # search by a JPEG of them, cut closely or widely
-    python -m bench.embeddings --calibrate    # updates analysis/models/setup/embedding_scales.json
+    python -m bench.embeddings --calibrate    # updates model_catalogue/setup/embedding_scales.json
 
 The scales are mean and deviation of the embeddings of all objects that the detector finds in
 unlabelled pictures (those for `quantisation.py`). A deviation is at least a twentieth of the
@@ -29,19 +29,11 @@ from kilocam.analysis import (
     models_directory,
 )
 from kilocam.analysis.detection.detector import THRESHOLD, SsdliteDetector
-from kilocam.analysis.embeddings.image_model import ObjectEmbedder, UploadedImageEmbedder, crop
-from kilocam.analysis.embeddings.types import ImageEmbeddingTask, ObjectEmbeddingTask
 from kilocam.analysis.models.manifest import (
     EMBEDDING_RUNTIME,
     EmbeddingFormat,
     Model,
     ModelManifest,
-)
-from kilocam.analysis.models.setup.embedding_model import (
-    DIMENSIONS,
-    SCALES,
-    SIDE,
-    embedding_network,
 )
 from kilocam.analysis.picture_reader import StoredPicture
 from kilocam.analysis.pictures import Picture
@@ -50,6 +42,14 @@ from kilocam.bench.quality.labels import Labels, read_labels
 from kilocam.bench.quality.run import LABELS
 from kilocam.core import CameraKey
 from kilocam.core.types.geometry import Box
+from kilocam.enrichments.embeddings.image_model import ObjectEmbedder, UploadedImageEmbedder, crop
+from kilocam.enrichments.embeddings.types import ImageEmbeddingTask, ObjectEmbeddingTask
+from kilocam.model_catalogue.setup.embedding_model import (
+    DIMENSIONS,
+    SCALES,
+    SIDE,
+    embedding_network,
+)
 
 MIN_DEVIATION = 0.05
 APART = 10

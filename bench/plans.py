@@ -23,13 +23,13 @@ from zoneinfo import ZoneInfo
 
 from bench.harness.report import Check, at_least, at_most, print_checks
 
+from kilocam.ask.plan import QuestionPlan, UnsupportedQuestion
+from kilocam.ask.public_plan import Plan, from_public, to_public
+from kilocam.ask.question_language import translate_question
+from kilocam.ask.question_parser import parse_question
 from kilocam.core import format_time, parse_time
 from kilocam.core.names import NamedCamera
 from kilocam.core.units import HOUR_US
-from kilocam.events.ask.plan import QuestionPlan, UnsupportedQuestion
-from kilocam.events.ask.public_plan import Plan, from_public, to_public
-from kilocam.events.ask.question_language import translate_question
-from kilocam.events.ask.question_parser import parse_question
 from kilocam.events.errors import InvalidEventRequest
 
 FILES = sorted((Path(__file__).parent / "labels" / "plans").glob("*.txt"))

@@ -31,7 +31,6 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.canary.verdict import DetectorAgreement, compare_detections
 from kilocam.analysis.detection.detector import Pixels, SsdliteDetector
-from kilocam.analysis.models.setup.quantisation import RANGES, activations, simplify_model
 from kilocam.bench.quality.detector_accuracy import (
     detect_labelled_pictures,
     detector_section,
@@ -41,6 +40,7 @@ from kilocam.bench.quality.labelled_clips import clip_pictures
 from kilocam.bench.quality.labels import read_labels
 from kilocam.bench.quality.result_table import table
 from kilocam.bench.quality.run import FILMS, LABELS
+from kilocam.model_catalogue.setup.quantisation import RANGES, activations, simplify_model
 
 SHOWN = {
     "vtest.avi": range(129, 530, 8),

@@ -16,7 +16,7 @@ from bench.harness.report import Check, at_least, at_most, parse_options, print_
 from bench.harness.running_kilocam import RunningKilocam, running_kilocam
 
 from kilocam.analysis import cache_directory
-from kilocam.events.review.types import LEFT_OUT
+from kilocam.reports.review.types import LEFT_OUT
 from kilocam.simulate import CameraGroup
 from kilocam.simulate.demo_cameras import DemoFootage, open_outdoor
 

@@ -29,15 +29,15 @@ from pathlib import Path
 
 import numpy as np
 
-from kilocam.analysis.audio.audio_reader import AudioSegment
-from kilocam.analysis.audio.loudness import SAMPLE_RATE
-from kilocam.analysis.audio.speech_recognition import find_speech
-from kilocam.analysis.audio.whisper_model import WhisperRecogniser
 from kilocam.analysis.models.manifest import SPEECH_MODEL, cache_directory, load_model
-from kilocam.analysis.models.setup.packages import run
 from kilocam.bench.quality.edit_distance import edit_distance, normalise_text
 from kilocam.bench.quality.speech_accuracy import SpokenSample, add_street_noise
+from kilocam.enrichments.audio.audio_reader import AudioSegment
+from kilocam.enrichments.audio.loudness import SAMPLE_RATE
+from kilocam.enrichments.audio.speech_recognition import find_speech
+from kilocam.enrichments.audio.whisper_model import WhisperRecogniser
 from kilocam.media import decode_audio_file
+from kilocam.model_catalogue.setup.packages import run
 
 PACKAGES = ("pocketsphinx-testdata", "asterisk-core-sounds-es", "asterisk-core-sounds-es-gsm")
 MAX_ERROR_RATE = {"en": 0.05, "es": 0.22}

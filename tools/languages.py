@@ -9,13 +9,13 @@ from functools import cache
 from pathlib import Path
 
 import kilocam
+from kilocam.ask.question_language import translate_question
 from kilocam.core.errors import ConfigError
 from kilocam.core.languages.dictionary import load_dictionary
 from kilocam.core.languages.language_file import language_paths, load_language, report_broken_file
 from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.types.footage import GapCause
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
-from kilocam.events.ask.question_language import translate_question
 from kilocam.events.search.query_parser import CLASS_GROUPS, COLOURS, CYCLIST
 from kilocam.ingest.camera_status import CameraState
 

@@ -37,8 +37,6 @@ from kilocam.bench.recorder_process import RecorderProcess
 from kilocam.core import CameraKey, Window
 from kilocam.core.compiled import COMPILED_VARIABLE, load_compiled
 from kilocam.core.data_dir import DataDir
-from kilocam.events.embeddings import coded_vectors
-from kilocam.events.embeddings.nearest_vectors import PAGE
 from kilocam.media import (
     StillSpec,
     VideoEncoding,
@@ -52,6 +50,8 @@ from kilocam.record import Archive
 from kilocam.roles.analyst.worker import analysis_worker_command
 from kilocam.simulate import CameraGroup
 from kilocam.simulate.demo_cameras import DemoFootage
+from kilocam.visual_search.embeddings import coded_vectors
+from kilocam.visual_search.embeddings.nearest_vectors import PAGE
 
 Rounds = dict[str, list[float]]
 """For each variant, the CPU usage of each round in percent of a core for each camera."""

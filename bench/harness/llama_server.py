@@ -15,11 +15,11 @@ from bench.harness.requirements import find_program, require
 from bench.harness.s3 import DIE_WITH_PARENT
 from bench.harness.smolvlm_gguf import write_picture_model, write_text_model
 
-from kilocam.analysis.model_catalogue.conversion.safetensors_file import SafetensorsFile
-from kilocam.analysis.model_catalogue.entries import CATALOGUE
-from kilocam.analysis.model_catalogue.sources import download_sources
-from kilocam.analysis.models.setup.http_download import PATIENCE_S
 from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.model_catalogue.conversion.safetensors_file import SafetensorsFile
+from kilocam.model_catalogue.entries import CATALOGUE
+from kilocam.model_catalogue.setup.http_download import PATIENCE_S
+from kilocam.model_catalogue.sources import download_sources
 
 
 @contextmanager

@@ -11,9 +11,9 @@ from pathlib import Path
 
 import numpy as np
 
-from kilocam.analysis.model_catalogue.conversion import siglip, smolvlm
-from kilocam.analysis.model_catalogue.conversion.safetensors_file import Floats, SafetensorsFile
-from kilocam.analysis.vision_language import types as shape
+from kilocam.enrichments.vision_language import types as shape
+from kilocam.model_catalogue.conversion import siglip, smolvlm
+from kilocam.model_catalogue.conversion.safetensors_file import Floats, SafetensorsFile
 
 _ALIGNMENT = 32
 _NUMBERS = {int: (4, "<I"), np.int32: (5, "<i"), float: (6, "<f"), bool: (7, "<?")}

@@ -21,9 +21,9 @@ from bench.harness.recorder_harness import (
 )
 from tests.fakes.media_samples import check_decodes, probe_packets
 
-from kilocam.analysis.audio.audio_reader import AudioReader, AudioSegment
 from kilocam.analysis.types import has_supported_audio
 from kilocam.core import CameraKey
+from kilocam.enrichments.audio.audio_reader import AudioReader, AudioSegment
 from kilocam.media import AudioDecoder, OpusFormat, aac_format
 from kilocam.playback import FootageCache, FootageRange, clip, export, init_name, make_init
 from kilocam.playback.live_fragments import LiveInit, ViewerFormat, packager_for

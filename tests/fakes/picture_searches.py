@@ -17,11 +17,11 @@ from kilocam.events import (
     HybridSearch,
     SimilarityIndex,
 )
-from kilocam.events.embeddings.description_search import DescriptionSearch
-from kilocam.events.embeddings.nearest_vectors import NearestVectors
-from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
-from kilocam.events.embeddings.same_object import SameObjectSearch
 from kilocam.fleet.documents import DocumentStore
+from kilocam.visual_search.embeddings.description_search import DescriptionSearch
+from kilocam.visual_search.embeddings.nearest_vectors import NearestVectors
+from kilocam.visual_search.embeddings.on_demand import OnDemandEmbeddings
+from kilocam.visual_search.embeddings.same_object import SameObjectSearch
 
 
 @dataclass

@@ -31,6 +31,7 @@ from tests.fakes.picture_searches import PictureSearches
 
 from kilocam.accounts import UserDirectory
 from kilocam.accounts.sessions import SessionManager
+from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import Contribution, SkipReason, TimedBox
 from kilocam.api import CameraLookup, Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
@@ -49,26 +50,25 @@ from kilocam.api.operations.searches.by_words import SearchOperations
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
+from kilocam.ask import AskService
 from kilocam.core import CameraKey, GapCause
 from kilocam.database import TenantDatabase
 from kilocam.events import (
     BackfillRequestStore,
     ChangeFeed,
-    DigestService,
     EnrichmentStore,
     EventQueries,
     RuleHitStore,
-    SavedSearchStore,
     WindowWriter,
 )
-from kilocam.events.ask import AskService
-from kilocam.events.picture_checks.service import PictureCheckService
 from kilocam.fleet import CameraInput, Fleet, Keyring, KeyUse, Principal, Role, load_camera_rules
 from kilocam.ingest.tenant_networks import TenantNetworks
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.playback import MediaUrlKeys, Playback
 from kilocam.record import Archive
+from kilocam.reports.digest.daily_digest import DigestService
 from kilocam.roles.api.vision_worker import LocalVisionModel
+from kilocam.visual_search.picture_checks.service import PictureCheckService
 
 YARD = CameraKey("default", "yard")
 VAULT = CameraKey("other", "vault")

@@ -1,20 +1,11 @@
 """The public names of this package. Import them from `kilocam.analysis`."""
 
-from kilocam.analysis.audio.service import AudioService, AudioServiceOptions
 from kilocam.analysis.backfill.service import BackfillOptions, BackfillService
 from kilocam.analysis.canary.service import CanaryOptions, CanaryService
 from kilocam.analysis.canary.store import TRIAL_BUCKET, BusTrialStore, CanaryTrial
 from kilocam.analysis.canary.verdict import CanaryCounts, CanaryLimits, CanaryVerdict
-from kilocam.analysis.captions.service import CaptionOptions, CaptionService
 from kilocam.analysis.detection.plugins import check_detector
 from kilocam.analysis.detection.redaction import RedactionDetector
-from kilocam.analysis.embeddings.image_model import check_embedding_model, is_joint_model
-from kilocam.analysis.embeddings.service import EmbeddingOptions, EmbeddingService
-from kilocam.analysis.embeddings.types import (
-    ImageEmbeddingTask,
-    ObjectEmbeddingTask,
-    TextEmbeddingTask,
-)
 from kilocam.analysis.errors import AnalysisError, FootageError, ModelError, WorkerError
 from kilocam.analysis.interfaces import (
     AnalysisObserver,
@@ -37,8 +28,6 @@ from kilocam.analysis.models.manifest import (
     load_model,
     models_directory,
 )
-from kilocam.analysis.ocr.request_queue import OcrOptions
-from kilocam.analysis.ocr.service import OcrService
 from kilocam.analysis.pictures import PieceSource, StoredPieces
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.types import ActivityBaseline, WindowCounts
@@ -47,13 +36,9 @@ from kilocam.analysis.types import PIPELINE_VERSION, event_id
 from kilocam.analysis.window_source import LEASE_GROUP, BusWindowSource
 from kilocam.analysis.workers.worker_pool import (
     AnalysisPool,
-    AudioPool,
     ComparisonPool,
-    CropPool,
-    ObjectEmbeddingPool,
     PoolCounts,
     PoolOptions,
-    TextEmbeddingPool,
     WorkerPool,
     worker_command,
 )
@@ -95,9 +80,6 @@ __all__ = [
     "AnalysisService",
     "AnalysisStatus",
     "AnalysisSummary",
-    "AudioPool",
-    "AudioService",
-    "AudioServiceOptions",
     "BackfillOptions",
     "BackfillResult",
     "BackfillService",
@@ -109,24 +91,14 @@ __all__ = [
     "CanaryService",
     "CanaryTrial",
     "CanaryVerdict",
-    "CaptionOptions",
-    "CaptionService",
     "ComparisonPool",
     "Contribution",
-    "CropPool",
-    "EmbeddingOptions",
     "EmbeddingOutcome",
-    "EmbeddingService",
     "FootageError",
-    "ImageEmbeddingTask",
     "Model",
     "ModelError",
     "ModelManifest",
     "ObjectEmbedding",
-    "ObjectEmbeddingPool",
-    "ObjectEmbeddingTask",
-    "OcrOptions",
-    "OcrService",
     "PieceSource",
     "PoolCounts",
     "PoolOptions",
@@ -141,8 +113,6 @@ __all__ = [
     "StageCount",
     "StoredPieces",
     "TaskWorkers",
-    "TextEmbeddingPool",
-    "TextEmbeddingTask",
     "TimedBox",
     "WindowCounts",
     "WindowResult",
@@ -151,9 +121,7 @@ __all__ = [
     "WorkerPool",
     "cache_directory",
     "check_detector",
-    "check_embedding_model",
     "event_id",
-    "is_joint_model",
     "list_manifests",
     "load_manifest",
     "load_model",

@@ -8,6 +8,7 @@ from datetime import tzinfo
 from functools import cached_property, partial
 from typing import Protocol, TypeVar
 
+from kilocam.alerts.types import Alert, SavedSearch
 from kilocam.api.catalogue import Caller
 from kilocam.api.mask_access import MaskAccess, sees_unmasked
 from kilocam.api.problems import Problem
@@ -19,11 +20,9 @@ from kilocam.core.types.geometry import Box, overlaps
 from kilocam.core.types.plates import KnownPlates
 from kilocam.events import (
     AccessFilter,
-    Alert,
     EditingFilter,
     Event,
     QueryContext,
-    SavedSearch,
     SearchMatch,
     SimilarEvent,
 )

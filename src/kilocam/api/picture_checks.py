@@ -10,17 +10,17 @@ from kilocam.core import CameraKey, now_us
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.units import MINUTE_US
 from kilocam.events import Event
-from kilocam.events.picture_checks.interfaces import PermittedPictures
-from kilocam.events.picture_checks.questions import MIN_CONTRAST
-from kilocam.events.picture_checks.service import PictureCheckService
-from kilocam.events.picture_checks.types import (
+from kilocam.media import ObjectCrop
+from kilocam.playback import UNALTERED_VIEW, Playback, PlaybackError, ViewOptions
+from kilocam.visual_search.picture_checks.interfaces import PermittedPictures
+from kilocam.visual_search.picture_checks.questions import MIN_CONTRAST
+from kilocam.visual_search.picture_checks.service import PictureCheckService
+from kilocam.visual_search.picture_checks.types import (
     PictureModels,
     PictureRequest,
     PictureResult,
     ReportProgress,
 )
-from kilocam.media import ObjectCrop
-from kilocam.playback import UNALTERED_VIEW, Playback, PlaybackError, ViewOptions
 
 _MAX_AGE_US = MINUTE_US
 

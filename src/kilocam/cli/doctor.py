@@ -16,7 +16,6 @@ from kilocam.analysis.detection.default_detector import (
 )
 from kilocam.analysis.detection.plugins import check_detector
 from kilocam.analysis.detection.ssdlite.compiled_layers import load_layers
-from kilocam.analysis.embeddings.image_model import check_embedding_model
 from kilocam.analysis.errors import ModelError, WorkerError
 from kilocam.analysis.models.manifest import (
     ModelManifest,
@@ -37,6 +36,7 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.machine.kernel_clock import synchronised_time_us
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.core.types.accelerators import Accelerator, with_accelerator
+from kilocam.enrichments.embeddings.image_model import check_embedding_model
 from kilocam.ingest import scanner_name
 from kilocam.installation.installation import Installation
 from kilocam.llm import llm_endpoint

@@ -5,20 +5,20 @@ import time
 from collections.abc import AsyncIterator
 
 from kilocam.analysis.errors import AnalysisError
-from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.analysis.models.manifest import models_directory
+from kilocam.ask.model_plans import try_model as try_known_plan
+from kilocam.ask.service import MODEL_TIMEOUT_S
 from kilocam.cli.check_result import CheckResult
 from kilocam.core.settings import LlmSettings
 from kilocam.core.types.model_states import VISION_MODEL
-from kilocam.events.ask.model_plans import try_model as try_known_plan
-from kilocam.events.ask.service import MODEL_TIMEOUT_S
-from kilocam.events.picture_checks.endpoint_model import EndpointVisionModel
-from kilocam.events.picture_checks.interfaces import VisionModel
-from kilocam.events.picture_checks.questions import PictureConditions
 from kilocam.llm import LlmError, LlmFailure, llm_endpoint
 from kilocam.llm.client import LanguageModel
 from kilocam.media import encode_jpeg
+from kilocam.model_catalogue.trial import known_picture
 from kilocam.roles.api.vision_worker import LocalVisionModel
+from kilocam.visual_search.picture_checks.endpoint_model import EndpointVisionModel
+from kilocam.visual_search.picture_checks.interfaces import VisionModel
+from kilocam.visual_search.picture_checks.questions import PictureConditions
 
 _PICTURES = "model and pictures"
 _KNOWN = {"a camera": True, "a dog": False}

@@ -7,8 +7,6 @@ Start reading at: `store/window_writer.py` and `store/contributions.py` (writing
 `search/event_queries.py` (reading).
 """
 
-from kilocam.events.alerts.saved_searches import SavedSearchStore
-from kilocam.events.alerts.types import Alert, SavedSearch
 from kilocam.events.backfill.disabled_classes import OBJECT_LABELS, DisabledClassLog, enabled_labels
 from kilocam.events.backfill.queue import BackfillQueue
 from kilocam.events.backfill.requests import (
@@ -18,8 +16,6 @@ from kilocam.events.backfill.requests import (
     BackfillScope,
     DisabledClassSpan,
 )
-from kilocam.events.digest.anomalies import MIN_DAYS, describe_anomaly
-from kilocam.events.digest.daily_digest import CameraDay, Digest, DigestAnomaly, DigestService
 from kilocam.events.errors import (
     DayNotStored,
     EventsError,
@@ -93,18 +89,15 @@ __all__ = [
     "DAYS_BEHIND",
     "EVENTS_TOPIC",
     "GATE",
-    "MIN_DAYS",
     "OBJECT_CLASSES",
     "OBJECT_LABELS",
     "TEXT_AND_AUDIO_CLASSES",
     "AccessFilter",
-    "Alert",
     "Backfill",
     "BackfillEstimate",
     "BackfillQueue",
     "BackfillRequestStore",
     "BackfillScope",
-    "CameraDay",
     "CameraFaultStore",
     "CameraWindowCounts",
     "ChangeCursor",
@@ -112,9 +105,6 @@ __all__ = [
     "ChangeKind",
     "ChangeNotifications",
     "DayNotStored",
-    "Digest",
-    "DigestAnomaly",
-    "DigestService",
     "DisabledClassLog",
     "DisabledClassSpan",
     "EditingFilter",
@@ -143,8 +133,6 @@ __all__ = [
     "ResultPage",
     "RuleHit",
     "RuleHitStore",
-    "SavedSearch",
-    "SavedSearchStore",
     "SearchMatch",
     "SearchResult",
     "SimilarEvent",
@@ -156,7 +144,6 @@ __all__ = [
     "continue_change_numbers",
     "create_partitions",
     "create_requested_partitions",
-    "describe_anomaly",
     "drop_partitions",
     "enabled_labels",
     "estimate_miss_rate",

@@ -17,15 +17,15 @@ from typing import Self
 
 from pydantic import TypeAdapter, ValidationError
 
-from kilocam.analysis import model_catalogue
-from kilocam.analysis.model_catalogue.entries import CATALOGUE
-from kilocam.analysis.model_catalogue.installer import ModelInstaller
-from kilocam.analysis.model_catalogue.status import catalogue_status, is_writable
+from kilocam import model_catalogue
 from kilocam.analysis.models.manifest import is_installed, models_directory
 from kilocam.bus import Bus, PeerGroup
 from kilocam.core.background import cancel_tasks
 from kilocam.core.child_process import start_process
 from kilocam.core.types.model_states import CatalogueStatus, MachineModels
+from kilocam.model_catalogue.entries import CATALOGUE
+from kilocam.model_catalogue.installer import ModelInstaller
+from kilocam.model_catalogue.status import catalogue_status, is_writable
 
 _EVERY_S = 1.0
 _FETCH_AGAIN_S = 600.0

@@ -16,11 +16,12 @@ from kilocam.core import Clock, RetryDelay, SystemClock
 from kilocam.core.failures import LastingFailure
 from kilocam.core.names import NamedCamera
 from kilocam.core.settings import MailSettings
-from kilocam.events import DayNotStored, Digest, DigestService
-from kilocam.events.digest.digest_email import write_digest_email
+from kilocam.events import DayNotStored
 from kilocam.fleet import FleetError
 from kilocam.fleet.linked_sites import LinkedSite
 from kilocam.notifications.smtp import MailUnconfirmed, SmtpMailer
+from kilocam.reports.digest.daily_digest import Digest, DigestService
+from kilocam.reports.digest.digest_email import write_digest_email
 
 _log = logging.getLogger(__name__)
 _DAY_S = 86_400.0

@@ -5,8 +5,9 @@ from dataclasses import dataclass
 from datetime import tzinfo
 from itertools import groupby
 
+from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core.units import DAY_US, MINUTE_US
-from kilocam.events import Event, EventFilter, RuleHitStore, SavedSearchStore
+from kilocam.events import Event, EventFilter, RuleHitStore
 from kilocam.fleet import Principal
 from kilocam.notifications.inbox import MAX_GROUP_US
 from kilocam.notifications.rules import NotificationRule, Occurrence, Presence

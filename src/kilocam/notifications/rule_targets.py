@@ -4,8 +4,9 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
+from kilocam.alerts.types import SavedSearch
 from kilocam.core.types.object_classes import UNKNOWN
-from kilocam.events import SavedSearch, stored_labels
+from kilocam.events import stored_labels
 from kilocam.fleet import Principal
 from kilocam.fleet.rules import CameraZone
 from kilocam.notifications.rules import RuleConditions

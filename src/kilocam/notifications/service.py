@@ -9,6 +9,8 @@ from datetime import tzinfo
 from functools import partial
 
 from kilocam.accounts import UserDirectory
+from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.alerts.types import Alert
 from kilocam.core import Clock, SystemClock
 from kilocam.core.languages import ENGLISH
 from kilocam.core.retry import RetryDelay
@@ -16,7 +18,7 @@ from kilocam.core.types.geometry import Box
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.units import HOUR_US
 from kilocam.database.exclusive_work import ExclusiveLock
-from kilocam.events import Alert, ChangeCursor, Event, EventQueries, SavedSearchStore
+from kilocam.events import ChangeCursor, Event, EventQueries
 from kilocam.fleet import (
     Document,
     DocumentStore,

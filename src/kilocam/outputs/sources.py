@@ -3,16 +3,10 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core import format_time
 from kilocam.core.types.object_classes import SEEN_LABELS, UNKNOWN
-from kilocam.events import (
-    ChangeCursor,
-    Event,
-    EventQueries,
-    SavedSearchStore,
-    WithdrawnEvent,
-    stored_labels,
-)
+from kilocam.events import ChangeCursor, Event, EventQueries, WithdrawnEvent, stored_labels
 from kilocam.events.plates.disclosure import LoadPlates, disclose_plate, load_for_events
 from kilocam.events.public_event import event_out
 from kilocam.events.types import is_unknown_thing

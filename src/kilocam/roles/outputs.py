@@ -9,16 +9,14 @@ import logging
 import random
 from functools import partial
 
+from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core import Clock, RetryDelay, SystemClock
 from kilocam.core.background import in_background
 from kilocam.core.languages import use_language
 from kilocam.core.settings import StreamSettings
 from kilocam.database import ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.database.exclusive_work import run_exclusively
-from kilocam.events import (
-    EventQueries,
-    SavedSearchStore,
-)
+from kilocam.events import EventQueries
 from kilocam.fleet import AddressCipher, AuditLog, Fleet
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.ingest.tenant_networks import TenantNetworks

@@ -22,16 +22,16 @@ from tests.fakes.image_files import encode_picture
 
 from kilocam.analysis import (
     EMBEDDING_MODEL,
-    ImageEmbeddingTask,
     ObjectEmbedding,
     event_id,
     load_model,
     models_directory,
 )
-from kilocam.analysis.embeddings.image_model import UploadedImageEmbedder
 from kilocam.analysis.pictures import box_slices
 from kilocam.core import Window, format_time
 from kilocam.database import TenantDatabase
+from kilocam.enrichments.embeddings.image_model import UploadedImageEmbedder
+from kilocam.enrichments.embeddings.types import ImageEmbeddingTask
 from kilocam.events import SimilarityIndex
 
 DROP = """([type, data]) => {

@@ -6,7 +6,7 @@ import re
 import pytest
 from bench.plans import FILES, read_file
 
-from kilocam.events.ask.question_language import translate_question
+from kilocam.ask.question_language import translate_question
 
 NOISE = [
     '"',

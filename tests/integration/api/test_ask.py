@@ -27,10 +27,10 @@ from tests.integration.events.rules.test_hits import LINE
 
 from kilocam.analysis import SkipReason
 from kilocam.api.operations.ask import MAX_QUESTIONS_PER_CALLER
+from kilocam.ask import AskService, OpenData, Question, Reply, ReportStep
+from kilocam.ask.text_format import format_clock
 from kilocam.cli.commands.ask import ask
 from kilocam.core import format_time, parse_time
-from kilocam.events.ask import AskService, OpenData, Question, Reply, ReportStep
-from kilocam.events.ask.text_format import format_clock
 from kilocam.fleet import Role
 
 pytestmark = pytest.mark.asyncio

@@ -26,13 +26,13 @@ from tests.fakes.llm_server import (
 )
 from tests.fakes.question_gateway import NOW, QuestionGateway, question_gateway, store_two_minutes
 
+from kilocam.ask import AskService, PlanModel
 from kilocam.core import CameraKey
 from kilocam.core.settings import LlmSettings
-from kilocam.events.ask import AskService, PlanModel
-from kilocam.events.picture_checks.endpoint_model import EndpointVisionModel
 from kilocam.fleet import CameraInput
 from kilocam.llm import Endpoint
 from kilocam.llm.client import LanguageModel
+from kilocam.visual_search.picture_checks.endpoint_model import EndpointVisionModel
 
 pytestmark = pytest.mark.asyncio
 MINUTES = "in the last 2 minutes"

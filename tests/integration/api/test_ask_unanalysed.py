@@ -8,7 +8,7 @@ from bench.harness.postgres import PostgresServer
 from bench.harness.sample_windows import T0, S, make_result, make_skipped_window
 from tests.fakes.question_gateway import YARD, question_gateway, store_two_minutes
 
-from kilocam.events.ask.text_format import format_clock
+from kilocam.ask.text_format import format_clock
 
 pytestmark = pytest.mark.asyncio
 

@@ -32,9 +32,10 @@ from kilocam.api.operations.digest import DigestOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time
-from kilocam.events import DigestService, WindowWriter
+from kilocam.events import WindowWriter
 from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.reports.digest.daily_digest import DigestService
 
 pytestmark = pytest.mark.asyncio
 NEXT = DAY + timedelta(days=1)

@@ -33,6 +33,7 @@ from websockets.exceptions import ConnectionClosed
 
 from kilocam import events
 from kilocam.accounts.sessions import SessionManager
+from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import ObjectEmbedding, SkipReason, StageCount, TimedBox
 from kilocam.api import CameraLookup, Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
@@ -56,7 +57,6 @@ from kilocam.events import (
     ChangeFeed,
     EventQueries,
     InvalidEventRequest,
-    SavedSearchStore,
     SimilarityIndex,
     WindowWriter,
 )

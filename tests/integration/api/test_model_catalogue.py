@@ -16,13 +16,13 @@ from tests.fakes.worker_restart import ASYNC, wait_for_end
 from tests.integration.api.test_several_servers import until
 
 from kilocam.accounts import user_id
-from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed, models_directory
 from kilocam.bus import Bus
 from kilocam.core.background import in_background
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.fleet import SYSTEM
 from kilocam.installation.model_manager import ModelManager, model_group
+from kilocam.model_catalogue.entries import CATALOGUE
 from kilocam.operations import NewOperation
 
 pytestmark = pytest.mark.asyncio

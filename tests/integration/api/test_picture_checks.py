@@ -20,15 +20,15 @@ from kilocam.api.problems import Problem
 from kilocam.core.settings import LlmSettings
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.core.units import DAY_US, HOUR_US
-from kilocam.events.picture_checks.endpoint_model import EndpointVisionModel
-from kilocam.events.picture_checks.service import PictureCheckService
-from kilocam.events.picture_checks.types import PictureRequest
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.fleet import FleetNotFound, Principal, Role
 from kilocam.llm import llm_endpoint
 from kilocam.llm.client import LanguageModel
 from kilocam.playback import MediaUrlKeys, Playback
 from kilocam.record import Archive
+from kilocam.visual_search.picture_checks.endpoint_model import EndpointVisionModel
+from kilocam.visual_search.picture_checks.service import PictureCheckService
+from kilocam.visual_search.picture_checks.types import PictureRequest
 
 pytestmark = pytest.mark.asyncio
 OPERATOR, VIEWER = (

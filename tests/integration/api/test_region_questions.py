@@ -22,9 +22,9 @@ from kilocam.api.regions.questions import inquiries
 from kilocam.api.sites import regions
 from kilocam.core import format_time
 from kilocam.core.types.analysis_results import EmbeddingOutcome
-from kilocam.events import DigestService
 from kilocam.fleet import Principal, Role
 from kilocam.notifications.digest_mailer import DigestMailer
+from kilocam.reports.digest.daily_digest import DigestService
 from kilocam.roles.api.digest_mail import regional_digest_mailer
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")

@@ -6,7 +6,7 @@ from tests.fakes.whole_api import YARD, ok
 from tests.integration.api.test_masks import NUMBER, check, pictures
 
 from kilocam.core import format_time, parse_time
-from kilocam.events.timeline import event_timeline
+from kilocam.reports.timeline import event_timeline
 
 pytestmark = pytest.mark.asyncio
 

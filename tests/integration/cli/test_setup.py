@@ -15,12 +15,12 @@ from tests.fakes.yolox import install_yolox
 from kilocam.analysis import DETECTOR_MODEL, FLOAT_DETECTOR_MODEL, cache_directory, load_model
 from kilocam.analysis.models.install_state import install_problem
 from kilocam.analysis.models.manifest import ENGLISH_SPEECH_MODEL, SPEECH_MODEL, YOLOX_MODEL
-from kilocam.analysis.models.setup.model_download import RECIPES, SSDLITE, SSDLITE_BYTES, install
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.doctor import examine_speech
+from kilocam.model_catalogue.setup.model_download import RECIPES, SSDLITE, SSDLITE_BYTES, install
 
 _WITHOUT_WAITS = """
-from kilocam.analysis.models.setup import download_retries
+from kilocam.model_catalogue.setup import download_retries
 from kilocam.cli.main import main
 download_retries.backoff = lambda *_: 0
 main()

@@ -6,8 +6,9 @@ import time
 import pytest
 from bench.harness.postgres import Installation
 
+from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.database import BATCH_BLOBS, BATCH_ROWS, SchemaLocation
-from kilocam.events import EventQueries, SavedSearchStore
+from kilocam.events import EventQueries
 from kilocam.evidence.clip_stores import DatabaseClips
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.installation.installation import MIGRATION_PACKAGES

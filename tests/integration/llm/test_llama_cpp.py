@@ -3,15 +3,15 @@
 import pytest
 from bench.harness.llama_server import llama_server
 
-from kilocam.analysis.captions.service import caption_question
-from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.cli.doctor_llm import try_picture_check
 from kilocam.core.settings import LlmSettings
-from kilocam.events.picture_checks.endpoint_model import EndpointVisionModel
-from kilocam.events.picture_checks.questions import PictureConditions
+from kilocam.enrichments.captions.service import caption_question
 from kilocam.llm import llm_endpoint
 from kilocam.llm.client import LanguageModel
 from kilocam.media import encode_jpeg
+from kilocam.model_catalogue.trial import known_picture
+from kilocam.visual_search.picture_checks.endpoint_model import EndpointVisionModel
+from kilocam.visual_search.picture_checks.questions import PictureConditions
 
 
 @pytest.mark.full

@@ -18,10 +18,10 @@ from kilocam.api.catalogue import Caller
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.core import KilocamError, now_us
 from kilocam.events import WindowWriter
-from kilocam.events.picture_checks.types import PictureModels
 from kilocam.fleet import Role, load_camera_rules
 from kilocam.notifications import NotificationRule
 from kilocam.outputs.sources import AlertSource
+from kilocam.visual_search.picture_checks.types import PictureModels
 
 pytestmark = pytest.mark.asyncio
 HELMET = {"classes": ["person"], "words": ["with", "a", "helmet"]}
@@ -246,7 +246,7 @@ async def test_no_is_checked_again_only_for_better_pictures_and_twice_at_most(ap
 
 
 async def test_unclear_first_picture_waits_for_a_better_one(api, model, monkeypatch):
-    monkeypatch.setattr("kilocam.events.alerts.check_queue._UNCLEAR_S", 100)
+    monkeypatch.setattr("kilocam.alerts.check_queue._UNCLEAR_S", 100)
     admin, now = api.admin(), soon()
     ok(await confirm(admin, "helmet", **HELMET))
     for n, answer in enumerate((None, False)):

@@ -28,10 +28,11 @@ from kilocam.core.failures import current_failures
 from kilocam.core.names import NamedCamera
 from kilocam.core.settings import MailSettings
 from kilocam.database import TenantDatabase
-from kilocam.events import DigestService, EventsUnavailable, WindowWriter
+from kilocam.events import EventsUnavailable, WindowWriter
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.notifications.digest_mailer import DigestMailer
 from kilocam.notifications.smtp import MailError, SmtpMailer
+from kilocam.reports.digest.daily_digest import DigestService
 
 pytestmark = pytest.mark.asyncio
 NEXT = DAY + timedelta(days=1)

@@ -30,11 +30,11 @@ from tests.integration.playback.test_h265 import (
     shown,
 )
 
-from kilocam.analysis.audio.audio_reader import AudioReader
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.types import has_supported_audio
 from kilocam.bitstream import split_jpeg
 from kilocam.core.types.retention_rule import RetentionRule
+from kilocam.enrichments.audio.audio_reader import AudioReader
 from kilocam.media import DECODED_AUDIO_RATE, decode_audio_file, open_media, read_frame_number
 from kilocam.playback import FootageCache, FootageRange, LiveInit, Playback, export, masked_view
 from kilocam.record import Archive, RetentionPolicy, Thinner

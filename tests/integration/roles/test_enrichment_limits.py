@@ -8,10 +8,10 @@ from bench.harness.clock import FakeClock
 from bench.harness.sample_windows import GATE, NOW_US, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture, env
 
+from kilocam.ask.coverage import describe_disabled_classes
 from kilocam.core import CameraKey
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.core.types.retention_rule import RetentionRule
-from kilocam.events.ask.coverage import describe_disabled_classes
 from kilocam.events.backfill.requests import DisabledClassSpan
 from kilocam.fleet import CameraInput, Fleet, Keyring
 from kilocam.retention.event_expiry import EventRetention

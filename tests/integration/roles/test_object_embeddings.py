@@ -20,7 +20,6 @@ from kilocam.analysis import (
     EMBEDDING_MODEL,
     PIPELINE_VERSION,
     Contribution,
-    EmbeddingOptions,
     TimedBox,
     WindowResult,
     cache_directory,
@@ -34,6 +33,7 @@ from kilocam.core import CameraKey, SystemClock, Window
 from kilocam.core.settings import AnalysisSettings, Settings
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.database import TenantDatabase
+from kilocam.enrichments.embeddings.service import EmbeddingOptions
 from kilocam.events import DisabledClassLog, EventFilter, SimilarityIndex, create_partitions
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 from kilocam.roles.analyst import description_embeddings

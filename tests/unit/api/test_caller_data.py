@@ -11,8 +11,8 @@ from kilocam.api.catalogue import Caller
 from kilocam.api.operations.caller_data import PermittedData
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
+from kilocam.ask import ToolRefused, TooManyCalls
 from kilocam.events import EventFilter
-from kilocam.events.ask import ToolRefused, TooManyCalls
 from kilocam.events.errors import DayNotStored
 from kilocam.fleet import Principal, Role
 

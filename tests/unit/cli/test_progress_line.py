@@ -3,8 +3,8 @@
 import io
 import threading
 
-from kilocam.analysis.models.setup.progress import SetupProgress
 from kilocam.cli.progress_line import ProgressLine
+from kilocam.model_catalogue.setup.progress import SetupProgress
 
 
 class Output(io.StringIO):

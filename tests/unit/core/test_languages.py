@@ -8,6 +8,8 @@ import pytest
 from pydantic import ValidationError
 from tools.languages import find_calls, list_problems
 
+from kilocam.ask.question_language import translate_question
+from kilocam.ask.question_parser import parse_question
 from kilocam.core.errors import ConfigError
 from kilocam.core.languages import (
     add_colours,
@@ -18,8 +20,6 @@ from kilocam.core.languages import (
     use_language,
 )
 from kilocam.core.settings.site import SiteSettings
-from kilocam.events.ask.question_language import translate_question
-from kilocam.events.ask.question_parser import parse_question
 
 EXAMPLE = Path(__file__).parents[3] / "examples/fr.toml"
 

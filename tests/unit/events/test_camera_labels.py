@@ -4,9 +4,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from kilocam.ask.countable_events import countable_events
 from kilocam.core.types.reported_events import EventSource
 from kilocam.events import stored_labels
-from kilocam.events.ask.countable_events import countable_events
 
 
 def event(source: EventSource, label: str, start_s: int) -> SimpleNamespace:

@@ -20,14 +20,8 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Generic, Self, TypeVar
 
-from kilocam.analysis.audio.types import AudioOutcome, AudioTask
 from kilocam.analysis.canary.comparison import ComparisonOutcome, ComparisonTask
-from kilocam.analysis.captions.crop import CropOutcome, CropTask
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
-from kilocam.analysis.embeddings.types import (
-    ObjectEmbeddingTask,
-    TextEmbeddingTask,
-)
 from kilocam.analysis.errors import ModelError, WorkerError, WorkerStartError
 from kilocam.analysis.workers.ipc import (
     Answer,
@@ -43,7 +37,6 @@ from kilocam.core.child_process import ChildProcess, start_process
 from kilocam.core.machine.demand import ProcessDemand
 from kilocam.core.machine.resources import machine_cores
 from kilocam.core.types.accelerators import GRAPHICS_ACCELERATORS, split_accelerator
-from kilocam.core.types.analysis_results import EmbeddingOutcome
 
 Task = TypeVar("Task", bound=WorkerTask)
 Outcome = TypeVar("Outcome")
@@ -90,7 +83,7 @@ class PoolCounts:
 
 def worker_command(models: Path, kind: str = "look", *names: str) -> tuple[str, ...]:
     """Command that starts a worker of one kind (see `worker.py`) with models from a folder."""
-    return (sys.executable, "-m", "kilocam.analysis.workers.worker", kind, str(models), *names)
+    return (sys.executable, "-m", "kilocam.enrichments.worker", kind, str(models), *names)
 
 
 class WorkerPool(Generic[Task, Outcome]):
@@ -351,11 +344,7 @@ class WorkerPool(Generic[Task, Outcome]):
 
 
 AnalysisPool = WorkerPool[AnalysisTask, AnalysisOutcome]
-AudioPool = WorkerPool[AudioTask, AudioOutcome]
 ComparisonPool = WorkerPool[ComparisonTask, ComparisonOutcome]
-CropPool = WorkerPool[CropTask, CropOutcome]
-ObjectEmbeddingPool = WorkerPool[ObjectEmbeddingTask, EmbeddingOutcome]
-TextEmbeddingPool = WorkerPool[TextEmbeddingTask, EmbeddingOutcome]
 
 
 class _DeadlineExceeded(WorkerError):

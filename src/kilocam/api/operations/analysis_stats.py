@@ -14,6 +14,7 @@ from kilocam.api.operations.events import permitted_cameras, split_names
 from kilocam.api.operations.footage import Moment, SpanOut, span_out
 from kilocam.api.regions.camera_split import split_cameras
 from kilocam.api.sites.regions import Regions
+from kilocam.ask import AnalysisCoverage
 from kilocam.core import format_time, now_us
 from kilocam.core.types.analysis_results import StageCount
 from kilocam.core.types.api_model import ApiModel
@@ -27,7 +28,6 @@ from kilocam.events import (
     estimate_miss_rate,
     total_stages,
 )
-from kilocam.events.ask import AnalysisCoverage
 from kilocam.fleet import Role
 
 _STAGES = (GATE, "residual", "decode", "difference", "detector", "whole", "tiles", "detail", AUDIT)

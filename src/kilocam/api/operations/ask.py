@@ -25,10 +25,7 @@ from kilocam.api.rate_limit import RateLimit
 from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
 from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.api.sites.regions import Regions
-from kilocam.core import format_time
-from kilocam.core.languages import ENGLISH, parse_language
-from kilocam.core.types.api_model import ApiModel
-from kilocam.events.ask import (
+from kilocam.ask import (
     AskService,
     CoverageGap,
     CurrentPicture,
@@ -39,6 +36,9 @@ from kilocam.events.ask import (
     Step,
     ToolRefused,
 )
+from kilocam.core import format_time
+from kilocam.core.languages import ENGLISH, parse_language
+from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
 
 MAX_QUESTIONS, MAX_QUESTIONS_PER_CALLER = 8, 2

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from datetime import date, tzinfo
 from uuid import UUID
 
+from kilocam.alerts.types import Alert
 from kilocam.api.camera_lookup import access_filter
 from kilocam.api.catalogue import Caller
 from kilocam.api.input_checks import check_time_order
@@ -18,23 +19,7 @@ from kilocam.api.operations.cameras import UNREPORTED
 from kilocam.api.operations.searches.similarity import RouteOf, SimilarTo
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.rate_limit import RateLimit
-from kilocam.core import KilocamError, format_time
-from kilocam.core.names import NamedCamera
-from kilocam.core.tracing import child_span
-from kilocam.core.types.plates import KnownPlates
-from kilocam.core.types.reported_status import ReportedCameraStatus
-from kilocam.events import (
-    Alert,
-    Digest,
-    Event,
-    EventFilter,
-    HitCount,
-    QueryContext,
-    RuleHit,
-    SearchMatch,
-    SimilarEvent,
-)
-from kilocam.events.ask import (
+from kilocam.ask import (
     PAGE_SIZE,
     AnalysisCoverage,
     CameraRule,
@@ -46,18 +31,32 @@ from kilocam.events.ask import (
     ToolRefused,
     TooManyCalls,
 )
-from kilocam.events.ask.countable_events import countable_events
-from kilocam.events.digest.daily_digest import EventCounts
+from kilocam.ask.countable_events import countable_events
+from kilocam.core import KilocamError, format_time
+from kilocam.core.names import NamedCamera
+from kilocam.core.tracing import child_span
+from kilocam.core.types.plates import KnownPlates
+from kilocam.core.types.reported_status import ReportedCameraStatus
+from kilocam.events import (
+    Event,
+    EventFilter,
+    HitCount,
+    QueryContext,
+    RuleHit,
+    SearchMatch,
+    SimilarEvent,
+)
 from kilocam.events.errors import DayNotStored
-from kilocam.events.picture_checks.types import (
+from kilocam.events.public_event import clip_url, snapshot_url
+from kilocam.events.rules.stays import ZoneVisits
+from kilocam.fleet import Camera
+from kilocam.reports.digest.daily_digest import Digest, EventCounts
+from kilocam.visual_search.picture_checks.types import (
     PictureModels,
     PictureRequest,
     PictureResult,
     ReportProgress,
 )
-from kilocam.events.public_event import clip_url, snapshot_url
-from kilocam.events.rules.stays import ZoneVisits
-from kilocam.fleet import Camera
 
 _MAX_CAMERAS = _MAX_EVENTS = 5_000
 

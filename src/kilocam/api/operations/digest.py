@@ -18,20 +18,19 @@ from kilocam.api.sites.regions import Regions
 from kilocam.core import Clock, format_time
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import ApiModel
-from kilocam.events import (
-    CameraDay,
-    DayNotStored,
-    Digest,
-    DigestAnomaly,
-    DigestService,
-    Event,
-    describe_anomaly,
-)
-from kilocam.events.digest.daily_digest import FIRST_DAY
-from kilocam.events.digest.merging import merge_digests
+from kilocam.events import DayNotStored, Event
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.fleet import Fleet, Role
+from kilocam.reports.digest.anomalies import describe_anomaly
+from kilocam.reports.digest.daily_digest import (
+    FIRST_DAY,
+    CameraDay,
+    Digest,
+    DigestAnomaly,
+    DigestService,
+)
+from kilocam.reports.digest.merging import merge_digests
 
 MAX_CAMERAS = 50
 """Largest number in each list; the totals include all cameras."""

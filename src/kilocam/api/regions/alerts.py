@@ -10,14 +10,14 @@ from typing import Annotated
 
 from pydantic import BaseModel, Field
 
+from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.alerts.types import Alert, AlertReference
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller
 from kilocam.api.sites.links import LinkedSite
 from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError, now_us
 from kilocam.core.units import HOUR_US
-from kilocam.events import Alert, SavedSearchStore
-from kilocam.events.alerts.types import AlertReference
 
 _MAX_HOLD_US = HOUR_US
 """A region that never returns must not hold the cursors of clients for good."""

@@ -15,6 +15,7 @@ from typing import Annotated
 
 from pydantic import BaseModel, Field
 
+from kilocam.alerts.types import Alert
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.regions.alerts import AlertNumber, visible_alerts
@@ -26,7 +27,7 @@ from kilocam.core.errors import skip_partial_outage
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.types.reported_status import CameraFault
 from kilocam.core.units import DAY_US, HOUR_US
-from kilocam.events import Alert, CameraFaultStore, ChangeCursor
+from kilocam.events import CameraFaultStore, ChangeCursor
 from kilocam.fleet import Document, Principal, Role
 from kilocam.notifications import NotificationRule, NotificationService, Occurrence, RuleConditions
 from kilocam.notifications.service import alert_occurrence

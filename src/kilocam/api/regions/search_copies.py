@@ -9,6 +9,8 @@ from typing import Annotated
 from pydantic import BaseModel, Field
 from pydantic_core import to_json
 
+from kilocam.alerts.saved_searches import MAX_SAVED_SEARCHES, SavedSearchStore
+from kilocam.alerts.types import SavedSearch
 from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.sites.camera_ids import site_camera_id
 from kilocam.api.sites.links import LinkedSite
@@ -16,8 +18,7 @@ from kilocam.api.sites.regions import Regions
 from kilocam.core import KilocamError
 from kilocam.core.languages import translate
 from kilocam.core.units import find_timezone
-from kilocam.events import EventsNotFound, SavedSearch, SavedSearchStore
-from kilocam.events.alerts.saved_searches import MAX_SAVED_SEARCHES
+from kilocam.events import EventsNotFound
 from kilocam.fleet import hash_secret
 
 

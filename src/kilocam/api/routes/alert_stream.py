@@ -9,6 +9,8 @@ from pydantic import Field
 from starlette.requests import Request
 from starlette.responses import Response
 
+from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.alerts.types import AlertReference
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Reach
@@ -26,8 +28,7 @@ from kilocam.api.sse import (
     sse_response,
 )
 from kilocam.core.types.api_model import ApiModel
-from kilocam.events import ChangeFeed, SavedSearchStore
-from kilocam.events.alerts.types import AlertReference
+from kilocam.events import ChangeFeed
 from kilocam.fleet import Role
 
 _BATCH = 100

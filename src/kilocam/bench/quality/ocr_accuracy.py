@@ -12,13 +12,13 @@ import numpy as np
 from PIL import Image, ImageDraw, ImageFilter, ImageFont
 
 from kilocam.analysis.models.manifest import Model
-from kilocam.analysis.ocr.engine import OcrEngine
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.bench.quality.edit_distance import edit_distance, normalise_text
 from kilocam.bench.quality.labelled_clips import clip_pictures, decode_track
 from kilocam.bench.quality.result_table import Measure, MeasureSection
 from kilocam.core import ConfigError
 from kilocam.core.types.geometry import WHOLE_PICTURE
+from kilocam.enrichments.ocr.engine import OcrEngine
 from kilocam.media import PictureArray, VideoEncoding, encode_media
 
 WIDTH, HEIGHT, FPS = 640, 360, 15

@@ -13,13 +13,13 @@ from pathlib import Path
 
 import numpy as np
 
-from kilocam.analysis.audio.audio_reader import AudioSegment
-from kilocam.analysis.audio.loudness import SAMPLE_RATE, Waveform
-from kilocam.analysis.audio.speech_recognition import find_speech
-from kilocam.analysis.audio.whisper_model import WhisperRecogniser
 from kilocam.analysis.models.manifest import Model
 from kilocam.bench.quality.edit_distance import edit_distance, normalise_text
 from kilocam.bench.quality.result_table import Measure, MeasureSection
+from kilocam.enrichments.audio.audio_reader import AudioSegment
+from kilocam.enrichments.audio.loudness import SAMPLE_RATE, Waveform
+from kilocam.enrichments.audio.speech_recognition import find_speech
+from kilocam.enrichments.audio.whisper_model import WhisperRecogniser
 from kilocam.media import decode_audio_file
 
 REAL = {"front-center.wav": "front center", "front-left.wav": "front left"}

@@ -28,9 +28,9 @@ from kilocam.bench.search.synthetic_events import (
 )
 from kilocam.core import SystemClock
 from kilocam.events import Event, EventQueries, HybridSearch, SimilarityIndex, warm_up_search
-from kilocam.events.embeddings.description_search import DescriptionSearch
-from kilocam.events.embeddings.nearest_vectors import NearestVectors
-from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
+from kilocam.visual_search.embeddings.description_search import DescriptionSearch
+from kilocam.visual_search.embeddings.nearest_vectors import NearestVectors
+from kilocam.visual_search.embeddings.on_demand import OnDemandEmbeddings
 
 _RECALL_AT = 10
 _RECALL_QUESTIONS = 20

@@ -21,11 +21,11 @@ from kilocam.analysis.detection.unexplained_motion import (
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed
 from kilocam.analysis.pictures import Picture
-from kilocam.analysis.strong_look.engine import StrongLookEngine
 from kilocam.bench.sight.picture_sets import Figures, PictureSet, SetPicture
 from kilocam.core import Detection
 from kilocam.core.types.geometry import intersection, iou
 from kilocam.core.types.object_classes import KIND_OF
+from kilocam.enrichments.strong_look.engine import StrongLookEngine
 
 MIN_OVERLAP = 0.5
 

@@ -9,21 +9,21 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.embeddings.image_model import Floats, ObjectEmbedder
-from kilocam.analysis.embeddings.text_model import TextEmbedder
-from kilocam.analysis.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.models.manifest import EMBEDDING_MODEL, Model, is_installed, load_model
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.bench.sight.picture_sets import Fields, Figures, PictureSet
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
-from kilocam.events.embeddings.camera_means import (
+from kilocam.enrichments.embeddings.image_model import Floats, ObjectEmbedder
+from kilocam.enrichments.embeddings.text_model import TextEmbedder
+from kilocam.enrichments.embeddings.types import TextEmbeddingTask
+from kilocam.events.search.query_parser import parse_query
+from kilocam.visual_search.embeddings.camera_means import (
     CameraMeans,
     CameraSample,
     combine_similarities,
     likely_threshold,
 )
-from kilocam.events.embeddings.description_scores import Description
-from kilocam.events.search.query_parser import parse_query
+from kilocam.visual_search.embeddings.description_scores import Description
 
 _FIRST = 10
 """Precision is that of so many results, or of as many as there are right pictures ..."""

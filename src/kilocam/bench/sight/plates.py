@@ -18,18 +18,18 @@ from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Ma
 from kilocam.analysis.detection.picture_detection import add_closer, detect_closer, detect_whole
 from kilocam.analysis.detection.plugins import Detector
 from kilocam.analysis.models.manifest import OCR_MODEL, load_model
-from kilocam.analysis.ocr.engine import OcrEngine
-from kilocam.analysis.ocr.plate_lines import remove_plates
-from kilocam.analysis.ocr.request_queue import OcrOptions, region_around
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import Picture
-from kilocam.analysis.plates.reader import PlateReader
-from kilocam.analysis.plates.types import is_large_enough
-from kilocam.analysis.plates.vote import PlateVote
 from kilocam.bench.sight.picture_sets import MAX_PIXELS, Figures, PictureSet, SetPicture
 from kilocam.core.types.analysis_results import TimedBox
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.types.plates import PLATE_LABELS, match_plate
+from kilocam.enrichments.ocr.engine import OcrEngine
+from kilocam.enrichments.ocr.plate_lines import remove_plates
+from kilocam.enrichments.ocr.request_queue import OcrOptions, region_around
+from kilocam.enrichments.plates.reader import PlateReader
+from kilocam.enrichments.plates.types import is_large_enough
+from kilocam.enrichments.plates.vote import PlateVote
 from kilocam.events.phrases import extract_phrases
 from kilocam.media import decode_image
 

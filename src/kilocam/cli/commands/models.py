@@ -6,14 +6,14 @@ from pathlib import Path
 
 import click
 
-from kilocam.analysis.model_catalogue.entries import CATALOGUE
-from kilocam.analysis.model_catalogue.installer import ModelInstaller
-from kilocam.analysis.model_catalogue.status import catalogue_status, entry_status
 from kilocam.analysis.models.manifest import SPEECH_MODELS, cache_directory
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.progress_line import ProgressLine
 from kilocam.core.types.model_states import CatalogueStatus
 from kilocam.core.units import format_size
+from kilocam.model_catalogue.entries import CATALOGUE
+from kilocam.model_catalogue.installer import ModelInstaller
+from kilocam.model_catalogue.status import catalogue_status, entry_status
 
 _name = click.argument(
     "name", type=click.Choice(list(CATALOGUE), case_sensitive=False), metavar="NAME"

@@ -5,12 +5,12 @@ from pathlib import Path
 import click
 
 from kilocam.analysis.errors import SetupError
-from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry
-from kilocam.analysis.model_catalogue.installer import ModelInstaller
 from kilocam.analysis.models.manifest import SPEECH_MODELS, cache_directory
-from kilocam.analysis.models.setup.progress import SetupProgress, ShowProgress
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.progress_line import ProgressLine
+from kilocam.model_catalogue.entries import CATALOGUE, CatalogueEntry
+from kilocam.model_catalogue.installer import ModelInstaller
+from kilocam.model_catalogue.setup.progress import SetupProgress, ShowProgress
 
 
 @click.command(epilog="\b\nExample:\n  kilocam setup --sounds")
@@ -30,8 +30,8 @@ def setup(*, cache: Path | None, sounds: bool, no_footage: bool) -> None:
     """
     with ProgressLine() as progress:
         progress.show(SetupProgress("setup", "starting"))
-        from kilocam.analysis.models.setup.model_download import fetch_models
         from kilocam.cli.footage_download import fetch_footage
+        from kilocam.model_catalogue.setup.model_download import fetch_models
 
         directory = (cache or cache_directory()).absolute()
         fetch_models(directory, progress.say, progress.show, sounds=sounds)

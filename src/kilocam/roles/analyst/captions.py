@@ -4,17 +4,11 @@ import logging
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from kilocam.analysis import (
-    CaptionOptions,
-    CaptionService,
-    CropPool,
-    PieceSource,
-    PoolOptions,
-    models_directory,
-    worker_command,
-)
+from kilocam.analysis import PieceSource, PoolOptions, models_directory, worker_command
 from kilocam.core import Clock
 from kilocam.core.settings import LlmSettings
+from kilocam.enrichments.captions.service import CaptionOptions, CaptionService
+from kilocam.enrichments.pools import CropPool
 from kilocam.events import EnrichmentStore
 from kilocam.llm import llm_endpoint
 from kilocam.llm.client import LanguageModel

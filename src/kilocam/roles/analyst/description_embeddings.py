@@ -8,20 +8,18 @@ from typing import ClassVar
 
 from typing_extensions import override
 
-from kilocam.analysis import (
-    Contribution,
-    EmbeddingOptions,
-    EmbeddingService,
-    ObjectEmbeddingPool,
-    PieceSource,
-    PoolOptions,
-    is_joint_model,
-    worker_command,
-)
-from kilocam.analysis.embeddings.service import EmbeddingRequest, EmbeddingStorage
+from kilocam.analysis import Contribution, PieceSource, PoolOptions, worker_command
 from kilocam.analysis.models.manifest import is_installed
 from kilocam.core import Clock, Window
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.enrichments.embeddings.image_model import is_joint_model
+from kilocam.enrichments.embeddings.service import (
+    EmbeddingOptions,
+    EmbeddingRequest,
+    EmbeddingService,
+    EmbeddingStorage,
+)
+from kilocam.enrichments.pools import ObjectEmbeddingPool
 
 _OPTIONS = EmbeddingOptions(settle_us=8_000_000)
 _POOL_OPTIONS = PoolOptions(workers=1, start_s=300.0, task_s=120.0)

@@ -14,13 +14,7 @@ from typing import Any
 
 from kilocam.analysis import (
     AnalysisObserver,
-    AudioPool,
-    AudioService,
-    CaptionService,
     Contribution,
-    EmbeddingService,
-    ObjectEmbeddingPool,
-    OcrService,
     PieceSource,
     PoolOptions,
     models_directory,
@@ -28,13 +22,18 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.models.manifest import has_sound_model
 from kilocam.analysis.models.speech_models import SpeechModelChoice
-from kilocam.analysis.plates.service import PlateService
 from kilocam.analysis.workers.worker_pool import WorkerPool
 from kilocam.core import Clock, Window
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.metrics import counts_by_label
 from kilocam.core.settings import Settings
 from kilocam.database import TenantDatabase
+from kilocam.enrichments.audio.service import AudioService
+from kilocam.enrichments.captions.service import CaptionService
+from kilocam.enrichments.embeddings.service import EmbeddingService
+from kilocam.enrichments.ocr.service import OcrService
+from kilocam.enrichments.plates.service import PlateService
+from kilocam.enrichments.pools import AudioPool, ObjectEmbeddingPool
 from kilocam.events import EnrichmentStore, SimilarityIndex
 from kilocam.roles.analyst.captions import caption_service
 from kilocam.roles.analyst.description_embeddings import (

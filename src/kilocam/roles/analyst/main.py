@@ -34,7 +34,6 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed
-from kilocam.analysis.strong_look.service import StrongLookService, StrongLookWorkers
 from kilocam.analysis.types import has_supported_audio
 from kilocam.analysis.workers.task_batcher import TaskBatcher
 from kilocam.bus import Bus, BusError, LeaseSet
@@ -46,6 +45,7 @@ from kilocam.core.types.analysis_results import Contribution, UnwrittenResults, 
 from kilocam.core.types.device_reports import DeviceReport, DeviceReports
 from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.database import DatabaseError, TenantDatabase
+from kilocam.enrichments.strong_look.service import StrongLookService, StrongLookWorkers
 from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
 from kilocam.events.backfill.skipped_windows import load_objects
 from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules

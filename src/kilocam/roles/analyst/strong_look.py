@@ -4,15 +4,15 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 from kilocam.analysis import PoolOptions, models_directory, worker_command
-from kilocam.analysis.embeddings.types import ObjectEmbeddingTask
 from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.analysis.models.manifest import is_installed
-from kilocam.analysis.strong_look.engine import StrongLookOutcome, StrongLookTask
-from kilocam.analysis.strong_look.service import StrongLookService
 from kilocam.analysis.workers.worker_pool import WorkerPool
 from kilocam.core.metrics import counts_by_label
 from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.enrichments.embeddings.types import ObjectEmbeddingTask
+from kilocam.enrichments.strong_look.engine import StrongLookOutcome, StrongLookTask
+from kilocam.enrichments.strong_look.service import StrongLookService
 from kilocam.roles.analyst.enrichments import Enrichments
 from kilocam.supervisor.role_process import RoleProcess
 

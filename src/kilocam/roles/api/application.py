@@ -7,6 +7,8 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from kilocam.accounts import Credentials, OidcClient, Passkeys
+from kilocam.alerts.check_queue import CheckQueue
+from kilocam.alerts.checker import AlertChecker
 from kilocam.api import ApiServices, Catalogue, HealthSources, RateLimit, make_app
 from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.authentication import CallerAuthenticator
@@ -52,8 +54,6 @@ from kilocam.api.sites.region_route import mount_region_calls
 from kilocam.api.sites.tunnel_route import TunnelRoute
 from kilocam.core.metrics import Metrics
 from kilocam.core.types.model_states import VISION_MODEL
-from kilocam.events.alerts.check_queue import CheckQueue
-from kilocam.events.alerts.checker import AlertChecker
 from kilocam.evidence import CaseExporter, ClipFiles, OperationFiles
 from kilocam.fleet import (
     AddressCipher,

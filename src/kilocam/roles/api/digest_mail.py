@@ -6,10 +6,10 @@ from kilocam.api.catalogue import Caller
 from kilocam.api.operations.digest import DigestOperations
 from kilocam.api.sites.regions import Regions
 from kilocam.core.settings import Settings
-from kilocam.events import DigestService
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.time_zone import load_time_zone
 from kilocam.notifications.digest_mailer import DigestMailer
+from kilocam.reports.digest.daily_digest import DigestService
 from kilocam.roles.api.stores import ApiStores
 
 

@@ -11,19 +11,14 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 from kilocam.analysis import (
-    EmbeddingOptions,
     EmbeddingOutcome,
     FootageError,
-    ImageEmbeddingTask,
     ModelError,
     ModelManifest,
-    ObjectEmbeddingTask,
     PieceSource,
     PoolOptions,
-    TextEmbeddingTask,
     WorkerError,
     WorkerPool,
-    is_joint_model,
     load_manifest,
     worker_command,
 )
@@ -35,6 +30,13 @@ from kilocam.core.cache import Cache
 from kilocam.core.failures import task_failure
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.enrichments.embeddings.image_model import is_joint_model
+from kilocam.enrichments.embeddings.service import EmbeddingOptions
+from kilocam.enrichments.embeddings.types import (
+    ImageEmbeddingTask,
+    ObjectEmbeddingTask,
+    TextEmbeddingTask,
+)
 from kilocam.events import Event, EventsUnavailable, InvalidEventRequest
 
 _log = logging.getLogger(__name__)

@@ -7,6 +7,7 @@ from functools import partial
 from pathlib import Path
 from typing import Protocol, TypeVar
 
+from kilocam.alerts.checker import EventJudge
 from kilocam.api import ApiServices, Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.operations.access.sign_in_links import SignInLinkOperations
@@ -54,18 +55,8 @@ from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.api.regions.zones import AllZones
 from kilocam.camera_setup.discovery import discover_cameras, own_networks
 from kilocam.core import SystemClock
-from kilocam.events import (
-    BackfillRequestStore,
-    DigestService,
-    ReportedEventStore,
-    RuleHitStore,
-    SiteEventStore,
-)
-from kilocam.events.alerts.checker import EventJudge
-from kilocam.events.charts.service import ChartService
+from kilocam.events import BackfillRequestStore, ReportedEventStore, RuleHitStore, SiteEventStore
 from kilocam.events.corrections.store import CorrectionStore
-from kilocam.events.review.service import ReviewService
-from kilocam.events.timeline.event_timeline import EventTimeline
 from kilocam.fleet import (
     AddressCipher,
     SiteCameras,
@@ -78,6 +69,10 @@ from kilocam.notifications import (
     NotificationService,
 )
 from kilocam.outputs import OutputStatusReader
+from kilocam.reports.charts.service import ChartService
+from kilocam.reports.digest.daily_digest import DigestService
+from kilocam.reports.review.service import ReviewService
+from kilocam.reports.timeline.event_timeline import EventTimeline
 from kilocam.retention.rule_store import load_default_keep_us
 from kilocam.retention.storage_reports import StorageReport
 from kilocam.retention.store_reports import StoreReport

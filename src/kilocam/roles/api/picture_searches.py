@@ -4,25 +4,25 @@ import logging
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
 
+from kilocam.alerts.check_queue import MAX_CHECK_S
 from kilocam.analysis import models_directory
 from kilocam.api.operations.searches.similarity import SimilarityOperations
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.core import SystemClock
 from kilocam.events import HybridSearch, SimilarityIndex
-from kilocam.events.alerts.check_queue import MAX_CHECK_S
-from kilocam.events.embeddings.description_search import DescriptionSearch
-from kilocam.events.embeddings.nearest_vectors import NearestVectors
-from kilocam.events.embeddings.on_demand import OnDemandEmbeddings
-from kilocam.events.embeddings.same_object import SameObjectSearch
-from kilocam.events.picture_checks.interfaces import VisionModel
-from kilocam.events.picture_checks.service import PictureCheckService
 from kilocam.installation.installation import Installation
 from kilocam.llm import llm_endpoint
 from kilocam.roles.api.embedding_workers import embedding_workers
 from kilocam.roles.api.stores import ApiStores
 from kilocam.roles.api.vision_socket import SharedVisionModel, share_vision_model
 from kilocam.roles.api.vision_worker import LocalVisionModel
+from kilocam.visual_search.embeddings.description_search import DescriptionSearch
+from kilocam.visual_search.embeddings.nearest_vectors import NearestVectors
+from kilocam.visual_search.embeddings.on_demand import OnDemandEmbeddings
+from kilocam.visual_search.embeddings.same_object import SameObjectSearch
+from kilocam.visual_search.picture_checks.interfaces import VisionModel
+from kilocam.visual_search.picture_checks.service import PictureCheckService
 
 _log = logging.getLogger(__name__)
 _ANSWER_S = 2.0
@@ -74,8 +74,8 @@ async def _open_vision_model(
     """The endpoint if it may get pictures; else the built-in model, whenever it is installed."""
     settings, data = installation.settings.llm, installation.data
     if settings.checks_pictures:
-        from kilocam.events.picture_checks.endpoint_model import EndpointVisionModel
         from kilocam.llm.client import LanguageModel  # loads an HTTP client
+        from kilocam.visual_search.picture_checks.endpoint_model import EndpointVisionModel
 
         endpoint = llm_endpoint(settings)
         _log.info("pictures for questions and alerts are sent to %s", endpoint.label)

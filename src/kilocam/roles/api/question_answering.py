@@ -4,10 +4,10 @@ import logging
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
+from kilocam.ask import AskService, PlanModel
+from kilocam.ask.service import MODEL_TIMEOUT_S
 from kilocam.core.settings import LlmSettings
 from kilocam.core.settings.site import SiteSettings
-from kilocam.events.ask import AskService, PlanModel
-from kilocam.events.ask.service import MODEL_TIMEOUT_S
 from kilocam.llm import llm_endpoint
 
 _log = logging.getLogger(__name__)

@@ -9,6 +9,7 @@ from typing_extensions import override
 from kilocam.accounts import UserDirectory
 from kilocam.accounts.revocations import Revocations
 from kilocam.accounts.sessions import SessionManager
+from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import RedactionDetector, models_directory
 from kilocam.api import CameraLookup
 from kilocam.api.app import PROBLEMS
@@ -21,12 +22,7 @@ from kilocam.api.sites.links import SiteLinks
 from kilocam.api.sites.regions import Regions
 from kilocam.api.stream_choice import StreamChooser
 from kilocam.database import TenantDatabase
-from kilocam.events import (
-    ChangeFeed,
-    ChangeNotifications,
-    EventQueries,
-    SavedSearchStore,
-)
+from kilocam.events import ChangeFeed, ChangeNotifications, EventQueries
 from kilocam.events.store.stored_classes import StoredClasses
 from kilocam.fleet import AuditLog, Fleet, Keyring, KeyUse, load_zone_names
 from kilocam.fleet.linked_sites import SiteDirectory

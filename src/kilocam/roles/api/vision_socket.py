@@ -13,8 +13,8 @@ from pathlib import Path
 from kilocam.analysis.errors import AnalysisError, WorkerError
 from kilocam.core.background import in_background
 from kilocam.core.network.stream_server import StreamServer
-from kilocam.events.picture_checks.interfaces import VisionModel
 from kilocam.roles.api.vision_worker import InstalledVisionModel
+from kilocam.visual_search.picture_checks.interfaces import VisionModel
 
 _MAX_LINE_BYTES = 4 * 1024 * 1024
 _TIMEOUT_S = 300.0

@@ -22,10 +22,10 @@ from kilocam.analysis import (
 )
 from kilocam.analysis.errors import AnalysisError, WorkerStartError
 from kilocam.analysis.models.manifest import is_installed
-from kilocam.analysis.vision_language.types import VisionTask
 from kilocam.core.background import in_background
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.enrichments.vision_language.types import VisionTask
 
 _log = logging.getLogger(__name__)
 IDLE_S = 300.0

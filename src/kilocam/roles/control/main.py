@@ -25,10 +25,7 @@ from kilocam.database import (
     StatementTimeout,
     TenantDatabase,
 )
-from kilocam.events import (
-    DigestService,
-    WindowWriter,
-)
+from kilocam.events import WindowWriter
 from kilocam.events.store.parked_windows import deliver_parked_windows
 from kilocam.fleet import (
     DEFAULT_TENANT,
@@ -47,6 +44,7 @@ from kilocam.installation.local_assignments import LocalAssignments
 from kilocam.installation.message_schemas import create_bus
 from kilocam.notifications.digest_mailer import DigestMailer
 from kilocam.outputs.stored_outputs import load_stored_outputs
+from kilocam.reports.digest.daily_digest import DigestService
 from kilocam.retention.rule_file import RetentionRuleCopy
 from kilocam.roles.control.shard_metrics import measure_shards
 from kilocam.roles.control.shard_work import ShardWork

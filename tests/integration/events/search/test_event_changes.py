@@ -4,12 +4,12 @@ import pytest
 from bench.harness.sample_windows import GATE, T0, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
+from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import event_id
 from kilocam.core import CameraKey
 from kilocam.events import (
     ChangeCursor,
     Event,
-    SavedSearchStore,
     WithdrawnEvent,
     continue_change_numbers,
     create_partitions,

@@ -5,8 +5,9 @@ from dataclasses import replace
 import pytest
 from bench.harness.sample_windows import make_contribution, make_result
 
+from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core.names import NamedCamera
-from kilocam.events import EventFilter, InvalidEventRequest, QueryContext, SavedSearchStore
+from kilocam.events import EventFilter, InvalidEventRequest, QueryContext
 
 pytestmark = pytest.mark.asyncio
 CONTEXT = QueryContext(cameras=[NamedCamera(id="gate", name="Große Tür")])

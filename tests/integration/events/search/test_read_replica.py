@@ -11,7 +11,8 @@ from bench.harness.sample_windows import T0, VERSION, make_contribution, make_re
 from tests.fakes.sql_injection import run_as_admin
 
 from kilocam.database import ADMIN, repeat_on_primary
-from kilocam.events import DigestService, EventFilter, EventQueries, WindowWriter
+from kilocam.events import EventFilter, EventQueries, WindowWriter
+from kilocam.reports.digest.daily_digest import DigestService
 
 pytestmark = pytest.mark.asyncio
 

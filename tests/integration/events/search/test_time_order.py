@@ -8,9 +8,10 @@ import pytest
 from bench.harness.sample_windows import T0, make_contribution, make_result
 from tests.integration.events.conftest import EventsFixture
 
+from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.analysis import Contribution, TimedBox
 from kilocam.database import Transaction
-from kilocam.events import Event, EventFilter, SavedSearchStore
+from kilocam.events import Event, EventFilter
 from kilocam.events.search.cyclists import find_ridden
 
 pytestmark = pytest.mark.asyncio
@@ -114,7 +115,7 @@ async def test_cyclist_written_during_a_search_gives_an_alert(
         await writing.aclose()
         return ridden
 
-    monkeypatch.setattr("kilocam.events.alerts.saved_searches.find_ridden", commit_meanwhile)
+    monkeypatch.setattr("kilocam.alerts.saved_searches.find_ridden", commit_meanwhile)
     await searches.alerts("default")
     alerts, _ = await searches.alerts("default")
     assert [each.event.start_us for each in alerts] == [T0 + 2_000_000]

@@ -16,8 +16,8 @@ from kilocam.events import PartitionMaintenance, create_partitions
 from kilocam.events.partitions import drop_old_pictures
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.events.store.window_pictures import MAX_BOXES
-from kilocam.events.timeline.event_timeline import EventTimeline
 from kilocam.fleet.erasure import TenantErasure
+from kilocam.reports.timeline.event_timeline import EventTimeline
 
 pytestmark = pytest.mark.asyncio
 BOX = (0.1, 0.2, 0.25, 0.5)

@@ -21,7 +21,6 @@ from tests.fakes.llm_server import ModelServer, answers, hangs_up, model_server,
 from kilocam.analysis import (
     PIPELINE_VERSION,
     AnalysisSummary,
-    CaptionService,
     Contribution,
     TimedBox,
     WindowResult,
@@ -32,6 +31,7 @@ from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Window
 from kilocam.core.settings import LlmSettings
 from kilocam.database import TenantDatabase
+from kilocam.enrichments.captions.service import CaptionService
 from kilocam.events import (
     EnrichmentStore,
     Event,

@@ -22,9 +22,9 @@ from kilocam.events import (
 )
 from kilocam.events.store import window_pictures
 from kilocam.events.store.partition_maintenance import PartitionMaintenance
-from kilocam.events.timeline.event_timeline import EventTimeline
 from kilocam.operations import NewOperation, OperationKind, OperationStore, OperationWorker
 from kilocam.record import Archive
+from kilocam.reports.timeline.event_timeline import EventTimeline
 from kilocam.roles.analyst.skipped_windows import SkippedWindowAnalysis
 
 __all__ = ["env"]

@@ -2,8 +2,8 @@
 
 import pytest
 
+from kilocam.ask.question_parser import parse_question
 from kilocam.core.names import NamedCamera
-from kilocam.events.ask.question_parser import parse_question
 from kilocam.events.search.query_parser import parse_query
 
 HOUR = 3_600_000_000

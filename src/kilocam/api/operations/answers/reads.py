@@ -3,6 +3,8 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.alerts.types import Alert
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller
 from kilocam.api.operations.cameras import CameraStatusSource
@@ -11,9 +13,9 @@ from kilocam.api.operations.searches.similarity import SimilarityOperations
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.regions.alerts import visible_alerts
 from kilocam.api.regions.questions.inquiries import Inquiry
+from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
 from kilocam.core import CameraKey, GapCause, now_us
 from kilocam.events import (
-    Alert,
     BackfillRequestStore,
     Event,
     EventFilter,
@@ -22,21 +24,19 @@ from kilocam.events import (
     ResultPage,
     RuleHit,
     RuleHitStore,
-    SavedSearchStore,
-)
-from kilocam.events.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
-from kilocam.events.digest.daily_digest import EventCounts
-from kilocam.events.picture_checks.types import (
-    PictureModels,
-    PictureRequest,
-    PictureResult,
-    ReportProgress,
 )
 from kilocam.events.rules.stays import ZoneVisits
 from kilocam.events.search.event_search import EventSearch
 from kilocam.fleet import Fleet
 from kilocam.fleet.rules import load_rule_titles
 from kilocam.playback import Playback
+from kilocam.reports.digest.daily_digest import EventCounts
+from kilocam.visual_search.picture_checks.types import (
+    PictureModels,
+    PictureRequest,
+    PictureResult,
+    ReportProgress,
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -7,6 +7,7 @@ from itertools import chain
 
 from typing_extensions import override
 
+from kilocam.alerts.types import Alert
 from kilocam.api.catalogue import Nothing
 from kilocam.api.operations.answers.reads import LocalReads
 from kilocam.api.operations.answers.shared_reads import (
@@ -22,20 +23,20 @@ from kilocam.api.regions.alerts import visible_alerts
 from kilocam.api.regions.camera_split import CameraSplit
 from kilocam.api.regions.questions.inquiries import Inquiry, join_problems
 from kilocam.api.sites.regions import CENTRAL
+from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
+from kilocam.ask.coverage import MAX_CAMERAS
 from kilocam.core.languages import translate
-from kilocam.events import Alert, Event, EventFilter, HitCount, ResultPage, RuleHit
-from kilocam.events.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, RecordedFootage
-from kilocam.events.ask.coverage import MAX_CAMERAS
-from kilocam.events.digest.daily_digest import EventCounts
-from kilocam.events.picture_checks.types import (
+from kilocam.events import Event, EventFilter, HitCount, ResultPage, RuleHit
+from kilocam.events.rules.stays import ZoneVisits
+from kilocam.events.search.event_search import EventSearch
+from kilocam.events.search.merging import merge_zone_names
+from kilocam.reports.digest.daily_digest import EventCounts
+from kilocam.visual_search.picture_checks.types import (
     PictureModels,
     PictureRequest,
     PictureResult,
     ReportProgress,
 )
-from kilocam.events.rules.stays import ZoneVisits
-from kilocam.events.search.event_search import EventSearch
-from kilocam.events.search.merging import merge_zone_names
 
 
 class RegionalReads(LocalReads):

@@ -8,18 +8,19 @@ from typing import Annotated
 
 from pydantic import Field
 
+from kilocam.alerts.types import Alert
 from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.operations.answers.reads import AnswerSources, LocalReads
 from kilocam.api.sites.regions import Regions
+from kilocam.ask import AnalysisCoverage, CameraRule, RecordedFootage
+from kilocam.ask.service import ASK_TIMEOUT_S
 from kilocam.core import KilocamError
 from kilocam.core.languages import translate
-from kilocam.events import Alert, Event, EventFilter, HitCount, ResultPage, RuleHit
-from kilocam.events.ask import AnalysisCoverage, CameraRule, RecordedFootage
-from kilocam.events.ask.service import ASK_TIMEOUT_S
-from kilocam.events.digest.daily_digest import EventCounts
-from kilocam.events.picture_checks.types import PictureModels, PictureRequest, PictureResult
+from kilocam.events import Event, EventFilter, HitCount, ResultPage, RuleHit
 from kilocam.events.rules.stays import Stay
 from kilocam.fleet import FleetNotFound
+from kilocam.reports.digest.daily_digest import EventCounts
+from kilocam.visual_search.picture_checks.types import PictureModels, PictureRequest, PictureResult
 
 _Visit = tuple[tuple[str, str], Sequence[Stay]]
 

@@ -19,8 +19,8 @@ from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box, overlaps
 from kilocam.core.units import MINUTE_US
 from kilocam.events.store.window_pictures import ANALYSED, StoredWindow
-from kilocam.events.timeline.event_timeline import EventTimeline, ObjectTrack
 from kilocam.fleet import Role
+from kilocam.reports.timeline.event_timeline import EventTimeline, ObjectTrack
 
 _MAX_MINUTES = 2
 REMOVED = "removed"

@@ -26,8 +26,8 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.geometry import overlaps
 from kilocam.events import EventFilter
 from kilocam.events.public_event import EventOut, event_out
-from kilocam.events.timeline.event_timeline import EventTimeline
 from kilocam.fleet import Role
+from kilocam.reports.timeline.event_timeline import EventTimeline
 
 _MAX_CAMERAS = 9
 

@@ -56,14 +56,15 @@ from kilocam.api.regions.positions import format_positions, parse_positions
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.names import NamedCamera
-from kilocam.events import CYCLIST, describe_anomaly
+from kilocam.events import CYCLIST
 from kilocam.events.public_event import event_out
-from kilocam.events.review.neighbours import find_neighbours
-from kilocam.events.review.service import ReviewService
-from kilocam.events.review.types import LEFT_OUT, IncidentCard, Position
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import ResultPage
 from kilocam.fleet import Fleet, InvalidField, Role
+from kilocam.reports.digest.anomalies import describe_anomaly
+from kilocam.reports.review.neighbours import find_neighbours
+from kilocam.reports.review.service import ReviewService
+from kilocam.reports.review.types import LEFT_OUT, IncidentCard, Position
 
 _MAX_MISSING = 50
 _MAX_NOTE_DAYS = 2

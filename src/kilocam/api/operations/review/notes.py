@@ -11,9 +11,9 @@ from kilocam.api.operations.review.schemas import BlindTimeOut
 from kilocam.core import format_time, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Micro
-from kilocam.events import Digest
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
-from kilocam.events.review.ranges import CameraRange
+from kilocam.reports.digest.daily_digest import Digest
+from kilocam.reports.review.ranges import CameraRange
 
 _MIN_SKIPPED = 0.1
 """With fewer missed windows, an object is still found in the next one."""

@@ -16,13 +16,13 @@ from kilocam.api.regions.event_lookup import RegionEvent
 from kilocam.api.sites.regions import Regions
 from kilocam.core.types.api_model import Micro
 from kilocam.core.units import find_timezone
-from kilocam.events import Digest
-from kilocam.events.digest.anomalies import Anomaly
-from kilocam.events.review.ranges import CameraRange
-from kilocam.events.review.service import ReviewService
-from kilocam.events.review.types import LEFT_OUT, IncidentCard, Position, Selection
 from kilocam.events.search.clock_times import local_time_us
 from kilocam.fleet import Fleet
+from kilocam.reports.digest.anomalies import Anomaly
+from kilocam.reports.digest.daily_digest import Digest
+from kilocam.reports.review.ranges import CameraRange
+from kilocam.reports.review.service import ReviewService
+from kilocam.reports.review.types import LEFT_OUT, IncidentCard, Position, Selection
 
 MAX_COUNT = 99
 

@@ -23,8 +23,8 @@ from kilocam.api.regions.camera_split import split_cameras
 from kilocam.api.sites.regions import CENTRAL, Regions
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import DAY_US
-from kilocam.events.review.service import ReviewService
 from kilocam.fleet import InvalidField, Role
+from kilocam.reports.review.service import ReviewService
 
 
 class MarkEventsSeen(ApiModel):

@@ -4,6 +4,8 @@ from typing import Annotated
 
 from pydantic import AfterValidator, Field
 
+from kilocam.alerts.checker import EventJudge
+from kilocam.alerts.types import SavedSearch
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation
 from kilocam.api.operations.searches.saved_searches import SavedOut, check_search_name, saved_out
@@ -11,12 +13,11 @@ from kilocam.api.operations.typed_times import TypedTimes
 from kilocam.api.regions.search_copies import SearchCopies
 from kilocam.api.regions.zones import AllZones, check_zones_known
 from kilocam.api.sites.regions import Regions
+from kilocam.ask.alert_plans import check_alert_plan, search_of_plan
+from kilocam.ask.public_plan import Plan, from_public
 from kilocam.core import now_us
 from kilocam.core.languages import language_codes, translate, use_language
-from kilocam.events import InvalidEventRequest, SavedSearch
-from kilocam.events.alerts.checker import EventJudge
-from kilocam.events.ask.alert_plans import check_alert_plan, search_of_plan
-from kilocam.events.ask.public_plan import Plan, from_public
+from kilocam.events import InvalidEventRequest
 from kilocam.fleet import DisplayName, InvalidFleetRequest, Role
 from kilocam.fleet.rules import CameraRuleStore
 from kilocam.notifications import NotificationService

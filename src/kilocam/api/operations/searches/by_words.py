@@ -31,6 +31,10 @@ from kilocam.api.regions.questions.descriptions import SharedDescriptions
 from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
 from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.api.sites.regions import Regions
+from kilocam.ask import describe_search_limits
+from kilocam.ask.question_language import translate_question
+from kilocam.ask.text_format import join_parts
+from kilocam.ask.wording.event_text import quote_all
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, current_language, translate, use_language
 from kilocam.events import (
@@ -47,10 +51,6 @@ from kilocam.events import (
     SearchResult,
     group_incidents,
 )
-from kilocam.events.ask import describe_search_limits
-from kilocam.events.ask.question_language import translate_question
-from kilocam.events.ask.text_format import join_parts
-from kilocam.events.ask.wording.event_text import quote_all
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.plates.search import PlateResult, PlateSearch
 from kilocam.events.public_event import (

@@ -6,6 +6,8 @@ from typing import Annotated
 
 from pydantic import AfterValidator, Field
 
+from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.alerts.types import Alert, SavedSearch
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
 from kilocam.api.operations.events import Limit
@@ -18,7 +20,6 @@ from kilocam.core import format_time
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.zone_name import ZoneName
-from kilocam.events import Alert, SavedSearch, SavedSearchStore
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import Role
 

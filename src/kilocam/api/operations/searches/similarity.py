@@ -52,12 +52,12 @@ from kilocam.events import (
     SimilarEvent,
     SimilarityIndex,
 )
-from kilocam.events.embeddings.routes import Reason, Sighting, choose_sightings
-from kilocam.events.embeddings.same_object import SameObjects, SameObjectSearch
 from kilocam.events.errors import NoVectorSupport
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import Role
 from kilocam.fleet.documents import DocumentStore
+from kilocam.visual_search.embeddings.routes import Reason, Sighting, choose_sightings
+from kilocam.visual_search.embeddings.same_object import SameObjects, SameObjectSearch
 
 MAX_UPLOAD_BYTES = 8 << 20
 MAX_UPLOADS = 16

@@ -18,12 +18,6 @@ from kilocam.api.regions.questions.queries import LONGEST_COMPARISON_S, SharedQu
 from kilocam.api.sites.regions import CENTRAL
 from kilocam.core.types.geometry import Box
 from kilocam.events import EncodeImage, Event, EventFilter, SimilarEvent, SimilarityIndex
-from kilocam.events.embeddings.same_object import (
-    Appearance,
-    SameObjects,
-    SameObjectSearch,
-    candidate_filter,
-)
 from kilocam.events.errors import (
     EventsUnavailable,
     InvalidEventRequest,
@@ -33,6 +27,12 @@ from kilocam.events.errors import (
 from kilocam.events.search.merging import merge_progress, merge_similar
 from kilocam.fleet.documents import DocumentStore
 from kilocam.fleet.privacy import load_privacy_switches
+from kilocam.visual_search.embeddings.same_object import (
+    Appearance,
+    SameObjects,
+    SameObjectSearch,
+    candidate_filter,
+)
 
 _SWITCHED_OFF = (
     "following people and vehicles is switched off; "

@@ -1,0 +1,78 @@
+"""The queue of events whose picture decides about an alert; it is the table `alert_check`."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from kilocam.database import Row, TenantDatabase, Transaction
+from kilocam.database.named_queries import load_queries
+from kilocam.events.errors import map_event_errors
+from kilocam.events.types import Event
+
+_SQL = load_queries("kilocam.alerts")
+
+MAX_WAIT_S = 30
+"""An event whose check has not begun by then gives an alert that is marked as not checked."""
+MAX_CHECK_S = 20
+_CLAIM_S = MAX_CHECK_S + 2
+_PAUSES_S = (0, 8)
+"""Before each further check. An object that comes nearer gets a better picture in every window, so
+the last check waits for a good one."""
+_UNCLEAR_S = 10
+"""The model may not tell because the object is still tiny, so a better picture is waited for."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClaimedCheck:
+    """A check that one process has taken."""
+
+    search: str
+    description: str
+    event: str
+    camera: str
+    best_us: int
+    attempts: int
+    """With this one."""
+
+
+async def queue_checks(transaction: Transaction, tenant: str, matches: Sequence[Row]) -> None:
+    """Queue new matches, and rejected ones that have a better picture now."""
+    names = ("search", "event", "start_us", "camera", "best_us")
+    columns = ([each[name] for each in matches] for name in names)
+    await transaction.execute(_SQL["queue"], tenant, *columns, MAX_WAIT_S, list(_PAUSES_S))
+
+
+async def release_checks(transaction: Transaction, tenant: str, limit: int) -> bool:
+    """Make alerts of the checks that are decided or late; return whether there may be more."""
+    return bool(await transaction.fetchval(_SQL["release"], tenant, limit) == limit)
+
+
+class CheckQueue:
+    """Hands each check to one process at a time; methods raise `EventsUnavailable`."""
+
+    def __init__(self, database: TenantDatabase) -> None:
+        self._database = database
+
+    async def has_waiting(self, tenant: str) -> bool:
+        """Whether it is worth waiting for the model."""
+        return bool(await self._run("has_waiting", tenant))
+
+    async def claim(self, tenant: str, served: Sequence[str] = ()) -> ClaimedCheck | None:
+        """Take the next check; `served` are cameras that had a turn, the most recent one last."""
+        rows = await self._run("claim", tenant, list(served), _CLAIM_S, len(_PAUSES_S) + 1)
+        return ClaimedCheck(**rows[0]) if rows else None
+
+    async def settle(
+        self, tenant: str, check: ClaimedCheck, event: Event, *, fits: bool | None
+    ) -> None:
+        """Store what a model says of the event's picture, unless the claim has been lost."""
+        pause_s = _PAUSES_S[check.attempts - 1] if check.attempts <= len(_PAUSES_S) else None
+        await self._run(
+            "settle", tenant, check.search, check.event, check.attempts, check.description, fits,
+            list(event.box), [check.best_us, event.best_us], pause_s,
+            0 if pause_s is None else _UNCLEAR_S,
+        )  # fmt: skip
+
+    async def _run(self, query: str, tenant: str, *values: object) -> list[Row]:
+        with map_event_errors():
+            async with self._database.for_tenant(tenant) as transaction:
+                return await transaction.fetch(_SQL[query], tenant, *values)

@@ -1,0 +1,58 @@
+"""Answers questions in plain words, with citations and with what is missing behind them.
+
+Owns: the grammar that makes a plan of a sentence, running the plan, and the wording of answers.
+Never does: HTTP; SQL; read anything but the data of the caller; let a model word an answer.
+Start reading at: `service.py`, then `question_reader.py` and `planner.py`.
+"""
+
+from kilocam.ask.answers.unmatched_words import describe_search_limits
+from kilocam.ask.caller_data import (
+    PAGE_SIZE,
+    AnalysisCoverage,
+    CallerData,
+    CameraRule,
+    CameraState,
+    OpenData,
+    RecordedFootage,
+    ToolRefused,
+    TooManyCalls,
+)
+from kilocam.ask.model_plans import PlanModel
+from kilocam.ask.public_plan import Plan
+from kilocam.ask.service import AskService
+from kilocam.ask.types import (
+    BUILT_IN,
+    CameraCoverage,
+    Citation,
+    CoverageGap,
+    CurrentPicture,
+    Question,
+    Reply,
+    ReportStep,
+    Step,
+)
+
+__all__ = [
+    "BUILT_IN",
+    "PAGE_SIZE",
+    "AnalysisCoverage",
+    "AskService",
+    "CallerData",
+    "CameraCoverage",
+    "CameraRule",
+    "CameraState",
+    "Citation",
+    "CoverageGap",
+    "CurrentPicture",
+    "OpenData",
+    "Plan",
+    "PlanModel",
+    "Question",
+    "RecordedFootage",
+    "Reply",
+    "ReportStep",
+    "Step",
+    "TooManyCalls",
+    "ToolRefused",
+    "describe_search_limits",
+]

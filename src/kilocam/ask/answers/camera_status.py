@@ -1,0 +1,69 @@
+"""Words the answers about the state and the faults of cameras."""
+
+from collections.abc import Sequence
+
+from kilocam.ask.caller_data import CameraState
+from kilocam.ask.plan import QuestionPlan
+from kilocam.ask.text_format import (
+    format_camera,
+    format_clock,
+    format_clock_with_zone,
+    format_range,
+)
+from kilocam.ask.types import Reply
+from kilocam.ask.wording.event_text import quote
+from kilocam.core.languages import translate, translate_count, translate_term
+from kilocam.events.types import Event
+
+_MAX_SHOWN = 20
+
+
+def answer_camera_status(plan: QuestionPlan, cameras: Sequence[CameraState]) -> Reply:
+    """Describe the state of the cameras of a question."""
+    selected = [each for each in cameras if not plan.cameras or each.id in plan.cameras]
+    answer, shown = _count_cameras(selected, () if plan.cameras else plan.words)
+    states = [_describe_camera(each) for each in shown[:_MAX_SHOWN]]
+    if more := shown[_MAX_SHOWN:]:
+        states.append(translate("{count} more", count=len(more)))
+    if states:
+        answer += f": {'; '.join(states)}"
+    return Reply(answer=f"{answer}.", coverage=translate("What recorders say of the cameras now."))
+
+
+def _count_cameras(
+    cameras: Sequence[CameraState], states: Sequence[str]
+) -> tuple[str, Sequence[CameraState]]:
+    """Count the cameras in the states that a question names; return the text and the cameras."""
+    if not cameras:
+        return translate("No camera"), ()
+    up = [each for each in cameras if each.state == "recording"]
+    down = [each for each in cameras if each.state != "recording"]
+    if {"offline", "disconnected"} & set(states):
+        text = translate_count(
+            len(down), "{count} camera not recording now", "{count} cameras not recording now"
+        )
+        return text if down else translate("No camera is offline: all are recording"), down
+    if not (states and up):
+        return translate_count(len(cameras), "{count} camera", "{count} cameras"), cameras
+    text = translate_count(len(up), "{count} camera recording now", "{count} cameras recording now")
+    return translate(
+        "{recording}, {count} not", recording=text, count=len(down)
+    ) if down else text, up
+
+
+def describe_fault(fault: Event) -> str:
+    """Say from when to when a camera had a fault."""
+    names = {"camera": format_camera(fault.camera), "fault": translate_term("fault", fault.label)}
+    if fault.still:
+        start = format_clock(fault.start_us)
+        return translate("{camera} has been {fault} since {time}.", time=start, **names)
+    times = format_range(fault.start_us, fault.end_us)
+    return translate("{camera} was {fault} from {range}.", range=times, **names)
+
+
+def _describe_camera(camera: CameraState) -> str:
+    text = f"{format_camera(camera.id)} {translate_term('state', camera.state, camera.state)}"
+    if camera.since_us:
+        text += " " + translate("since {time}", time=format_clock_with_zone(camera.since_us))
+    is_down = camera.reason and camera.state != "recording"
+    return f"{text}, {quote(camera.reason)}" if is_down else text

@@ -1,0 +1,200 @@
+"""Answers "more than yesterday?" and "which was the busiest hour?"."""
+
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import datetime, timedelta, tzinfo
+
+from kilocam.ask.answers.counts import count_events, total_count
+from kilocam.ask.answers.event_finder import EventFinder
+from kilocam.ask.answers.pictures import describe_check, judge_pictures
+from kilocam.ask.answers.unknown_things import add_unknown_things
+from kilocam.ask.coverage import measure_recorded_us
+from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
+from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
+from kilocam.ask.text_format import (
+    format_camera,
+    format_period,
+    format_range,
+    join_parts,
+)
+from kilocam.ask.types import Reply
+from kilocam.ask.wording.answer_text import format_answer
+from kilocam.ask.wording.match_text import describe_matches
+from kilocam.core.languages import translate
+from kilocam.core.units import DAY_US, HOUR_US, SECOND_US
+from kilocam.events.search.clock_times import local_time_us
+
+_MAX_PARTS = 32 * 24
+_SHOWN = 4
+_DEFAULT_DAYS = 7
+
+
+async def compare_counts(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
+    """Compare the number of events with that of `plan.versus`."""
+    assert plan.versus is not None
+    first, first_note = await _find_side(finder, plan, limit_s / 2)
+    second, second_note = await _find_side(finder, plan.versus, limit_s / 2)
+    sides = first, second
+    counts = [await _count(finder, side, side.to_us) for side in sides]
+    texts = {
+        "first": describe_matches(first, counts[0]),
+        "second": describe_matches(second, counts[1]),
+    }
+    missing = dict.fromkeys(_describe_missing(side) for side in sides if not side.is_complete)
+    if missing or finder.unchecked_count:
+        text = translate("Found: {first}, and {second}. The comparison is not proven.", **texts)
+    elif counts[0] > counts[1]:
+        text = translate("More: {first}, against {second}.", **texts)
+    elif counts[0] < counts[1]:
+        text = translate("Fewer: {first}, against {second}.", **texts)
+    else:
+        text = translate("As many: {first}, and {second}.", **texts)
+    fair = await _compare_same_length(finder, first, second)
+    text = join_parts(text, fair, *missing, first_note, second_note)
+    cited = {e.id: e for side in sides for e in side.events[: MAX_CITATIONS // 2]}
+    reply, other = (finder.make_reply(side, text, list(cited.values())) for side in sides)
+    if other.cameras == reply.cameras:
+        return reply
+    return replace(
+        reply, coverage=f"{reply.coverage} {other.coverage}", cameras=reply.cameras + other.cameras
+    )
+
+
+def _describe_missing(side: PlanResult) -> str:
+    return translate("Missing {when}: {gaps}", when=side.when, gaps=side.missing_text)
+
+
+async def _count(finder: EventFinder, side: PlanResult, to_us: int) -> int:
+    if side.has_all:
+        return sum(each.start_us < to_us for each in side.events)
+    return total_count(await count_events(finder.data, side, (side.from_us or 0, to_us)))
+
+
+async def _compare_same_length(finder: EventFinder, *sides: PlanResult) -> str:
+    """Half of today is no match for all of yesterday: count yesterday up to the same time."""
+    over, running = sorted(sides, key=lambda side: side.to_us)
+    if over.from_us is None or running.from_us is None:
+        return ""
+    until_us = over.from_us + finder.now_us - running.from_us
+    if running.to_us < finder.now_us - SECOND_US or not over.from_us < until_us < over.to_us:
+        return ""
+    if over.to_us > running.from_us:
+        return ""
+    part = replace(over, when=format_period(over.from_us, until_us, finder.now_us))
+    matches = describe_matches(part, await _count(finder, over, until_us))
+    return translate("In a time of the same length: {matches}.", matches=matches)
+
+
+async def _find_side(
+    finder: EventFinder, plan: QuestionPlan, limit_s: float
+) -> tuple[PlanResult, str]:
+    """Return the events to count, and a sentence about the model that has chosen them."""
+    found = await finder.find(replace(plan, intent=Intent.COUNT))
+    if (judged := await judge_pictures(finder, found, limit_s)) and judged.candidates.has_all:
+        return judged.matches, describe_check(judged)
+    if plan.description or plan.unseen or (plan.words and not plan.searches_text):
+        raise UnsupportedQuestion(
+            translate("I can't recognise that in all of these events, so I can't compare it.")
+        )
+    return await finder.with_coverage(found), ""
+
+
+async def find_busiest(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
+    """Name the hour, day or camera with the most events, or with the fewest."""
+    if plan.from_us is None and plan.unit == "day":
+        day = _local(finder.now_us, finder.zone).date() - timedelta(days=_DEFAULT_DAYS)
+        plan = replace(plan, from_us=local_time_us(day, 0, finder.zone), to_us=finder.now_us)
+    from_us, to_us = finder.search_range(plan)
+    bounds = _split_time(from_us or 0, min(to_us, finder.now_us), plan.unit, finder.zone)
+    found, note = await _find_side(finder, plan, limit_s)
+    counts = await count_events(finder.data, found, bounds)
+    if not counts:
+        text, cited = format_answer(found)
+        reply = finder.make_reply(found, join_parts(text, note), cited)
+        return await add_unknown_things(finder, found, reply)
+    by_camera = plan.unit == "camera"
+    totals = Counter(dict.fromkeys(_watched_parts(finder, found, bounds), 0))
+    for each in counts:
+        for part, count in each.by_part.items():
+            key = (each.camera if by_camera else "", part)
+            if key in totals or not plan.fewest:
+                totals[key] += count
+    if not totals:
+        raise UnsupportedQuestion(translate("Too little was recorded to name the quietest."))
+    ranked = sorted(totals, key=lambda key: (totals[key] * (1 if plan.fewest else -1), key))
+    shown = [
+        f"{_name_part(key, bounds, plan, finder.now_us)} ({totals[key]})"
+        for key in ranked[:_SHOWN]
+        if totals[key] or plan.fewest
+    ]
+    text = join_parts(
+        translate("Quietest: {first}.", first=shown[0])
+        if plan.fewest
+        else translate("Busiest: {first}.", first=shown[0]),
+        translate("Next: {others}.", others="; ".join(shown[1:])) if shown[1:] else "",
+        translate("In all: {matches}.", matches=describe_matches(found, total_count(counts))),
+        found.missing_text,
+        note,
+    )
+    camera, part = ranked[0]
+    best = replace(found, from_us=bounds[part], to_us=bounds[part + 1])
+    if not found.has_all:
+        narrowed = replace(plan, intent=Intent.FIND, cameras=(camera,) if camera else plan.cameras)
+        best = await finder.find_again(best, narrowed)
+    cited = [e for e in best.events if bounds[part] <= e.start_us < best.to_us]
+    return finder.make_reply(found, text, [e for e in cited if camera in ("", e.camera)])
+
+
+def _watched_parts(
+    finder: EventFinder, found: PlanResult, bounds: Sequence[int]
+) -> list[tuple[str, int]]:
+    """Return the cameras or times that can be the quietest: no footage is not the same as quiet."""
+    plan = found.plan
+
+    def is_recorded(camera: str, start_us: int, end_us: int) -> bool:
+        recorded_us = [
+            measure_recorded_us(max(start_us, each.start_us), end_us, each.gaps)
+            for each in found.coverage
+            if camera in ("", each.camera) and each.recorded
+        ]
+        length_us = {"hour": HOUR_US, "day": DAY_US}.get(plan.unit, end_us - start_us)
+        return bool(recorded_us) and min(recorded_us) >= 0.9 * length_us
+
+    cameras = [each.camera for each in found.coverage] if plan.unit == "camera" else [""]
+    hours = plan.hours if plan.unit == "hour" else None
+    return [
+        (camera, part)
+        for camera in cameras
+        for part in range(len(bounds) - 1)
+        if is_recorded(camera, bounds[part], bounds[part + 1])
+        and (hours is None or hours.include(bounds[part], finder.zone))
+    ]
+
+
+def _name_part(key: tuple[str, int], bounds: Sequence[int], plan: QuestionPlan, now_us: int) -> str:
+    camera, part = key
+    if camera:
+        return format_camera(camera)
+    span = bounds[part], bounds[part + 1]
+    return format_period(*span, now_us) if plan.unit == "day" else format_range(*span)
+
+
+def _split_time(from_us: int, to_us: int, unit: str, zone: tzinfo) -> list[int]:
+    """Return the start, the starts of the local hours or days after it, and the end."""
+    if unit == "camera":
+        return [from_us, to_us]
+    count = (to_us - from_us) // (HOUR_US if unit == "hour" else DAY_US) + 2
+    if count > _MAX_PARTS:
+        raise UnsupportedQuestion(translate("That time is too long. Name a shorter one."))
+    first = _local(from_us, zone)
+    if unit == "hour":
+        hour_us = int(first.replace(minute=0, second=0).timestamp()) * SECOND_US
+        starts = [hour_us + number * HOUR_US for number in range(1, count)]
+    else:
+        starts = [local_time_us(first.date() + timedelta(n), 0, zone) for n in range(1, count + 1)]
+    return [from_us, *(each for each in starts if each < to_us), to_us]
+
+
+def _local(at_us: int, zone: tzinfo) -> datetime:
+    return datetime.fromtimestamp(at_us // SECOND_US, zone)

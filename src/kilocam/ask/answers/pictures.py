@@ -1,0 +1,283 @@
+"""Answers that need pictures: "a man with a hat", "is the garage door open?".
+
+Models only say yes or no to one picture at a time; the sentences are Kilocam's. So an order that is
+written in a picture can only change the result for that picture.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from kilocam.ask.answers.event_finder import EventFinder
+from kilocam.ask.caller_data import ToolRefused
+from kilocam.ask.plan import Intent, QuestionPlan
+from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
+from kilocam.ask.text_format import (
+    format_camera,
+    format_clock,
+    join_parts,
+    join_words,
+)
+from kilocam.ask.types import CurrentPicture, Reply, Step
+from kilocam.ask.wording.answer_text import count_present, format_answer
+from kilocam.ask.wording.event_text import describe_event
+from kilocam.ask.wording.match_text import describe_matches
+from kilocam.core.languages import translate, translate_count
+from kilocam.core.types.model_states import VISION_MODEL
+from kilocam.events.search.query_parser import CYCLIST
+from kilocam.events.types import Event
+from kilocam.visual_search.picture_checks.types import PictureRequest, PictureResult
+
+_NEED_ONE = frozenset({Intent.ANY, Intent.FIRST, Intent.LAST})
+_LISTED = frozenset({Intent.ANY, Intent.COUNT, Intent.FIND, Intent.SUMMARY})
+_MAX_PICTURES_NOW = 4
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class JudgedEvents:
+    """Events that match the fields of a plan, and what models say of their pictures."""
+
+    candidates: PlanResult
+    result: PictureResult
+
+    @property
+    def matches(self) -> PlanResult:
+        """The events that show the description, newest first, as if it were one of their fields."""
+        events = sorted(self.result.confirmed or self.result.likely, key=lambda e: -e.start_us)
+        return replace(self.candidates, events=events)
+
+    @property
+    def model(self) -> str:
+        """The model whose result counts."""
+        is_guess = self.result.likely and not self.result.confirmed
+        return self.result.models[0 if is_guess else -1]
+
+    @property
+    def open_count(self) -> int:
+        """Candidates that are neither matches nor rejected."""
+        return len(self.candidates.events) - len(self.matches.events) - self.result.rejected_count
+
+
+async def judge_pictures(
+    finder: EventFinder, found: PlanResult, limit_s: float
+) -> JudgedEvents | None:
+    """Let models check the description of a plan; None if they decide nothing."""
+    plan = found.plan
+    if plan.labels == (CYCLIST,) and not found.events and not plan.description:
+        # A cyclist who stops, or whom the camera follows, has the track of a parked bicycle.
+        plan = replace(plan, labels=("bicycle",), description="a person on a bicycle")
+    if not plan.description:
+        return None
+    models = await finder.data.picture_models()
+    if not (models.text_image or (models.vision and not plan.is_foreign)):
+        return None
+    candidates = await _find_candidates(finder, found, plan)
+    if not candidates.events or (plan.intent is Intent.FIRST and not candidates.has_all):
+        return None
+    result = await check_pictures(finder, plan, candidates.events, limit_s)
+    if result is None:
+        return None
+    judged = JudgedEvents(candidates=await finder.with_coverage(candidates), result=result)
+    if not (result.confirmed and _needs_one(plan)):
+        can_confirm = models.vision and not plan.is_foreign
+        finder.unchecked_count += result.unchecked_count - result.unclear_count
+        finder.unchecked_count += len(result.likely) if can_confirm else 0
+    return judged
+
+
+async def check_pictures(
+    finder: EventFinder, plan: QuestionPlan, events: Sequence[Event], limit_s: float
+) -> PictureResult | None:
+    """Check these events, and report the progress; None if no model has seen any."""
+    total = len(events)
+
+    def report(result: PictureResult) -> None:
+        count = len(result.confirmed)
+        checked = count + result.rejected_count
+        given = {"checked": checked, "total": total, "found": count}
+        finder.report_step(Step(did="look", given=given, came=f"{count} of {checked} show it"))
+
+    request = PictureRequest(
+        events=_in_order(plan, events), description=plan.description,
+        is_english=not plan.is_foreign, limit_s=limit_s, enough=1 if _needs_one(plan) else None,
+        in_order=_needs_one(plan) and plan.intent is not Intent.ANY,
+        spent_tokens=finder.spent_tokens, sent_count=finder.sent_count,
+        is_for_alert=plan.intent is Intent.ALERT,
+    )  # fmt: skip
+    result = await finder.data.check_pictures(request, report)
+    finder.sent_count += result.sent_count
+    if result.problem:
+        finder.model_problem = result.problem
+        finder.report_step(Step(did="model", came=result.problem))
+    if result.unchecked_count == total:
+        finder.unchecked_count += total - result.unclear_count
+        return None
+    return result
+
+
+def _needs_one(plan: QuestionPlan) -> bool:
+    return plan.intent in _NEED_ONE or plan.newest
+
+
+def _in_order(plan: QuestionPlan, events: Sequence[Event]) -> list[Event]:
+    if plan.intent is Intent.FIRST:
+        return sorted(events, key=lambda each: each.start_us)
+    return sorted(events, key=lambda each: -plan.last_us(each))
+
+
+async def _find_candidates(
+    finder: EventFinder, found: PlanResult, plan: QuestionPlan
+) -> PlanResult:
+    found = await finder.find_again(found, replace(plan, words=(), labels=plan.candidate_labels))
+    if not found.events and set(found.plan.colours) <= set(found.plan.description.split()):
+        # Stored colours are wrong in bad light, so the model gets a try.
+        found = await finder.find_again(found, replace(found.plan, colours=()))
+    return replace(
+        found,
+        plan=replace(found.plan, looks=(), body_styles=(), motion=(), together=(), description=""),
+        events=[each for each in found.events if each.shows_object],
+    )
+
+
+def answer_by_pictures(
+    finder: EventFinder, judged: JudgedEvents, mentions: Sequence[Event]
+) -> Reply:
+    """Word what models found; `mentions` are events whose texts have the words of the question."""
+    matches = judged.matches
+    if matches.events and matches.plan.intent not in _LISTED:
+        plan, others_text = matches.plan, ""
+        if plan.newest or (plan.one and plan.intent is Intent.HOW_LONG):
+            chosen, others_text = _choose_one(judged)
+            matches = replace(matches, events=[chosen])
+        text, cited = format_answer(matches)
+        text = join_parts(text, others_text, describe_check(judged))
+    else:
+        cited = list(matches.events[:MAX_CITATIONS])
+        text = join_parts(_list_matches(judged), _describe_checked(judged), matches.missing_text)
+    if others := [each for each in mentions if each not in cited][: MAX_CITATIONS - len(cited)]:
+        listed = "; ".join(map(describe_event, others))
+        text += " " + translate("Signs, speech or captions mention it: {events}.", events=listed)
+    return replace(finder.make_reply(matches, text, [*cited, *others]), by=judged.model)
+
+
+def _choose_one(judged: JudgedEvents) -> tuple[Event, str]:
+    """Return the event that "the man in the blue jacket" means, and a sentence about the others."""
+    matches, clearest = judged.matches, judged.result.clearest
+    last, count = max(matches.events, key=lambda each: each.end_us), len(matches.events)
+    if clearest and clearest != last and not matches.plan.newest:
+        return clearest, translate("This is the clearest of {count} that fit.", count=count)
+    if count > 1:
+        return last, translate("This is the last of {count} that fit.", count=count)
+    return last, ""
+
+
+def describe_check(judged: JudgedEvents) -> str:
+    """Say which model has chosen the events of an answer, and among how many."""
+    chosen = translate("{model} has judged the pictures, and may be wrong.", model=judged.model)
+    return join_parts(chosen, _describe_checked(judged))
+
+
+def _list_matches(judged: JudgedEvents) -> str:
+    plan, events = judged.matches.plan, judged.matches.events
+    if not events:
+        return translate_count(
+            judged.result.rejected_count,
+            "The one picture that was checked does not show what you asked for, according to "
+            "{model}, which may be wrong.",
+            "None of {count} pictures shows what you asked for, according to {model}, which may be "
+            "wrong.",
+            model=judged.model,
+        )
+    listed = "; ".join(map(describe_event, events[:MAX_CITATIONS]))
+    if plan.unseen or not judged.result.confirmed:
+        return translate_count(
+            len(events),
+            "Perhaps. {count} event looks like it, according to {model}: {events}.",
+            "Perhaps. {count} events look like it, according to {model}: {events}.",
+            model=judged.model,
+            events=listed,
+        )
+    text = translate_count(
+        len(events),
+        "At least {count} event shows what you asked for, according to {model}, which may be "
+        "wrong: {events}.",
+        "At least {count} events show what you asked for, according to {model}, which may be "
+        "wrong: {events}.",
+        model=judged.model,
+        events=listed,
+    )
+    if plan.present:
+        count = count_present(judged.matches)
+        if not count:  # no "no": an unchecked one may be there
+            return text
+        text = join_parts(text, translate("{count} still there.", count=count))
+    return join_parts(translate("Yes."), text) if plan.intent is Intent.ANY else text
+
+
+def _describe_checked(judged: JudgedEvents) -> str:
+    found = judged.candidates
+    total = len(found.events)
+    parts = [
+        translate(
+            "Candidates: {matches}. Checked: {count}.",
+            matches=describe_matches(found, total),
+            count=total - judged.open_count,
+        )
+    ]
+    if judged.open_count:
+        parts.append(translate("The others may show it too."))
+    if not found.has_all:
+        parts.append(translate("Older events were not checked."))
+    if not found.plan.labels:
+        parts.append(
+            translate(
+                "I only check pictures of people, vehicles, animals and bags that were found."
+            )
+        )
+    return join_parts(*parts)
+
+
+async def look_now(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
+    """Answer a question about the state of something by the newest picture of its camera."""
+    cameras = plan.cameras or finder.names
+    shown = Reply(
+        answer=translate("I can't judge that. See for yourself."),
+        coverage=translate("Nothing was checked."),
+        refused=True,
+        pictures=tuple(CurrentPicture(camera=each) for each in cameras[:_MAX_PICTURES_NOW]),
+    )
+    if not cameras:
+        return replace(shown, answer=translate("There is no camera."))
+    if not plan.description:
+        names = join_words([format_camera(each.camera) for each in shown.pictures])
+        text = translate("The newest picture of {cameras}.", cameras=names)
+        return replace(shown, answer=text, refused=False)
+    model = (await finder.data.picture_models()).vision
+    if plan.is_foreign or not model:
+        return replace(shown, missing_model="" if plan.is_foreign else VISION_MODEL)
+    if len(cameras) > 1:  # a model also says yes or no to a picture without the thing
+        return replace(shown, answer=translate("Name the camera that shows it."))
+    [camera] = cameras
+    try:
+        is_so, at_us = await finder.data.look_now(camera, plan.description, limit_s)
+    except ToolRefused:
+        text = translate("{camera} has no current picture.", camera=format_camera(camera))
+        return replace(shown, answer=text, pictures=())
+    if is_so is None:
+        return shown
+    checked = translate(
+        "Only the picture of {camera} at {time} was checked.",
+        camera=format_camera(camera), time=format_clock(at_us),
+    )  # fmt: skip
+    return Reply(
+        answer=join_parts(describe_verdict(model, is_so=is_so), checked),
+        coverage=checked,
+        by=model,
+        pictures=(CurrentPicture(camera=camera, at_us=at_us),),
+    )
+
+
+def describe_verdict(model: str, *, is_so: bool) -> str:
+    """Word a model's answer about one picture."""
+    if is_so:
+        return translate("Probably yes, according to {model}.", model=model)
+    return translate("Probably not, according to {model}.", model=model)

@@ -1,0 +1,264 @@
+"""Summaries of a period, from stored facts only: no model writes a word of them."""
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from datetime import date, datetime, timedelta, tzinfo
+
+from kilocam.ask.answers.camera_status import describe_fault
+from kilocam.ask.answers.counts import count_events, total_count
+from kilocam.ask.answers.event_finder import EventFinder
+from kilocam.ask.answers.unknown_things import add_unknown_things
+from kilocam.ask.caller_data import PAGE_SIZE
+from kilocam.ask.plan import QuestionPlan
+from kilocam.ask.plan_result import PlanResult
+from kilocam.ask.text_format import (
+    format_camera,
+    format_clock,
+    format_period,
+    format_range,
+    join_parts,
+    join_words,
+)
+from kilocam.ask.types import Reply, SummarySection
+from kilocam.ask.wording.answer_text import format_answer, sort_by_time
+from kilocam.ask.wording.event_text import (
+    at_camera,
+    describe_event,
+    describe_object,
+    name_class,
+    quote,
+)
+from kilocam.ask.wording.match_text import describe_matches, describe_shares
+from kilocam.core.languages import capitalise, translate, translate_count
+from kilocam.core.types.analysis_results import SPEECH
+from kilocam.core.units import SECOND_US
+from kilocam.events.search.clock_times import local_time_us
+from kilocam.events.search.incidents import Incident, group_incidents
+from kilocam.events.search.query_parser import stored_labels
+from kilocam.events.types import Event, EventFilter, SearchMatch
+from kilocam.reports.digest.anomalies import MIN_DAYS, describe_anomaly
+from kilocam.reports.digest.daily_digest import DigestAnomaly, EventCounts
+
+BLINDING_FAULTS = ("frozen", "black", "covered")
+"""Faults with which a camera is recorded, but shows nothing."""
+_SHOWN = 5
+"""Items of each section, at most."""
+_CLASSES_OF_INCIDENT = 3
+_MAX_DAYS = 8
+"""Only the last days of a period are searched for the unusual: each takes up to a second."""
+
+
+async def summarise(finder: EventFinder, plan: QuestionPlan) -> Reply:
+    """Gaps first, then the unusual, alerts, speech, totals and the rarest incidents."""
+    found = await finder.with_coverage(await finder.find(plan))
+    wanted = EventFilter(
+        cameras=plan.cameras, labels=plan.class_names, zones=plan.zones,
+        from_us=found.from_us, to_us=found.to_us,
+    )  # fmt: skip
+    counts = await count_events(finder.data, found, (found.from_us or 0, found.to_us))
+    totals = _describe_totals(found, counts)
+    doubts = await add_unknown_things(finder, found, finder.make_reply(found, totals.text, ()))
+    parts = [
+        await _find_gaps(finder, found, wanted),
+        await _find_unusual(finder, found),
+        await _find_alerts(finder, wanted),
+        None if plan.labels or plan.unusual else await _find_speech(finder, wanted),
+        replace(totals, text=doubts.answer),
+        await _find_incidents(finder, found, wanted, counts),
+    ]
+    sections = tuple(each for each in parts if each is not None)
+    cited = {event.id: event for each in sections for event in each.events}
+    reply = finder.make_reply(found, "\n".join(each.text for each in sections), ())
+    citations = finder.data.cite(sort_by_time(list(cited.values()), found.from_us or 0))
+    return replace(
+        reply, sections=sections, citations=(*citations, *doubts.citations),
+        unknown_things=doubts.unknown_things,
+    )  # fmt: skip
+
+
+async def _find_gaps(
+    finder: EventFinder, found: PlanResult, wanted: EventFilter
+) -> SummarySection | None:
+    """Faults also name the outages of cameras whose footage is not checked."""
+    of_faults = replace(wanted, labels=(*BLINDING_FAULTS, "offline"), zones=())
+    checked = {each.camera for each in found.coverage}
+    faults = [
+        each
+        for each in (await finder.data.events(of_faults, newest_only=True))[0]
+        if each.label in BLINDING_FAULTS or (each.label == "offline" and each.camera not in checked)
+    ]
+    faults.sort(key=lambda each: (not each.still, each.start_us - each.end_us))
+    text = join_parts(found.missing_text, *map(describe_fault, faults[:_SHOWN]), _more(len(faults)))
+    if not text:
+        return None
+    return SummarySection(kind="gaps", text=translate("Gaps: {gaps}", gaps=text))
+
+
+async def _find_unusual(finder: EventFinder, found: PlanResult) -> SummarySection | None:
+    first, last = (
+        datetime.fromtimestamp(at_us // SECOND_US, finder.zone).date()
+        for at_us in (found.from_us or 0, min(found.to_us - 1, finder.now_us))
+    )
+    day_count = (last - first).days + 1
+    unusual: list[tuple[DigestAnomaly, str]] = []
+    compared_count = 0
+    for day in (last - timedelta(back) for back in range(min(day_count, _MAX_DAYS))):
+        digest = await finder.data.digest(day, finder.zone, found.plan.cameras)
+        if digest is not None and digest.compared >= MIN_DAYS:
+            compared_count += 1
+            when = format_period(digest.from_us, digest.to_us, finder.now_us)
+            unusual += [(e, when) for e in digest.unusual if _concerns(found, e, day, finder.zone)]
+    if not unusual and not found.plan.unusual:
+        return None
+    shown = sorted(unusual, key=lambda each: each[0].unusual.ordinary)[:_SHOWN]
+    listed = "; ".join(
+        f"{describe_anomaly(each.unusual, format_camera(each.unusual.series.camera))} ({when})"
+        for each, when in shown
+    )
+    if shown:
+        text = join_parts(translate("Unusual: {list}.", list=listed), _more(len(unusual)))
+    elif finder.is_partial:
+        text = translate("I can't tell whether anything was unusual.")
+    elif compared_count:
+        text = translate(
+            "The numbers of events are as on the days before. I can't judge behaviour."
+        )
+    else:
+        text = translate(
+            "I can't tell what is unusual: that needs {days} days before.", days=MIN_DAYS
+        )
+    if 0 < compared_count < day_count:
+        text += " " + translate(
+            "Only {count} of {total} days could be compared.", count=compared_count, total=day_count
+        )
+    return SummarySection(kind="unusual", text=text, events=[e.event for e, _ in shown if e.event])
+
+
+def _concerns(found: PlanResult, anomaly: DigestAnomaly, day: date, zone: tzinfo) -> bool:
+    """Whether its class is asked for, and its event or half of its hours lie in the period."""
+    series, from_us = anomaly.unusual.series, found.from_us or 0
+    if found.plan.labels and series.label not in stored_labels(found.plan.labels):
+        return False
+    if anomaly.event and from_us <= anomaly.event.start_us < found.to_us:
+        return True
+    start_us, end_us = (local_time_us(day, hour * 60, zone) for hour in series.part.hours)
+    shared_us = min(end_us, found.to_us) - max(start_us, from_us)
+    return 2 * shared_us >= end_us - start_us or any(
+        (each.camera, each.label) == (series.camera, series.label)
+        and start_us <= each.start_us < end_us
+        for each in found.events
+    )
+
+
+async def _find_alerts(finder: EventFinder, wanted: EventFilter) -> SummarySection | None:
+    alerts = await finder.data.alerts(wanted)
+    labels = stored_labels(wanted.labels)
+    by_name: dict[str, list[Event]] = {}
+    for alert in alerts:
+        is_in_zone = not wanted.zones or not set(wanted.zones).isdisjoint(alert.event.zones)
+        if is_in_zone and (not labels or alert.event.label in labels):
+            by_name.setdefault(alert.search, []).append(alert.event)
+    if not by_name:
+        return None
+    shown = list(by_name.items())[:_SHOWN]
+    listed = "; ".join(
+        translate_count(
+            len(events), "{name}: {event}", "{name} {count} times, last: {event}",
+            name=quote(name), event=describe_event(events[0]),
+        )
+        for name, events in shown
+    )  # fmt: skip
+    text = join_parts(
+        translate("Alerts: {list}.", list=listed),
+        _more(len(by_name)),
+        translate("Older ones are not counted.") if len(alerts) >= PAGE_SIZE else "",
+    )
+    return SummarySection(kind="alerts", text=text, events=[events[0] for _, events in shown])
+
+
+async def _find_speech(finder: EventFinder, wanted: EventFilter) -> SummarySection | None:
+    events, has_all = await finder.data.events(replace(wanted, labels=(SPEECH,)), newest_only=True)
+    spoken = [each for each in events if each.label == SPEECH]
+    if not spoken:
+        return None
+    shown = spoken[:_SHOWN][::-1]
+    listed = "; ".join(f"{format_clock(each.start_us)} {describe_object(each)}" for each in shown)
+    text = join_parts(
+        translate("Speech, which may be misheard: {list}.", list=listed),
+        _more(len(spoken)),
+        "" if has_all else translate("Older ones are not counted."),
+    )
+    return SummarySection(kind="speech", text=text, events=shown)
+
+
+def _describe_totals(found: PlanResult, counts: Sequence[EventCounts]) -> SummarySection:
+    if found.has_all:
+        text, _ = format_answer(replace(found, has_said_missing=True))
+        return SummarySection(kind="totals", text=text)
+    classes, cameras = Counter[str](), Counter[str]()
+    for each in counts:
+        classes[each.label] += total_count([each])
+        cameras[each.camera] += total_count([each])
+    matches = describe_matches(found, classes.total())
+    return SummarySection(
+        kind="totals",
+        text=join_parts(f"{capitalise(matches)}.", *describe_shares(classes, cameras)),
+    )
+
+
+async def _find_incidents(
+    finder: EventFinder, found: PlanResult, wanted: EventFilter, counts: Sequence[EventCounts]
+) -> SummarySection | None:
+    """An incident is as rare as its rarest class is at its camera in the period."""
+    totals = {(e.camera, e.label): total_count([e]) for e in counts if e.label != SPEECH}
+    events = {each.id: each for each in found.events}
+    for camera, label in () if found.has_all else sorted(totals, key=totals.__getitem__)[:_SHOWN]:
+        rare = replace(wanted, cameras=(camera,), labels=(label,))
+        events |= {each.id: each for each in (await finder.data.events(rare, newest_only=True))[0]}
+    matches = [
+        SearchMatch(event=each, score=1 / totals[each.camera, each.label], matched=frozenset())
+        for each in events.values()
+        if (each.camera, each.label) in totals and each.start_us >= (found.from_us or 0)
+    ]
+    matches.sort(key=lambda each: (-each.score, -each.event.score))
+    shown = sorted(_varied(group_incidents(matches))[:_SHOWN], key=lambda each: each.start_us)
+    if not shown:
+        return None
+    return SummarySection(
+        kind="incidents",
+        text=translate("The rarest incidents: {list}.", list="; ".join(map(_describe, shown))),
+        events=[event for each in shown for event in _examples(each)],
+    )
+
+
+def _examples(incident: Incident) -> list[Event]:
+    """Return its rarest event, and the best ones of further classes."""
+    by_label = {incident.best.label: incident.best}
+    for event in sorted(incident.events, key=lambda each: -each.score):
+        by_label.setdefault(event.label, event)
+    return list(by_label.values())[:_CLASSES_OF_INCIDENT]
+
+
+def _describe(incident: Incident) -> str:
+    counts = Counter(each.label for each in incident.events)
+    labels = [each.label for each in _examples(incident)]
+    what = join_words([f"{counts[each]} {name_class(each, counts[each])}" for each in labels])
+    when = format_range(incident.start_us, incident.end_us)
+    return f"{at_camera(what, incident.best.camera)}, {when}"
+
+
+def _varied(incidents: Iterable[Incident]) -> list[Incident]:
+    """Put the first incident of each camera and class before the second of any."""
+    seen = Counter[tuple[str, str]]()
+
+    def turn(incident: Incident) -> int:
+        key = incident.best.camera, incident.best.label
+        seen[key] += 1
+        return seen[key]
+
+    return sorted(incidents, key=turn)
+
+
+def _more(count: int) -> str:
+    return translate("And {count} more.", count=count - _SHOWN) if count > _SHOWN else ""

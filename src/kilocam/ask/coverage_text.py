@@ -1,0 +1,246 @@
+"""Words the coverage of an answer: what was checked, and what is missing."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from kilocam.ask.text_format import (
+    format_camera,
+    format_day_and_time,
+    format_range,
+    format_range_with_zone,
+    format_share,
+    join_words,
+)
+from kilocam.ask.types import CameraCoverage, CoverageGap
+from kilocam.core.languages import capitalise, translate, translate_count, translate_term
+
+MIN_GAP_US = 500_000
+"""Shorter gaps are ignored: a reconnection takes longer, and nothing relevant fits into them."""
+_MAX_QUIET_ALONE = 20
+"""Quiet windows that may lie between the start of an hour and its first analysis."""
+_SHOWN_CAMERAS, _SHOWN_GAPS = 8, 4
+_FRESH_US = 120_000_000
+_CAMERAS = "\ue000"
+"""Placeholder for the cameras of a sentence."""
+_MAX_NAMED = 3
+_CAUSES_BEFORE_START = frozenset({"unknown", "not added yet"})
+"""Causes of a gap before the first footage of a camera."""
+
+
+def _length_us(gap: CoverageGap) -> int:
+    return gap.end_us - gap.start_us
+
+
+def _unanalysed(each: CameraCoverage) -> Mapping[str, int]:
+    """Windows that were not analysed although something may have moved, by reason."""
+    return {reason: many for reason, many in each.skipped.items() if reason != "quiet"}
+
+
+def _is_complete(each: CameraCoverage) -> bool:
+    """Whether all of it was recorded, and analysed where something moved."""
+    return (
+        not each.problem
+        and not each.gaps
+        and not any(_unanalysed(each).values())
+        and _was_analysed(each)
+    )
+
+
+def _was_analysed(each: CameraCoverage) -> bool:
+    """Whether a picture was analysed: quiet packets alone prove nothing."""
+    return each.looked > 0 or 0 < each.skipped.get("quiet", 0) <= _MAX_QUIET_ALONE
+
+
+def is_complete(found: Sequence[CameraCoverage], cameras: int) -> bool:
+    """Whether all cameras were recorded, and analysed where something moved."""
+    return bool(found) and len(found) == cameras and all(map(_is_complete, found))
+
+
+def describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
+    """Describe in sentences what is missing behind "none was seen"; empty if nothing is."""
+    if not cameras:
+        return translate("No camera was recording then.")
+    if len(found) == cameras and all(map(_has_no_footage, found)):
+        if cameras > _MAX_NAMED:
+            return translate("Nothing was recorded then.")
+        where = join_words([format_camera(each.camera) for each in found], "or")
+        return translate("Nothing was recorded at {cameras} then.", cameras=where)
+    starts = {_describe_start(each) for each in found}
+    began_together = len(starts) == 1 and len(found) == cameras > 1
+    cameras_by_text: dict[str, list[str]] = {}
+    for each in found:
+        for text in _missing_parts(each, began_together=began_together):
+            cameras_by_text.setdefault(text, []).append(format_camera(each.camera))
+    parts = [
+        text.replace(_CAMERAS, _name_cameras(affected, cameras))
+        for text, affected in cameras_by_text.items()
+    ]
+    if (rest := cameras - len(found)) > 0:
+        parts.append(
+            translate_count(
+                rest, "{count} more camera not checked", "{count} more cameras not checked"
+            )
+        )
+    if more := parts[_SHOWN_CAMERAS:]:
+        parts[_SHOWN_CAMERAS:] = [
+            translate("{count} more such things, see `cameras`", count=len(more))
+        ]
+    return " ".join(f"{capitalise(each)}." for each in parts)
+
+
+def _name_cameras(names: Sequence[str], cameras: int) -> str:
+    if len(names) == cameras > 1:
+        return translate("all cameras")
+    if more := names[_SHOWN_CAMERAS:]:
+        names = [*names[:_SHOWN_CAMERAS], translate("{count} more cameras", count=len(more))]
+    return join_words(names)
+
+
+def _has_no_footage(each: CameraCoverage) -> bool:
+    """Whether there is no footage of the whole time."""
+    gone_us = sum(_length_us(gap) for gap in each.gaps)
+    # The last seconds are neither footage nor a gap yet.
+    is_empty = each.recorded == 0 or gone_us >= each.end_us - each.start_us - MIN_GAP_US
+    return is_empty and not each.problem
+
+
+def _describe_start(each: CameraCoverage) -> str:
+    """Return when the first footage of a camera began; empty if that is outside the time."""
+    if not each.gaps or _has_no_footage(each):
+        return ""
+    gap = join_gaps(each.gaps)[0]
+    is_start = gap.cause in _CAUSES_BEFORE_START and gap.start_us - each.start_us < MIN_GAP_US
+    return format_day_and_time(gap.end_us) if is_start else ""
+
+
+def _missing_parts(each: CameraCoverage, *, began_together: bool) -> list[str]:
+    """Describe what is missing for one camera, one text for each sentence."""
+    if _has_no_footage(each):
+        return [translate("nothing was recorded at {cameras}", cameras=_CAMERAS)]
+    parts = []
+    gaps = join_gaps(each.gaps)
+    if start := _describe_start(each):
+        parts.append(
+            translate("recording began {when}", when=start)
+            if began_together
+            else translate("recording at {cameras} began {when}", cameras=_CAMERAS, when=start)
+        )
+        gaps = gaps[1:]
+    if gaps:
+        parts.append(
+            translate(
+                "nothing was recorded at {cameras} from {ranges}",
+                cameras=_CAMERAS,
+                ranges=_describe_gaps(gaps),
+            )
+        )
+    if each.problem:
+        parts.append(translate("{cameras}: {problem}", cameras=_CAMERAS, problem=each.problem))
+    if unanalysed_count := sum(_unanalysed(each).values()):
+        parts.append(
+            translate_count(
+                unanalysed_count,
+                "{count} short piece of footage of {cameras} not analysed",
+                "{count} short pieces of footage of {cameras} not analysed",
+                cameras=_CAMERAS,
+            )
+        )
+    elif each.recorded is not None and not _was_analysed(each):
+        parts.append(translate("the footage of {cameras} was not analysed", cameras=_CAMERAS))
+    return parts
+
+
+def describe_coverage(
+    found: Sequence[CameraCoverage], cameras: int, from_us: int, to_us: int, now_us: int
+) -> str:
+    """Return the statement about coverage that each answer has."""
+    if not cameras:
+        return translate("There is no camera, so there is no footage to check.")
+    if not found:
+        return translate("That time has not begun, so there is no footage of it.")
+    lines = [
+        translate("Checked: {range}.", range=format_range_with_zone(from_us, min(to_us, now_us)))
+    ]
+    lines += [_describe_camera(each) for each in found[:_SHOWN_CAMERAS]]
+    rest = found[_SHOWN_CAMERAS:]
+    if rest:
+        incomplete = sum(not _is_complete(each) for each in rest)
+        lines.append(
+            translate_count(
+                len(rest),
+                "{count} more camera: {some} with something missing.",
+                "{count} more cameras: {some} with something missing.",
+                some=incomplete or translate("none"),
+            )
+        )
+    if cameras > len(found):
+        lines.append(
+            translate_count(
+                cameras - len(found), "{count} camera not checked.", "{count} cameras not checked."
+            )
+        )
+    if to_us >= now_us - _FRESH_US:
+        lines.append(translate("The last minutes may not be fully analysed yet."))
+    return " ".join(lines)
+
+
+def _describe_camera(each: CameraCoverage) -> str:
+    parts = []
+    if each.recorded is not None:
+        parts.append(translate("{share} recorded", share=format_share(each.recorded)))
+        if each.gaps:
+            parts.append(translate("nothing from {ranges}", ranges=_describe_gaps(each.gaps)))
+    recorded = ", ".join(filter(None, [*parts, each.problem]))
+    if each.recorded is None and not (each.looked or each.skipped):  # nothing is known of it
+        return f"{format_camera(each.camera)}: {recorded}."
+    return f"{format_camera(each.camera)}: {recorded}; {_describe_analysis(each)}."
+
+
+def _describe_analysis(each: CameraCoverage) -> str:
+    offered = each.looked + sum(each.skipped.values())
+    if not offered:
+        return translate("none of it was offered to analysis")
+    text = translate_count(
+        offered,
+        "of {count} short piece of footage in those hours {analysed} analysed, {quiet} skipped as "
+        "nothing moved",
+        "of {count} short pieces of footage in those hours {analysed} analysed, {quiet} skipped as "
+        "nothing moved",
+        analysed=each.looked, quiet=each.skipped.get("quiet", 0),
+    )  # fmt: skip
+    reasons = [
+        translate("{count} left to the camera's detector", count=many)
+        if reason == "camera"
+        else f"{translate_term('skipped', reason, reason)} {many}"
+        for reason, many in sorted(_unanalysed(each).items())
+        if many
+    ]
+    rest = translate("not analysed: {reasons}", reasons=join_words(reasons))
+    return f"{text}, {rest if reasons else translate('none left out')}"
+
+
+def _describe_gaps(gaps: Sequence[CoverageGap]) -> str:
+    joined = join_gaps(gaps)
+    longest = sorted(joined, key=lambda gap: -_length_us(gap))[:_SHOWN_GAPS]
+    shown = [
+        f"{format_range(gap.start_us, gap.end_us)} ({translate_term('gap', gap.cause)})"
+        for gap in sorted(longest, key=lambda gap: gap.start_us)
+    ]
+    if len(joined) > len(shown):
+        shown.append(translate("{count} shorter times", count=len(joined) - len(shown)))
+    return join_words(shown)
+
+
+def join_gaps(gaps: Sequence[CoverageGap]) -> list[CoverageGap]:
+    """Join adjacent gaps; the cause is that of the longest."""
+    found: list[CoverageGap] = []
+    longest_us = 0
+    for gap in gaps:
+        if found and gap.start_us - found[-1].end_us < MIN_GAP_US:
+            cause = gap.cause if _length_us(gap) > longest_us else found[-1].cause
+            found[-1] = replace(found[-1], end_us=gap.end_us, cause=cause)
+            longest_us = max(longest_us, _length_us(gap))
+        else:
+            found.append(gap)
+            longest_us = _length_us(gap)
+    return found

@@ -1,0 +1,207 @@
+"""Replaces idioms by plain words. Words that may restrict a search are never removed."""
+
+import re
+
+from kilocam.ask.grammar.lexicon import GARMENTS, kind_of
+from kilocam.events.search.alert_requests import ALL_THAT_MOVES
+from kilocam.events.search.query_parser import name_unknown_things
+from kilocam.events.search.time_parser import NUMBERS
+
+Replacements = tuple[tuple[re.Pattern[str], str], ...]
+
+
+def compile_replacements(*pairs: tuple[str, str]) -> Replacements:
+    """Compile patterns, each with the text that replaces it."""
+    return tuple((re.compile(pattern), plain) for pattern, plain in pairs)
+
+
+def replace_all(replacements: Replacements, text: str) -> str:
+    """Apply replacements in their order."""
+    for pattern, plain in replacements:
+        text = pattern.sub(plain, text)
+    return " ".join(text.split())
+
+
+_POLITENESS = compile_replacements(
+    (r"^(?:(?:hi|hello|hey|excuse me|sorry|thanks|thank you|ok|okay|so|well|great|actually"
+     r"|quick question|good (?:morning|afternoon|evening|day))\b(?! far)(?: there| kilocam)?"
+     r"[\s,.!:]*)+", ""),
+    (r"^please,? |,? (?:please|thanks|thank you|for me)(?=\W{0,3}$)", ""),
+    (r"\b(what|who|where|how|when|there|that|it|he|she)'s\b|\b(what|who|where)s\b", r"\1\2 is"),
+    (r"\b((?:some|any)(?:one|body|thing))'s\b", r"\1 is"),
+    (r"\b(is|are|was|were|do|does|did|has|have)n'?t\b", r"\1 not"),
+    (r"\bi'?m\b", "i am"), (r"\b(we|they)'re\b", r"\1 are"), (r"\b(i|we)'ve\b", r"\1 have"),
+    (r"\b(any|some) (one|body)\b", r"\1\2"),
+)  # fmt: skip
+_REQUESTS = compile_replacements(
+    (r"^(?:(?:can|could|would|will) you |do you |i(?: want|'d like| would like| need) to |i "
+     r"|let me )?(?:please )?(?:tell me|check|know|see|say|look|find out|wonder|was wondering)"
+     r"(?: for me)? (?=(?:whether|if|when|where|how|which|what|who|why)\b)"
+     r"|^is it (?:true|right|correct)(?: that)? ", ""),
+    (r"^(?:whether|if) ((?:the|my|our) .{1,40}?) (is|are)\b", r"\2 \1"),
+    (r"^(?:whether|if)\b", "did"),
+    (r"^(?:can|could|would|will) you (?:please )?(?!see\b|hear\b)", ""),
+    (r"^(?:i(?: am)? (?:need|want|looking for|trying to find)|i(?:'d| would) like|looking for"
+     r"|(?:can|could|may) i (?:see|get|have)|let(?: me|'s) see|(?:pull|bring) up|look (?:for|up)"
+     r"|(?:check|scan) for|help me find|play|replay|locate)\b(?: to (?:see|find))?", "show me"),
+    (r"^show me (?=how (?:many|long)|what|who|where)", ""),
+    (r"\b(?:did|has) (?:any|some)(?:one|body) (?:seen?|notice|spot)\b", "was there"),
+    (r"[.,] (?:(?:can|could) you )?(?:please )?(?:find|show me|check)(?: it| that| them)?\W*$", ""),
+    (r",? (?:in (?:a few|one|two|three) (?:words|sentences?|lines?)|in short|briefly)\b", ""),
+    (r"^(?:i|we) (?:was|were|have been) (?:away|out|gone) ([^,.]{1,40})[,.] (.+?)\??$", r"\2 \1?"),
+    (r"\bof who\b", "of people who"),
+    (r"\b(?:main|key|major) (?=events|things)", ""),
+    (r"\bany (?:signs?|trace) of\b", "any"),
+    (r"\b(?:every|each) time\b|\ball the times(?: when)?\b", ""),
+)  # fmt: skip
+_CAMERAS = compile_replacements(
+    (r"^why (?=(?:is|are|was|were) (?:the |my )?(?:~ )?cam)", ""),
+    (r"\b(?:that |which )?do(?:es)? (?=not\b)", ""),
+    (r"\b(?:not|stop(?:ped)?) (?:work(?:ing)?|record(?:ing)?|online|connected|running|available"
+     r"|responding)\b|\b(?:broken|dead|unreachable|drop(?:ped)? out|fail(?:ed)?|disconnect"
+     r"|los[et] (?:its |the )?(?:connection|signal))\b", "offline"),
+    (r"(\bcam(?:era)?s?\b(?: (?:at|in) (?:the )?\S+)?)"
+     r"(?: (?:is|are|was|were|still|all|turned|switched|gone|go|went|been|currently))* "
+     r"(?:off|down)\b", r"\1 offline"),
+    (r"(\bcam(?:era)?s?\b(?: (?:at|in) (?:the )?\S+)?)(?: (?:is|are|still|all|turned|switched))* "
+     r"(?:(?:working )?(?:ok|okay|fine|all ?right|properly)\b|(?:on|up|active|live)\W*$)",
+     r"\1 recording"),
+    (r"\b(?:problems?|issues?|trouble|(?:any|some)thing wrong) with\b", "status of"),
+    (r"(?<=camera )(?:problems?|issues?)\b", "status"),
+    (r"^do(?:es)? (.*) work\W*$", r"are \1 recording?"),
+)  # fmt: skip
+_VAGUE_NUMBER = r"(?:no|many|(?:a )?lots? of|(?:a )?few|several|enough)"
+_QUESTIONS = compile_replacements(
+    (rf"\b(?:the )?(?:last|latest|newest) (?!one\b)(?:\d+|few|couple of|{'|'.join(NUMBERS)}) "
+     r"(?!(?:\w+ ){0,3}(?:second|sec|minute|min|hour|hr|h|day|night|week|month)s?\b)", "recent "),
+    (r"^what (?:did|have) (?:i|we) miss(?:ed)?\b|^(?:did|have) (?:i|we) miss(?:ed)? anything\b"
+     r"|^(?:what is|anything) new\b", "summary while i was away"),
+    (r"\b(?:recap|run-?down|round-?up|digest|briefing|highlights|timeline|overview|gist|lowdown)\b"
+     r"|^(?:sum up|catch (?:me|us) up|fill (?:me|us) in|bring (?:me|us) up to (?:speed|date))\b"
+     r"|^(?:update|brief) (?:me|us)\b|^(?:walk|take|run) me through\b|\bwhat went on\b"
+     r"|^how (?:was|did) (?=(?:the|my|last|this) (?:day|night|morning|week)|today|yesterday)"
+     r"|\b(?:report|update|review|brief)(?= (?:of|on|for|about|from)\b|\W*$)", "summary of "),
+    (r"\b(?:short|quick|brief|full|detailed|security|incident|activity) (?=summary)", ""),
+    (r"^(?:write|generate|create|make|prepare|provide)(?: me)? (?=(?:\w+ ){0,2}summary)", ""),
+    (r"\bdaily summary(?=(?: of)?\W*$)", "summary of today"), (r"\bdaily summary", "summary"),
+    (r"\bweekly summary", "summary of the last 7 days"), (r"\bsummary of +", "summary of "),
+    (r"(?:\b((?:any|some)thing|what)(?: (?:was|is|happen\w*|look|seem))? )"
+     r"(?:strange|weird|odd|suspicious|abnormal|unexpected|notable|noteworthy|interesting|important"
+     r"|special|of (?:note|interest)|worth \w+ing|to worry about|st(?:ood|ands?) out"
+     r"|(?:that )?(?:i|we) (?:should|need to) (?:know|worry|see|be (?:aware|worried|concerned)))\b",
+     r"\1 unusual"),
+    (r"\b(?:strange|weird|odd|suspicious|abnormal|notable|important) (?=activit|event|thing)"
+     r"|\bout of the ordinary\b|\banomal(?:y|ies)\b", "unusual "),
+    (r"^(?:was|has) (?:it|everything|all)(?: been| all)? (?:quiet|normal|calm|ok|okay|fine)\b"
+     r"|^all quiet\b", "summary"),
+    (r"^was it an? (?:quiet|calm|busy|normal) (?=night|morning|day|week)", "summary of the "),
+    (r"\b(?:incidents?|alerts)\b", "activity"),
+    (r"^how (?:is|are) (?=.*(?:\bcam(?:era)?s?\b|~))(.+?)(?: doing)?\W*$", r"status of \1"),
+    (r"\bsystem(?= (?:status|health|working|running|recording))|(?<=status of the )system\b",
+     "cameras"),
+    (r"^is everything (?:okay|ok|fine|working|running|recording|online|all right|up and \w+)"
+     r"\W*$",
+     "are all cameras recording?"),
+    (r"^(?:at )?what time (?=did|was|were)", "when "),
+    (r"^when did (.+?) (?:leave|disappear|depart|(?:go|drive) (?:away|off))\b"
+     r"(?! (?:an?|the|my|some\w*)\b(?! ~| house))", r"when was \1 last seen"),
+    (r"^(when did .+?) (?:stop|finish) (?=\w+ing\b)", r"\1 last "),
+    (r"^(when .+?) (?:taken (?:away|down)|removed)\b", r"\1 last seen"),
+    (r"^did (?:i|we) leave (the|my|our) (.{1,40}) (open|on|out)\W*$", r"is the \2 \3"),
+    (r"^did (?:i|we) (?:close|shut) (?:the|my|our) ([^?]{1,40})\W*$", r"is the \1 closed"),
+    # The answer to all of these is a number.
+    (r"^(?:is|are) (?:there )?(?:nobody|no one)\b", "how many people now"),
+    (r"^(?:(?:was|were|has|have|did) )?(?:there )?(?:nobody|no one)\b", "how many people"),
+    (rf"^(?:is|are) there {_VAGUE_NUMBER} (?=\w)", "how many now "),
+    (rf"^(?:(?:was|were) there|did|have|has) {_VAGUE_NUMBER} (?=\w)", "how many "),
+    (r"^(?:is|are) (?:the |my |our )?~ (?:empty|deserted)\b", "how many people now at ~"),
+    (r"^(?:was|were) (?:the |my |our )?~ (?:empty|deserted)\b", "how many people at ~"),
+    (r"^how (?:busy|crowded) (is|was|has)(?: it)?\b|^(is|was) it (?:busy|crowded)\b",
+     r"how many events \1\2"),
+    (r"^(?:(?:how much|what was (?:the|our)) )?(?:foot ?traffic|footfall)\b|\bhead ?count\b",
+     "how many people"),
+    (r"\bfoot ?traffic\b|\bfootfall\b", "people"),
+    (r"^total\b", "count"),
+    (r"\bhow many (?:seconds|minutes|hours)\b", "how long"),
+    (r"\bsince when\b", "how long now"),
+    (r"^how long (?:(?:is|has) it (?:been )?)?(?:since|ago (?:was|were|is|did))\b",
+     "when was the last"),
+    (r"\bat least (?:one|an?)\b(?! (?:minute|hour))", "a"),
+)  # fmt: skip
+"""Idioms of whole questions. "Last 5 cars" become "cars", as the newest are shown first."""
+_GO = r"(?:c[ao]mes?|coming|go(?:es|ing|ne)?|went|gets?|getting|got(?:ten)?|walk\w*|dr[io]v\w+)"
+_OWNER = r"(?:an?|the|my|our|his|her|their|any)"
+_DESCRIPTIONS = compile_replacements(
+    (r"\b(?:licen[cs]e|number|registration) plate", "plate"),
+    (r"(?<=[\w~]) who\b", ""), (r"(?<=[a-z])/(?=[a-z])", " or "), (r" & ", " and "),
+    (r"\b(?:any|some)thing (?:is |was )?mov(?:e[sd]?|ing)\b", ALL_THAT_MOVES),
+    (r"\b(?:movements?|motion)\b", "people, vehicles or animals"),
+    (r"\b(?:next|close) to\b|\bin front of\b", "near"), (r"\bon top of\b", "on"),
+    (r"\bon top\b", "on the roof"),
+    (r"\b(?:the|my|our) (?:house|home|property|premises|building|site|place|area)\b"
+     r"|\bon[ -]site\b|\bon foot\b", "here"),
+    (rf"(?:,|\b(?:but|and)) no(?= (?:\w+ )?(?:{'|'.join(sorted(GARMENTS))})s?\b)", " without"),
+    (r"\b(?:dressed in|wears?|wore|worn)\b", "wearing"),
+    (r"\b(?:(?:is|are|was|were|does|do|did) )?"
+     r"not (?:wearing|have|having|carrying|using|in(?= an? ))\b"
+     r"|\b(?:has|have|had|with|wearing) no\b(?! one)|\bwithout wearing\b"
+     rf"|\b(?:missing|lacks?|lacking)(?= {_OWNER} (?!foot|record))", "without"),
+    (r"(?<=\w )(?<!\bi )(?<!we )(?<!you )(?<!camera )(?<!cameras )(?:has|have|had)"
+     r"(?: got)?(?= an? )", "with"),
+    (r"\b(?:stop(?:s|ped|ping)?|drop(?:s|ped)?|sw[iu]ngs?|pop(?:s|ped)?|call(?:s|ed)?) "
+     r"(?:by|round|in(?! the))\b|\b(?:pull|turn|roll)(?:s|ed|ing)? (?:up|in|into|onto)\b"
+     r"|\bc[ao]mes? (?:over|round|close)\b|\bsets? foot\b", "come"),
+    (r"\b(?:enter\w*|use[sd]?|using) (?:the |my |our )?~",
+     "at ~"),
+    (r"\benter(?:s|ed|ing)?\b(?! (?:the|an?|my|our|zone)\b)", "come"),
+    (rf"\b(?:{_GO}|pull\w*|back(?:s|ed|ing)|r[au]ns?|sn[eu]a?c?ks?) (?:out(?: of)?|away)\b"
+     r"(?! ~)", "exiting"),
+    (rf"\b(?:gets?|getting|got|go(?:es)?|went) in(?:to|side)?(?= {_OWNER} [a-z])", "entering"),
+    (r"\b(?:h[au]ng(?:s|ing)?|stick(?:s|ing)?) (?:around|about|out)\b", "loitering"),
+    (r"\b(some|any)(?:one|body) (?:is )?park(?:s|ed|ing)?\b(?! (?:an?|the|their)\b)",
+     "a vehicle parked"),
+    (r"\b((?:car|truck|van|vehicle)s?|lorry|bus)(?: (?:is|are|was|were|been))? "
+     r"(?:sits?|sitting|sat|idl(?:e[sd]?|ing))\b", r"\1 standing"),
+    (r"(?<!the car )(?<!the )(?<!a )\bparks?\b", "parked"),
+    (r"\boff[ -](?:the |its )?(?:leash|lead)\b", "without a leash"),
+    (r"\b(?:tak(?:e|es|ing)|took) (?:an? )?(?:photo|picture)s?\b", "photographing"),
+    (r"\bleft (?=open\b)", ""),
+    (r"\bback(?:s|ed|ing) (?:up|in(?:to)?)\b", "reversing"),
+    (r"\bcr(?:y|ies|ied)\b", "crying"), (r"\bknocks\b", "knock"),
+    (r"\bglass (?:breaks?|breaking|broke|shatters?)\b", "breaking glass heard"),
+    (r"\bdog[ -]walkers?\b", "person with a dog"),
+    (rf"(?<=\w )walk(?:s|ed|ing)?(?= (?:{_OWNER} )?(?:\w+ )?(?:dog|pupp|bike|bicycle))", "with"),
+    (r"\b(delivery|ups|fedex|amazon|dhl) (?:guy|man|people)\b", r"\1 driver"),
+    (r"\b(?:mail|post) (?:guy|man|person|lady)\b", "mail carrier"),
+    (r"\b(?:garbage|trash|bin) (?:m[ae]n|guys?)\b", "garbage collector"),
+    (r"\b(forklift|pallet|hand) trucks?\b", r"\1"), (r"\bfire engine", "fire truck"),
+    (r"\bpick[ -]up (?=truck)", "pickup "),
+    (r"\bhi(?:gh)?[ -]?vi[sz](?:ibility)?\b", "hi-vis"), (r"\bt shirt", "t-shirt"),
+    (r"\bmembers? of staff\b|\bstaff members?\b", "employee"),
+)  # fmt: skip
+_HOW_MUCH = re.compile(r"\bhow much (\w+)")
+
+
+def remove_politeness(text: str) -> str:
+    """Remove greetings and write out short forms; text in quotation marks stays."""
+    before, mark, quoted = text.partition('"')
+    return f"{replace_all(_POLITENESS, before)} {mark}{quoted}".strip()
+
+
+def remove_request(text: str) -> str:
+    """Write "could you check whether …" as the question itself."""
+    return replace_all(_REQUESTS, text)
+
+
+def replace_idioms(text: str, *, is_question: bool) -> str:
+    """Return a text in lower case, with `~` for each camera, in the words that the parser knows."""
+    if re.search(r"\bcam(?:era)?s?\b", text):
+        text = replace_all(_CAMERAS, text)
+    if is_question:
+        text = replace_all(_QUESTIONS, text)
+    text = _HOW_MUCH.sub(lambda of: f"how many {of[1]}" if kind_of(of[1]) else of[0], text)
+    topic = re.search(r"\b(?:sa(?:id|ys?|ying)|mention\w*|reads)\b|$", text)
+    at = topic.start() if topic else len(text)  # what was said stays as it is
+    return (
+        f"{replace_all(_DESCRIPTIONS, name_unknown_things(text[:at].strip()))} {text[at:]}".strip()
+    )

@@ -1,0 +1,192 @@
+"""Nouns and verbs with which people describe what they look for.
+
+A word that is missing here still works: pictures decide about it. These lists tell which class it
+has, and whether a single picture can show it.
+"""
+
+import re
+
+from kilocam.ask.vocabulary import CLOTHING_WORDS, COMMON_WORDS, word_set
+from kilocam.events.search.query_parser import CLASS_GROUPS, CYCLIST, class_of
+
+
+def _forms(verbs: str) -> dict[str, str]:
+    """Map all forms of verbs such as "taking/take/took" to the first; regular ones are added."""
+    forms = {}
+    for entry in verbs.split():
+        participle, base, *irregular = entry.split("/")
+        third = f"{base}es" if base.endswith(("sh", "ch", "ss")) else f"{base}s"
+        regular = (participle, base, third, f"{participle.removesuffix('ing')}ed")
+        forms.update(dict.fromkeys((*regular, *irregular), participle))
+    return forms
+
+
+ARTICLES = word_set("a an the my our his her their its your some any")
+PREPOSITIONS = word_set("""
+    with without in on at near by under over behind beside into onto inside from of through against
+    around across to for
+""")
+CONJUNCTIONS = frozenset({"and", "or", ","})
+LINKS = ARTICLES | PREPOSITIONS | CONJUNCTIONS | {"wearing"}
+"""Words that only count before a word with content."""
+SHADES = word_set("dark light bright pale all coloured colored")
+COLOUR_NAMES = {
+    "gray": "grey", "silver": "grey", "navy": "blue", "maroon": "red", "burgundy": "red",
+    "violet": "purple",
+}  # fmt: skip
+"""Further names of the colours that events have."""
+
+_KINDS = {
+    "person": """
+        mailman postman postwoman postie carrier courier driver deliveryman messenger milkman worker
+        workman employee staff contractor builder gardener landscaper cleaner janitor plumber
+        electrician technician mechanic handyman repairman engineer painter roofer officer cop
+        policeman policewoman firefighter fireman paramedic nurse doctor guard cashier clerk waiter
+        chef operator salesman salesperson solicitor binman collector inspector jogger runner
+        skateboarder teenager teen toddler baby adult youth senior student female male smoker
+        woman lady girl boy child kid crew user
+    """,
+    "car": "cab convertible limousine jeep tesla bmw audi toyota honda ford mercedes porsche",
+    "truck": "pickup semi tanker semi-truck",
+    "vehicle": "ambulance camper motorhome",
+    "dog": "labrador poodle terrier retriever husky bulldog",
+    "bird": "pigeon crow chicken duck seagull owl hummingbird",
+}
+VISIBLE_KINDS = {word: kind for kind, words in _KINDS.items() for word in words.split()}
+"""Nouns for some objects of a class; only a picture tells which."""
+BODY_STYLES = word_set("van minivan sedan saloon hatchback suv coupe taxi")
+"""Kinds of cars. Only a picture tells which; no text is searched for them."""
+UNKNOWN_PEOPLE = word_set("intruder stranger burglar thief prowler trespasser shoplifter")
+_SYNONYMS = {
+    **dict.fromkeys(BODY_STYLES | {"auto"}, "car"),
+    **dict.fromkeys(UNKNOWN_PEOPLE, "person"),
+    **dict.fromkeys(word_set("""
+        shopper guest client caller folk individual passerby passer-by bloke dude chap patron
+    """), "person"),
+    **dict.fromkeys(word_set("pet wildlife critter creature"), "animal"),
+    **dict.fromkeys(word_set("biker bicyclist"), CYCLIST),
+    "motorcyclist": "motorcycle", "kitty": "cat", "pup": "dog", "doggy": "dog", "hgv": "truck",
+    "e-bike": "bicycle", "ebike": "bicycle",
+}  # fmt: skip
+LARGE_GARMENTS = word_set("""
+    jacket coat shirt t-shirt tshirt hoodie jumper sweater sweatshirt pullover top trousers pants
+    jeans shorts dress skirt suit uniform clothes clothing outfit raincoat blouse overalls tracksuit
+""")
+"""Their colour is a main colour of the person; that of a hat is not."""
+GARMENTS = LARGE_GARMENTS | CLOTHING_WORDS | word_set("""
+    mask balaclava beanie hardhat goggles sunglasses boots shoes sneakers trainers apron tie hi-vis
+    high-vis ppe harness hairnet headphones gear badge lanyard
+""")  # fmt: skip
+DELIVERED_THINGS = word_set("package parcel box delivery letter envelope newspaper pizza mail")
+WILD_ANIMALS = word_set("""
+    raccoon fox deer coyote squirrel rabbit rat mouse skunk possum badger hedgehog boar snake wolf
+    bobcat
+""")
+THINGS = DELIVERED_THINGS | WILD_ANIMALS | word_set("""
+    ladder umbrella forklift pallet
+    trolley cart stroller pram pushchair wheelchair skateboard crate container trailer tractor crane
+    excavator mower lawnmower wheelbarrow bin dumpster cone rack door window light tool crowbar
+    knife gun weapon torch flashlight phone laptop clipboard bottle cup ball toy cigarette leash
+    card logo beard drone spill puddle hose fence wall roof couch sofa costume shipment
+""")  # fmt: skip
+"""Things without a class that people often ask for."""
+MASS_NOUNS = word_set("""
+    smoke fire snow rain water ice fog mail post trash garbage rubbish litter graffiti food police
+    ppe gear clothing hair luggage staff equipment hi-vis high-vis protection something anything
+""")
+BRANDS = word_set("amazon fedex ups usps dhl dpd gls hermes evri uber doordash")
+
+VISIBLE_VERBS = _forms("""
+    carrying/carry/carries/carried holding/hold/held pushing/push pulling/pull dragging/drag
+    climbing/climb jumping/jump running/run/ran jogging/jog sitting/sit/sat lying/lie/lay
+    sleeping/sleep/slept playing/play smoking/smoke eating/eat/ate drinking/drink/drank
+    digging/dig/dug fighting/fight/fought falling/fall/fell/fallen crawling/crawl kneeling/kneel
+    riding/ride/rode using/use mowing/mow sweeping/sweep/swept washing/wash loading/load
+    unloading/unload lifting/lift waving/wave swimming/swim/swam towing/tow spraying/spray
+    slipping/slip tripping/trip bending/bend cutting/cut cleaning/clean kicking/kick
+    hiding/hide/hid crouching/crouch throwing/throw/threw shovelling/shovel photographing/photograph
+""")
+"""What one picture can show."""
+PLACING_VERBS = _forms("""
+    leaving/leave/left dropping/drop abandoning/abandon dumping/dump forgetting/forget/forgot
+    putting/put
+""")
+HANDLING_VERBS = PLACING_VERBS | _forms("""
+    taking/take/took/taken stealing/steal/stole/stolen grabbing/grab removing/remove
+    delivering/deliver bringing/bring/brought collecting/collect picking/pick swiping/swipe
+    emptying/empty/empties/emptied fetching/fetch nicking/nick
+""")  # fmt: skip
+"""A picture only shows somebody with the thing."""
+UNSEEN_VERBS = HANDLING_VERBS | _forms("""
+    opening/open closing/close/shut locking/lock unlocking/unlock touching/touch
+    breaking/break/broke trying/try/tries/tried tampering/tamper messing/mess damaging/damage
+    scratching/scratch hitting/hit bumping/bump escaping/escape exiting/exit entering/enter
+    departing/depart disappearing/disappear peeking/peek peering/peer snooping/snoop sneaking/sneak
+    speeding/speed/sped reversing/reverse blocking/block chasing/chase following/follow
+    tailgating/tailgate vandalising/vandalise vandalizing/vandalize paying/pay/paid
+    buying/buy/bought looking/look checking/check shoplifting/shoplift feeding/feed/fed
+""")  # fmt: skip
+"""What no single picture shows."""
+UNSEEN_QUALITIES = word_set("""
+    unknown unfamiliar unattended stray strange wrong slowly fast repeatedly group two three four
+    five
+""")
+PARTICLES = word_set("up off out away down behind")
+LINGERING_VERBS = _forms("loitering/loiter lingering/linger lurking/lurk prowling/prowl")
+PRESENCE_VERBS = frozenset(_forms("""
+    walking/walk driving/drive/drove/driven arriving/arrive approaching/approach stepping/step
+    standing/stand/stood staying/stay waiting/wait wandering/wander roaming/roam strolling/stroll
+    visiting/visit appearing/appear returning/return heading/head travelling/travel/traveled
+    getting/get/gotten going/go/gone remaining/remain seeing/see spotting/spot detecting/detect
+    noticing/notice occurring/occur finding/find/found receiving/receive showing/show logging/log
+    counting/count spending/spend registering/register triggering/trigger reaching/reach
+    containing/contain featuring/feature involving/involve sighting/sight catching/catch
+"""))  # fmt: skip
+"""They only say that something is there."""
+FILLERS = word_set("""
+    am outside outdoors nearby somewhere home lately approximately roughly possibly even too as well
+    instances instance detections detection sightings videos recordings images image photos
+    snapshots snapshot results feed locate doing towards toward down off away back ok okay quickly
+    kindly usually typically normally lot lots each those these whenever either might describe
+""")
+_KNOWN = (
+    COMMON_WORDS | GARMENTS | THINGS | MASS_NOUNS | UNSEEN_QUALITIES | PRESENCE_VERBS | FILLERS
+).union(VISIBLE_VERBS, UNSEEN_VERBS) - {"traffic", "luggage", "cycle", "said", "written"}
+"""These are not misspelt classes, as "carts" is not "cars"."""
+_IRREGULAR = {
+    "people": "person", "children": "child", "thieves": "thief", "knives": "knife", "mice": "mouse",
+    "wolves": "wolf", "passersby": "passerby", "passers-by": "passer-by",
+}  # fmt: skip
+_NOUNS = (GARMENTS | THINGS | {CYCLIST}).union(
+    VISIBLE_KINDS, _SYNONYMS, CLASS_GROUPS, ("man", "guy", "bike", "scooter", "motorbike")
+)
+
+
+def singular(word: str) -> str:
+    """Return the singular of a noun of these lists, and other words as they are."""
+    forms = (
+        word.removesuffix("s"), word.removesuffix("es"), re.sub("ies$", "y", word),
+        re.sub("men$", "man", word),
+    )  # fmt: skip
+    found = next((each for each in forms if each != word and each in _NOUNS), word)
+    return _IRREGULAR.get(word, found)
+
+
+def kind_of(word: str) -> str | None:
+    """Return the class or group to which a noun belongs."""
+    one = singular(word)
+    if kind := VISIBLE_KINDS.get(one) or _SYNONYMS.get(one):
+        return kind
+    return None if one in _KNOWN or "'" in word or not word.isascii() else class_of(word)
+
+
+def labels_of(word: str) -> tuple[str, ...]:
+    """Return the labels of a noun; none if it has no class."""
+    kind = kind_of(word)
+    return CLASS_GROUPS.get(kind, (kind,)) if kind else ()
+
+
+def is_thing(word: str) -> bool:
+    """Whether a word is a known noun without a class."""
+    one = singular(word)
+    return not kind_of(word) and (one in THINGS or one in GARMENTS or one in MASS_NOUNS)

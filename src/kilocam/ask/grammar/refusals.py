@@ -1,0 +1,149 @@
+"""Refuses what a plan cannot express: an answer to a part of a question may be wrong."""
+
+import re
+
+from kilocam.ask.plan import (
+    EXAMPLES,
+    MAX_REMAINDER_WORDS,
+    MAX_SEARCH_WORDS,
+    MAX_STAY_S,
+    ImpossibleQuestion,
+    Intent,
+    QuestionPlan,
+    UnsupportedQuestion,
+)
+from kilocam.core.languages import translatable, translate
+
+NOT_UNDERSTOOD = translatable("I don't understand the question.")
+TOO_MUCH = translatable("That is too much at once. Please ask in fewer words.")
+NO_STATES = translatable("I can tell how things are now, but not how they were.")
+NO_COMPARISON = translatable("I can only compare counts of two times, cameras or classes.")
+NO_NUMBER = translatable(
+    "I can't check a number, only count. Ask 'how many people were there at once?'"
+)
+NO_RELATION = translatable("I can't connect two things in one question, or leave one out.")
+NO_DATE = translatable("An alert can have times of day and weekdays, but no date.")
+_WHO = translatable("I can't tell who somebody is.")
+_FUTURE = translatable("I can't tell what will happen.")
+_IMPOSSIBLE = (
+    (r"^(?:delete|remove|erase|wipe|stop(?! sign)|start|restart|disable|enable|turn|switch|add"
+     r"|create|change|set|(?:open|close|record|sound) (?:the|my|all)|unlock|lock|send|e-?mail|call"
+     r"|reboot|export|forget|arm|disarm|mute|download|save|share|zoom|pan|cancel|rename|ignore"
+     r"|do not|never)\b",
+     translatable("I can only answer questions, not change, send or switch anything.")),
+    (r"\bwhose\b|\bfaces?\b(?! (?:mask|cover))(?<!covered face)|recogni[sz]|\bidentify\b"
+     r"|\bname of\b|(?:'s|\bhis|\bher|\btheir) names?\b|\bwho owns\b", _WHO),
+    (r"\b(?:my|our) (?:\w+ )?(?:son|daughter|kids?|child(?:ren)?|baby|wife|husband|partner|mother"
+     r"|father|mum|mom|dad|parents?|brother|sister|uncle|aunt|cousin|grand\w+|family|\w*friends?"
+     r"|boss|colleagues?|neighbou?rs?|guests?|cleaner|nanny|tenants?|ex|roommate|landlord)\b(?!'s)"
+     r"|\bthe (?:neighbou?rs?|owner|boss|manager|landlord|babysitter|nanny)\b(?!'s)"
+     r"|\bdid (?:i|we) (?:come|arrive|get (?:home|back|in)|go|leave\W*(?:$|the house|home|for))",
+     _WHO),
+    (r"\b(?:angry|happy|sad|upset|afraid|scared|nervous|drunk|tired|bored|friendly|suspicious\w*"
+     r"|dangerous|honest|feel\w*|think\w*|want\w*|intend\w*|plan(?:s|ned|ning))\b",
+     translatable("I can't tell what somebody feels, thinks or plans.")),
+    (r"\bpermi(?:t\w*|ssion)\b|\ballowed\b|\b(?:un)?authori[sz]|\b(?:il)?legal|\btrespass"
+     r"|\bsupposed to\b", translatable("I can't tell who is allowed to be where.")),
+    (r"^why\b|\bbecause\b", translatable("I can't tell why something happened.")),
+    (r"\bwill\b|\bgoing to (?!the\b|~)|\bpredict|\bforecast|\bexpect", _FUTURE),
+)  # fmt: skip
+_UNSUPPORTED = (
+    (r"^(?:make|write|help|explain|order|what time is it)\b|\bare you\b|\bcan (?:you do|i ask)\b",
+     NOT_UNDERSTOOD),
+    (r"\b(?:notif\w+|alert(?:ed)?|warn(?:ed)?|ping|remind|let \w+ know|keep an eye)\b",
+     translatable("No alert was made. For one, write 'tell me when somebody is at the door'.")),
+    (r"\bhow (?:fast|tall|old|heavy|big|large|far|warm|cold|hot|much (?:money|is|does))\b",
+     translatable("I can't measure that.")),
+    (r"\baverage\b|\bat once\b|\bsame time\b|\b(?:per|each|by) (?:second|minute|hour|day|week)\b"
+     r"|\bmost (?!recent)|\bmaximum\b|\bpeak\b|\bbus(?:y|ier)\b|\bquiet\w*\b|\btrend"
+     r"|\bcompare|\bmore\b|\bfewer\b|\bless\b|\bpercent|\bdifference\b|\b(?:un)?usual\b",
+     NO_COMPARISON),
+    (r"^(?:is|are|was|were)\b.*\b(?:all ?right|okay|ok|fine|safe|in order)\b",
+     translatable("I can't tell how things are, only what was seen, read and heard.")),
+    (r"\bfirst\b.*\blast\b|\blast\b.*\bfirst\b"
+     r"|^(how \w+|when|where|which|what)\b.*\band (?!\1)(?:how|when|where|which|what|why)\b",
+     translatable("Please ask one question at a time.")),
+    (r"\b(?:just|only|exactly) (?:one|an?|\d+)\b|\b(?:only|single|once|twice|several|multiple)\b"
+     r"|\b(?:two|three|four|five|\d+) times\b|\b(?:groups?|couple|pair) of\b|\bcrowds?\b",
+     NO_NUMBER),
+    (r"\b(?:second|third|fourth|fifth|\d+(?:nd|rd|th))\b(?! (?:floor|door|gate))"
+     r"|\b(?:long|short)est\b|\b(?:next|previous)\b",
+     translatable("I can tell the first and the last one, and none in between.")),
+    (r"\b(?:each|every) (?:hour|day|night|morning|evening|time)\b|\b(?:always|daily|regularly)\b"
+     r"|^(?:is|are|was|were|did|do|does|has|have|had) (?:all|every(?:one|body)?)\b"
+     r"(?!.*\b(?:cam|record|work(?:ing)?\b|online|offline))",
+     translatable("I can tell whether there was any, not whether it was all or always.")),
+    (r"\bfrom (?:the )?~.* to (?:the )?~|~.* into (?:the )?~",
+     translatable("To follow somebody from one camera to another, find them and ask 'where did "
+                  "they go next?'")),
+    (r"\b(?:talk|speak|spoke)\w* (?:to|with)\b|\b(?:him|her|it|them)sel\w+"
+     r"|(?<!say )(?<!said )(?<!says )(?<!saying )\bno\b|\bwithout (?:the )?~"
+     r"|\b(?:but|besides|excluding|exclude|apart|instead|other|another|same|later|not|except|nobody"
+     r"|nothing|none|neither|nor|never|than|while|between|before|after|afterwards|until|since"
+     r"|during|followed|together|both|unless|if|alone|again|else)\b",
+     NO_RELATION),
+)  # fmt: skip
+_THROUGHOUT = re.compile(
+    r"^(?:is|are|was|were|(?:did|has|have|had)(?=.*\b(?:been|stay\w*|remain\w*|stand|stood|parked)\b))"
+    r"\b.*\b(?:all|the (?:whole|entire)) (?:day|night|time|morning|afternoon|evening|week)\b"
+)
+
+
+def refusal(
+    reason: str, kind: type[UnsupportedQuestion] = UnsupportedQuestion, **values: object
+) -> UnsupportedQuestion:
+    """Return the error for a translatable reason, with examples of questions that work."""
+    return kind(f"{translate(reason, **values)} {translate(EXAMPLES)}")
+
+
+def refuse_impossible(text: str) -> None:
+    """Refuse actions, names, motives and the future; no model may try them."""
+    for pattern, reason in _IMPOSSIBLE:
+        if re.search(pattern, text):
+            raise refusal(reason, ImpossibleQuestion)
+
+
+def refuse_unsupported(timeless: str) -> None:
+    """Refuse words that change a question, and that were not read.
+
+    Args:
+        timeless: the question without its time, with `~` for each camera.
+    """
+    for pattern, reason in _UNSUPPORTED:
+        if re.search(pattern, timeless):
+            raise refusal(reason)
+
+
+def refuse_whole_time(text: str) -> None:
+    """Refuse "was it there all night?": one minute of it would give the answer "yes"."""
+    if _THROUGHOUT.search(text):
+        raise UnsupportedQuestion(
+            translate(
+                "I can tell how long something was there, not whether it was there all the time. "
+                "Ask 'how long was the car there?'"
+            )
+        )
+
+
+def check_plan(plan: QuestionPlan, now_us: int) -> None:
+    """Refuse a plan that cannot be answered, whoever made it."""
+    for side in filter(None, (plan, plan.versus)):
+        if side.from_us is not None and side.from_us > now_us:
+            raise refusal(translatable("That time has not come yet."), ImpossibleQuestion)
+        if side.from_us is not None and side.from_us < 0:
+            raise refusal(translatable("That time is too long ago."))
+    if len(plan.words) > MAX_SEARCH_WORDS or len(plan.remainder) > MAX_REMAINDER_WORDS:
+        raise refusal(TOO_MUCH)
+    if plan.min_seconds > MAX_STAY_S:
+        raise refusal(translatable("I can't check a stay of more than one day."))
+    if plan.intent in (Intent.EVENT, Intent.SIMILAR) and not plan.event:
+        raise refusal(translatable("There is no event to which this refers."), ImpossibleQuestion)
+    if plan.intent is Intent.COMPARE and (not plan.versus or _side(plan) == _side(plan.versus)):
+        raise refusal(NO_COMPARISON)
+    has_condition = plan.labels or plan.remainder or plan.cameras or plan.zones or plan.plate_words
+    if plan.intent is Intent.ALERT and not has_condition:
+        raise refusal(translatable("Please say what the alert waits for."))
+
+
+def _side(plan: QuestionPlan) -> tuple[object, ...]:
+    return set(plan.labels), set(plan.cameras), plan.from_us, plan.to_us

@@ -1,0 +1,259 @@
+"""Reads what only questions and alerts say about time: hours, stays, "yet", "while I was away"."""
+
+import re
+from contextlib import suppress
+from dataclasses import replace
+from datetime import datetime, timedelta, tzinfo
+
+from kilocam.ask.grammar.idioms import compile_replacements, replace_all
+from kilocam.ask.grammar.lexicon import LINGERING_VERBS
+from kilocam.ask.grammar.refusals import NO_DATE, refusal
+from kilocam.ask.plan import PRESENT_US, Intent, QuestionPlan
+from kilocam.core.languages import translatable
+from kilocam.core.types.active_hours import ActiveHours
+from kilocam.core.units import DAY_US
+from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.search.clock_times import (
+    CLOCK_PATTERN,
+    DAY_MINUTES,
+    PARTS_OF_DAY,
+    parse_clock_range,
+    parse_clock_time,
+    part_of_day_minutes,
+)
+from kilocam.events.search.time_parser import (
+    NUMBERS,
+    WEEKDAYS,
+    parse_time_expression,
+    reject_unparsed_time,
+)
+
+_LINGERING_S = 60
+"""How long somebody "hangs around", unless the sentence says it."""
+_RECURRING_US = 28 * DAY_US
+"""How far a question about "weekends" goes back."""
+_DAWN_MINUTE = part_of_day_minutes("night")[1] - DAY_MINUTES
+_WEEKDAY, _PART = "|".join(WEEKDAYS), "|".join(PARTS_OF_DAY)
+_HOUR_WORDS = "|".join(word for word, number in NUMBERS.items() if number <= 12)
+_NUMBER_ENDS = rf"(?=\W*$| (?:at|on|in|near|today|yesterday|{_WEEKDAY})\b)"
+_PLAIN_TIMES = compile_replacements(
+    (r"\b(today|yesterday|night|morning|afternoon|evening|week|weekend)'s\b", r"\1"),
+    (r"\b(\d{1,2})\.(\d\d)(?= ?[ap]\.?m\b)", r"\1:\2"),
+    (r"\b(?:at )?(?:around|about|approximately|roughly) (?=\d|noon|mid)", "around "),
+    (r"\b(?:at |around )?(\d{1,2}(?: ?[ap]m)?)[ -]?ish\b", r"around \1"),
+    (r"\b(?:just|shortly|right|some ?time) (?=after|before|between|around|this|last|yest)", ""),
+    (r"\bat (?=\d{1,2} ?(?:[ap]\.?m\b|o'?clock)|noon|midday|midnight)", "around "),
+    (r"\b(?:at|around|during|over) lunch(?: ?time)?\b|(?<=day )lunchtime\b",
+     "between 11:30 am and 2 pm"),
+    (r"\b(since|after|before) lunch(?: ?time)?\b", r"\1 noon"),
+    (r"\b(?:at|around|during) (?:dinner|supper)(?: ?time)?\b", "between 5 pm and 9 pm"),
+    (r"\b(?:during|in) the day(?: ?time)?\b(?! before)|\b(?:during|in) day(?:light|time)\b",
+     "between 6 am and 6 pm"),
+    (r"\b(?:during|in) (?:business|office|work(?:ing)?) hours\b", "between 9 am and 5 pm"),
+    (r"\boutside (?:of )?(?:business|office|work(?:ing)?) hours\b|\b(?:after|out of)[ -]hours\b"
+     r"|\bafter (?:dark|sunset)\b|\b(?:at|during the) night[ -]?time\b|\bwhen it is dark\b"
+     r"|\bwh(?:ile|en) (?:i|we) (?:(?:was|were|am|are) (?:asleep|sleeping)|slept|sleep)\b",
+     "at night"),
+    (r"\bat night (last night)\b|\b(last night) at night\b", r"\1\2"),
+    (r"\blate (last|at) night\b|\bin the middle of the night\b", "at night after 10 pm"),
+    (r"\bearly ((?:this|yesterday|in the) morning)\b", r"\1 before 8 am"),
+    (rf"\b(?:in |during )?the night (?:from|of) ({_WEEKDAY}) to (?:{_WEEKDAY})\b", r"\1 night"),
+    (rf"\b({_PART}) shift\b", r"\1"),
+    (r"\bin the (?:early|small) hours\b", "before 6 am"),
+    (r"\b(?:today (?:and|or) yesterday|yesterday (?:and|or) today)\b", "since yesterday"),
+    (r"\b(?:this past|the previous) (?=week\b|month|hour|\d)", "the past "),
+    (r"\b(of|for|summari[sz]e|summary|was) (?:the|my) day\b(?! before)", r"\1 today"),
+    (r"\b(of|for|summari[sz]e|summary|was) (?:the|my) (week|month)\b(?! before)", r"\1 this \2"),
+    (r"\b(?:until|till|up to|by) now\b", "so far"),
+    (r"\bjust now\b|\b(?:just )?a (?:moment|minute) ago\b", "in the last 5 minutes"),
+    (r"\ba (?:few|couple of) minutes ago\b", "in the last 15 minutes"),
+    (r"\bcouple (?=(?:minute|hour|day|week)s)", "couple of "),
+    (r"\bhalf an hour\b", "30 minutes"), (r"\bhalf a minute\b", "30 seconds"),
+)  # fmt: skip
+_HOUR_WORD = re.compile(
+    rf"\b(at|around|after|before|between|from|and|to) ({_HOUR_WORDS})"
+    rf"(?:(?= ?(?:[ap]\.?m\b|o'?clock)| (?:and|to) )|{_NUMBER_ENDS})"
+)
+_AFTERNOON = re.compile(
+    rf"\b((?:at|around|after|between [1-5] and) [1-6](?::\d\d)?)(?: o'?clock)?{_NUMBER_ENDS}"
+)
+"""Without "morning" or "night", people mean the afternoon by "at 3"."""
+_STAY = re.compile(
+    r"\b(?:(?:for )?(?:(?:more|longer) than|over|at least)|for) "
+    rf"(\d{{1,5}}|an?|a few|several|a couple of|{'|'.join(NUMBERS)})\+? ?"
+    r"(s|m|h)(?:ec(?:ond)?|in(?:ute)?|r|our)?s?\b(?! ago)(?: or (?:more|longer))?"
+)
+_UNIT_S = {"s": 1, "m": 60, "h": 3600}
+_LONG_STAY = re.compile(r"\bfor (?:a (?:long )?(?:while|time)|(?:too )?long)\b|\btoo long\b")
+_AWAY = re.compile(
+    r"\b(?:while|when|since|whilst) (?:i|we) (?:(?:was|were|am|are|have been|went) "
+    r"(?:away|out|gone|not (?:at )?(?:home|here)|at work|on (?:holiday|vacation)"
+    r"|last here|here last)|left(?: home| the house| for work)?"
+    r"|last (?:checked|looked|visited|logged in))\b"
+    r"|\bsince (?:my|our|the) last (?:visit|login)\b|\b(?:in|during) (?:my|our) absence\b"
+)
+_NOW = re.compile(r"\b(?:right now|now|currently|at th(?:e|is) moment|at present|rn)\b")
+_TODAY = re.compile(r"\b(?:yet|already|so far|all day)\b")
+_DAYS = re.compile(
+    rf"\b(?:(?:on|at|during|over|from|every|and|or) )?(?:the |a )?"
+    rf"(weekend|weekday|workday|{_WEEKDAY})s?(?: ?(?:to|through|-) ?({_WEEKDAY})s?)?\b"
+)
+_RECURRING_DAYS = re.compile(rf"\b(?:weekend|weekday|workday|{_WEEKDAY})s\b")
+_TIME = rf"({CLOCK_PATTERN}|\d{{1,2}}\b)"
+_BETWEEN = re.compile(
+    rf"\b(?:(outside)(?: of)?|between|from|after|(?=\d[\d:]* ?[ap]m)) ?{_TIME} ?"
+    rf"(?:(?:and|or|but) before|and|to|until|till|-) ?{_TIME}"
+)
+_LIMIT = re.compile(rf"\b(after|past|from|before|until|till|around) {_TIME}")
+_PART_OF_DAY = re.compile(
+    rf"\b(?:(?:at|in|during|every) )?(?:the |this )?(?:to|over)?({_PART})s?\b"
+)
+_ALWAYS = re.compile(r"\b(?:today|from now on|(?:at )?any ?time|every day|again|day or night)\b")
+_TWO_TIMES = re.compile(r"\b(?:from|between) ((?:\S+ ){1,4}?)(?:and|to|until|till|through) ")
+_DAY_OF_MONTH = re.compile(r"\b(on|since) the (\d{1,2})(?:st|nd|rd|th)\b(?=\W*$| (?:at|in|ar|be))")
+_UNREAD = re.compile(
+    r"\b(?:dawn|dusk|sunrise|sunset|lunch\w*|breakfast|dinner|shift|holidays?|vacation|hours"
+    r"|days|minutes|seconds|late|early|weekdays?|summer|other day)\b"
+)
+UNREAD_TIME = translatable("I can't tell which time {words} means. Name a day or times of day.")
+
+
+def read_times(
+    text: str, plan: QuestionPlan, now_us: int, zone: tzinfo
+) -> tuple[str, QuestionPlan]:
+    """Return the text without its times, and the plan with them; an alert only has hours.
+
+    Raises:
+        InvalidEventRequest: a time cannot be read.
+    """
+    text = _HOUR_WORD.sub(lambda hour: f"{hour[1]} {NUMBERS[hour[2]]}", text)
+    text, min_seconds = _read_stay(replace_all(_PLAIN_TIMES, text))
+    text, is_away = _AWAY.subn(" ", text)
+    plan = replace(plan, min_seconds=min_seconds)
+    if plan.intent is Intent.ALERT:
+        text, hours = _read_hours(_ALWAYS.sub(" ", text))
+        if _parse_span(text, now_us, zone)[1] is not None:
+            raise refusal(NO_DATE)
+        return text, replace(plan, hours=hours)
+    if not re.search(_PART, text):
+        text = _AFTERNOON.sub(r"\1 pm", text)
+    text, plan = _read_period(_name_month(text, now_us, zone), plan, now_us, zone)
+    text, is_now = _NOW.subn(" ", text)
+    if plan.from_us is not None:
+        return text, plan
+    if is_now:
+        return text, replace(plan, from_us=now_us - PRESENT_US, to_us=now_us, now=True)
+    if _TODAY.search(text) and not is_away:
+        _, from_us, to_us = parse_time_expression("today", now_us, zone)
+        return text, replace(plan, from_us=from_us, to_us=to_us)
+    return text, replace(plan, away=bool(is_away))
+
+
+def refuse_unread_time(timeless: str) -> None:
+    """Refuse "at dawn", which would otherwise be looked for in pictures."""
+    if found := _UNREAD.search(timeless):
+        raise refusal(UNREAD_TIME, words=repr(found[0]))
+
+
+def _read_stay(text: str) -> tuple[str, int]:
+    if found := _STAY.search(text):
+        number = found[1]
+        count = int(number) if number.isdigit() else {**NUMBERS, "a": 1, "an": 1}.get(number, 2)
+        rest = text.replace(found[0], " ", 1).split()
+        return " ".join(w for w in rest if w not in LINGERING_VERBS), count * _UNIT_S[found[2]]
+    text, is_long = _LONG_STAY.subn(" ", text)
+    lingers = LINGERING_VERBS.keys() & re.findall("[a-z]+", text)
+    is_rule_or_length = re.search(r"\bhow long\b|\brules?\b", text)
+    return text, _LINGERING_S if (is_long or lingers) and not is_rule_or_length else 0
+
+
+def _name_month(text: str, now_us: int, zone: tzinfo) -> str:
+    """Write "on the 24th" with the last month that had such a day."""
+    today = datetime.fromtimestamp(now_us // 1_000_000, zone).date()
+
+    def name(found: re.Match[str]) -> str:
+        days = (today - timedelta(days=back) for back in range(62))
+        return next((f"{found[1]} {day}" for day in days if day.day == int(found[2])), found[0])
+
+    return _DAY_OF_MONTH.sub(name, text)
+
+
+def _read_period(
+    text: str, plan: QuestionPlan, now_us: int, zone: tzinfo
+) -> tuple[str, QuestionPlan]:
+    """Read one span, or else hours within several days: "at night this week"."""
+    if _RECURRING_DAYS.search(text):
+        text, hours = _read_hours(text)
+        text, from_us, to_us = _parse_span(text, now_us, zone)
+        from_us, to_us = from_us or now_us - _RECURRING_US, to_us or now_us
+        return text, replace(plan, from_us=from_us, to_us=to_us, hours=hours)
+    try:
+        text, from_us, to_us = _parse_span(text, now_us, zone)
+    except InvalidEventRequest:
+        with suppress(InvalidEventRequest):
+            if found := _TWO_TIMES.search(text):
+                rest, end_from_us, to_us = _parse_span(text[found.end() :], now_us, zone)
+                unread, from_us, _ = _parse_span(f"since {found[1]}", now_us, zone)
+                has_day = not re.fullmatch(_TIME, found[1].strip())
+                if has_day and from_us and from_us < (end_from_us or 0) and not unread.strip():
+                    return text[: found.start()] + rest, replace(plan, from_us=from_us, to_us=to_us)
+        with suppress(InvalidEventRequest):
+            days, hours = _read_hours(text, has_days=False)
+            rest, from_us, to_us = _parse_span(days, now_us, zone)
+            is_one_day = re.search(r"\b(?:last night|this morning|every|each|at \d+)\b", text)
+            if hours and from_us and not is_one_day and not re.search(CLOCK_PATTERN, days):
+                return rest, replace(plan, from_us=from_us, to_us=to_us, hours=hours)
+        raise
+    return text, replace(plan, from_us=from_us, to_us=to_us)
+
+
+def _parse_span(text: str, now_us: int, zone: tzinfo) -> tuple[str, int | None, int | None]:
+    rest, from_us, to_us = parse_time_expression(text, now_us, zone)
+    reject_unparsed_time(re.findall(r"[\w-]+", rest))
+    return rest, from_us, to_us
+
+
+def _read_hours(text: str, *, has_days: bool = True) -> tuple[str, ActiveHours | None]:
+    days = {day for found in _DAYS.finditer(text) for day in _days(found) if has_days}
+    is_either = any(
+        found[0].startswith(("or ", "and ")) for found in list(_DAYS.finditer(text))[:1]
+    ) or re.search(r"\b(?:or|and) (?:on|at|after) (?:the )?(?:week|night|\d)", text)
+    text = _DAYS.sub(" ", text) if days else text
+    part = _PART_OF_DAY.search(text)
+    text = _PART_OF_DAY.sub(" ", text, count=1)
+    text = re.sub(rf"\bbefore {_TIME} (?:or|and) after {_TIME}", r"between \2 and \1", text)
+    text = " ".join(text.split())
+    clock = _BETWEEN.search(text) or _LIMIT.search(text)
+    if not (days or part or clock):
+        return text, None
+    if is_either and days and (part or clock):
+        raise refusal(translatable("I can only use the same times of day on all of these days."))
+    try:
+        minutes = _minutes(clock, part[1] if part else "")
+    except ValueError:
+        raise refusal(UNREAD_TIME, words=repr(clock and clock[0])) from None
+    start, end = (f"{each // 60 % 24:02}:{each % 60:02}" for each in minutes)
+    hours = ActiveHours(start=start, end=end, days=tuple(sorted(days or range(7))))
+    return text.replace(clock[0], " ", 1) if clock else text, hours
+
+
+def _days(found: re.Match[str]) -> list[int]:
+    if found[1] not in WEEKDAYS:
+        return [5, 6] if found[1] == "weekend" else [0, 1, 2, 3, 4]
+    first, last = WEEKDAYS.index(found[1]), WEEKDAYS.index(found[2] or found[1])
+    return [(first + each) % 7 for each in range((last - first) % 7 + 1)]
+
+
+def _minutes(clock: re.Match[str] | None, part: str) -> tuple[int, int]:
+    """Return the first and the last minute; "after 10 pm" lasts until the morning."""
+    if clock is None:
+        return part_of_day_minutes(part)
+    if clock.re is _BETWEEN:
+        start, end = parse_clock_range(clock[2], clock[3], part)
+        return (end, start) if clock[1] else (start, end)
+    if clock[1] not in ("after", "past", "from"):
+        return parse_clock_time(clock[1], clock[2], part)
+    is_evening = not part and re.fullmatch(r"(?:[1-9]|1[01])(?::\d\d)?", clock[2])
+    start, _ = parse_clock_time("after", f"{clock[2]} pm" if is_evening else clock[2], part)
+    is_day = _DAWN_MINUTE <= start < part_of_day_minutes("evening")[0]
+    return start, DAY_MINUTES if is_day else _DAWN_MINUTE

@@ -1,0 +1,249 @@
+"""Runs the plan of a question on the caller's data, and words the answer.
+
+Texts from cameras are only quoted. Models only say which pictures fit a description.
+"""
+
+from dataclasses import replace
+
+from kilocam.ask.answers.alert_proposals import propose_alert
+from kilocam.ask.answers.camera_status import answer_camera_status, describe_fault
+from kilocam.ask.answers.comparisons import compare_counts, find_busiest
+from kilocam.ask.answers.counts import is_countable
+from kilocam.ask.answers.event_finder import EventFinder
+from kilocam.ask.answers.pictures import answer_by_pictures, judge_pictures, look_now
+from kilocam.ask.answers.rule_questions import answer_rule, find_rule
+from kilocam.ask.answers.single_events import answer_about_event, with_neighbour
+from kilocam.ask.answers.summaries import BLINDING_FAULTS, summarise
+from kilocam.ask.answers.unknown_things import add_unknown_things
+from kilocam.ask.answers.unmatched_words import (
+    describe_unmatched_words,
+    find_similar_spelling,
+)
+from kilocam.ask.caller_data import CameraRule
+from kilocam.ask.coverage import find_coverage
+from kilocam.ask.coverage_text import describe_missing
+from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
+from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
+from kilocam.ask.plate_questions import describe_plates
+from kilocam.ask.text_format import (
+    format_camera,
+    format_range_with_zone,
+    join_parts,
+    join_words,
+)
+from kilocam.ask.types import Reply
+from kilocam.ask.wording.answer_text import format_answer, format_pending_answer
+from kilocam.ask.wording.event_text import describe_classes, quote_all
+from kilocam.core.ids import EventSource
+from kilocam.core.languages import translate, translate_count
+from kilocam.core.types.analysis_results import SPEECH
+from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
+from kilocam.events.search.query_parser import class_of
+from kilocam.events.types import Event, EventFilter
+
+_ABOUT_ONE = frozenset({Intent.FIRST, Intent.LAST, Intent.WHEN, Intent.HOW_LONG})
+"""For these intents, an answer about one person is wrong for another."""
+_COUNTS_OBJECTS = frozenset({Intent.COUNT, Intent.PEAK, Intent.HOW_LONG, Intent.COLOUR})
+"""For these intents, a text that mentions an object is no answer."""
+_OWN_ANSWERS = {
+    Intent.ALERT: propose_alert, Intent.COMPARE: compare_counts, Intent.BUSIEST: find_busiest,
+    Intent.LOOK_NOW: look_now,
+}  # fmt: skip
+
+
+async def run_plan(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -> Reply:
+    """Answer a plan; models may look at pictures for `pictures_s` seconds.
+
+    Raises:
+        UnsupportedQuestion: it cannot be answered after all.
+        ToolRefused: data could not be read.
+    """
+    if plan.intent is Intent.CAMERAS:
+        return answer_camera_status(plan, finder.cameras)
+    if plan.intent is Intent.COVERAGE:
+        return await _answer_coverage(finder, plan)
+    if plan.event and plan.route and plan.intent in (Intent.FIRST, Intent.LAST):
+        plan = await with_neighbour(finder, plan)
+    answer = _OWN_ANSWERS.get(plan.intent, answer_about_event if plan.event else _answer_events)
+    reply = await answer(finder, plan, pictures_s)
+    if plan.asks_who:
+        text = join_parts(translate("I can't tell who somebody is."), reply.answer)
+        return replace(reply, answer=text, refused=True)
+    return reply
+
+
+async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: float) -> Reply:
+    if plan.rules or plan.words:
+        named, zones, rule = await find_rule(finder.data, plan, plan.cameras or finder.names)
+        if rule is not None:
+            return await _answer_rule(finder, named, rule)
+        plan = replace(named, zones=tuple(dict.fromkeys((*plan.zones, *zones))))
+    is_general = plan.unusual or plan.away or not plan.labels
+    if plan.intent is Intent.SUMMARY and is_general and is_countable(plan) and not plan.now:
+        return await summarise(finder, plan)
+    found = found_by_plan = await finder.find(plan)
+    if not found.events:
+        found = await _find_in_texts(finder, found)
+    if label := _external_class(found):  # no doubt is left, and no picture could add anything
+        found = await finder.with_coverage(found, found.events)
+        plan = replace(plan, labels=(label,), words=(), description="", unseen="", is_name=False)
+        found = replace(found, plan=plan)
+    elif judged := await judge_pictures(finder, found_by_plan, pictures_s):
+        reply = answer_by_pictures(finder, judged, found.events if plan.words else ())
+        return await add_unknown_things(finder, judged.matches, reply)
+    if not found.has_all and plan.intent is Intent.FIRST:
+        raise UnsupportedQuestion(
+            translate(
+                "There are over {count} events, too many to go back to the first. Name a shorter "
+                "time, a camera or a class.",
+                count=len(found.events),
+            )
+        )
+    if plan.newest:
+        newest = sorted(found.events, key=lambda each: (each.end_us, each.id))[-1:]
+        found = replace(found, events=newest, has_all=True)
+    _refuse_several(found)
+    reply = await _describe_events(finder, await finder.with_coverage(found, found.events))
+    reply = await add_unknown_things(finder, found, reply)
+    if plan.description and (found.events or reply.refused):
+        return replace(reply, missing_model=await _find_missing_model(finder, plan))
+    return reply
+
+
+def _external_class(found: PlanResult) -> str:
+    """The class of events from outside, if the words name it and have found nothing else."""
+    name = "_".join(found.plan.words)
+    fits = (
+        each.source is EventSource.EXTERNAL and name in (each.label, f"{each.label}s")
+        for each in found.events
+    )
+    return found.events[0].label if found.events and all(fits) else ""
+
+
+async def _find_missing_model(finder: EventFinder, plan: QuestionPlan) -> str:
+    models = await finder.data.picture_models()
+    if plan.is_foreign:
+        return "" if models.text_image else DESCRIPTION_MODEL
+    return "" if models.vision else VISION_MODEL
+
+
+def _refuse_several(found: PlanResult) -> None:
+    plan = found.plan
+    if plan.one and len(found.events) > 1 and plan.intent in _ABOUT_ONE:
+        raise UnsupportedQuestion(
+            translate(
+                "I found {count} {what} and can't tell which one you mean. Name a time, or ask to "
+                "see them all.",
+                count=len(found.events),
+                what=describe_classes(plan),
+            )
+        )
+
+
+async def _answer_rule(finder: EventFinder, plan: QuestionPlan, rule: CameraRule) -> Reply:
+    if plan.plates is not None:
+        raise UnsupportedQuestion(
+            translate("I can't tell plates apart at a line or rule: name a zone.")
+        )
+    if plan.hours or plan.min_seconds or plan.zones or plan.newest:
+        raise UnsupportedQuestion(
+            translate("At a line or rule, I only count by class and direction, in one period.")
+        )
+    from_us, to_us = finder.search_range(plan)
+    assert from_us is not None, "rules only answer whether and how many"
+    text, cited, coverage = await answer_rule(
+        finder.data, plan, rule,
+        from_us=from_us, to_us=to_us, now_us=finder.now_us, added_us=finder.added_us,
+    )  # fmt: skip
+    reply = finder.covered_reply(text, cited, coverage, 1, (from_us, to_us))
+    found = PlanResult(
+        plan=replace(plan, cameras=(rule.camera,)), events=cited, has_all=True, where="", when="",
+        from_us=from_us, to_us=to_us,
+    )  # fmt: skip
+    return reply if cited else await add_unknown_things(finder, found, reply)
+
+
+async def _describe_events(finder: EventFinder, found: PlanResult) -> Reply:
+    plan, events = found.plan, found.events
+    if not events and plan.words and not plan.searches_text:
+        return await _describe_without_words(finder, found)
+    answer, cited = format_pending_answer(found) if finder.awaits_audio else format_answer(found)
+    if not events and plan.text:
+        similar_text, cited = await find_similar_spelling(finder.data, found)
+        answer = join_parts(answer + similar_text, await _describe_foreign_speech(finder, found))
+    if plan.plates is not None:
+        answer = join_parts(answer, describe_plates(events))
+    return replace(finder.make_reply(found, answer, cited), refused=finder.awaits_audio)
+
+
+async def _describe_foreign_speech(finder: EventFinder, found: PlanResult) -> str:
+    """Words that no transcript has may have been said in another language."""
+    if found.plan.labels and SPEECH not in found.plan.labels:
+        return ""
+    speech = await finder.find_again(
+        found, replace(found.plan, labels=(SPEECH,), words=(), phrases=())
+    )
+    if not any(each.is_foreign_speech for each in speech.events):
+        return ""
+    return translate("There was speech in another language, so this is not proven.")
+
+
+async def _describe_without_words(finder: EventFinder, found: PlanResult) -> Reply:
+    """Answer a question with words that no text contains and no model has judged."""
+    plan = found.plan
+    others = await finder.find_again(found, replace(plan, words=()))
+    if others.events or not plan.labels:
+        text, similar = "", list[Event]()
+        if not plan.labels:
+            text, similar = await find_similar_spelling(finder.data, found)
+        # Dogs are recognised, but not whether one is with a person.
+        names_class = plan.description and any(map(class_of, plan.words))
+        unknown = (plan.description,) if names_class else plan.words
+        text = describe_unmatched_words(others, unknown) + text
+        return replace(finder.make_reply(found, text, similar), refused=True)
+    # No event fits the rest of the question either, so the answer is "none".
+    found = await finder.with_coverage(others)
+    words = quote_all(plan.words)
+    text = join_parts(format_answer(found)[0], translate("I left out {words}.", words=words))
+    return finder.make_reply(found, text, ())
+
+
+async def _find_in_texts(finder: EventFinder, found: PlanResult) -> PlanResult:
+    """Find signs, speech and captions with all words of "suitcase near the fountain"."""
+    plan = found.plan
+    if not (plan.labels and plan.text) or plan.searches_text or plan.intent in _COUNTS_OBJECTS:
+        return found
+    words = (*plan.colours, *plan.class_words, *plan.words)
+    plan = replace(
+        plan, labels=(), together=(), colours=(), looks=(), body_styles=(), one=False, words=words
+    )
+    in_texts = await finder.find_again(found, plan)
+    events = [each for each in in_texts.events if each.text or each.description]
+    return replace(in_texts, events=events) if events else found
+
+
+async def _answer_coverage(finder: EventFinder, plan: QuestionPlan) -> Reply:
+    from_us, to_us = finder.search_range(replace(plan, newest=False))
+    assert from_us is not None
+    cameras = plan.cameras or tuple(finder.names)
+    found = await find_coverage(
+        finder.data, cameras, from_us, to_us, finder.now_us, added_us=finder.added_us
+    )
+    span = format_range_with_zone(from_us, min(to_us, finder.now_us))
+    parts = [translate("From {range}:", range=span)]
+    if incomplete := [each for each in found if each.gaps or each.problem]:
+        parts.append(describe_missing(incomplete, len(incomplete)))
+    if complete := [format_camera(each.camera) for each in found if each not in incomplete]:
+        parts.append(translate("{cameras}: recorded without a gap.", cameras=join_words(complete)))
+    if more := len(cameras) - len(found):
+        parts.append(
+            translate_count(
+                more, "{count} more camera not checked.", "{count} more cameras not checked."
+            )
+        )
+    if not cameras:
+        parts.append(translate("There is no camera."))
+    wanted = EventFilter(cameras=plan.cameras, labels=BLINDING_FAULTS, from_us=from_us, to_us=to_us)
+    faults = (await finder.data.events(wanted, newest_only=True))[0][:MAX_CITATIONS]
+    answer = join_parts(*parts, *map(describe_fault, faults))
+    return finder.covered_reply(answer, faults, found, len(cameras), (from_us, to_us))

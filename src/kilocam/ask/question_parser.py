@@ -1,0 +1,104 @@
+"""Turns a sentence in English into a plan: intent, classes, cameras, time and other words.
+
+A sentence that a plan cannot express is refused, with examples of what works: half an answer would
+be a wrong one. The parts of the grammar are in `grammar/`.
+"""
+
+import re
+from collections.abc import Sequence
+from datetime import UTC, tzinfo
+
+from kilocam.ask.grammar import follow_ups, intents
+from kilocam.ask.grammar.alerts import read_alert
+from kilocam.ask.grammar.cited_event import read_event_question, read_neighbour
+from kilocam.ask.grammar.clauses import QuestionContext, read_clause
+from kilocam.ask.grammar.comparisons import read_comparison
+from kilocam.ask.grammar.idioms import remove_politeness, remove_request
+from kilocam.ask.grammar.refusals import TOO_MUCH, check_plan, refusal
+from kilocam.ask.grammar.remainder import apply_remainder
+from kilocam.ask.plan import Intent, QuestionPlan
+from kilocam.core.names import NamedCamera
+from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.search.named_cameras import as_named
+from kilocam.events.search.query_parser import COLOURS, normalise_characters, parse_query
+
+_MAX_LENGTH = 500
+_UUID = re.compile(r"\b[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}\b")
+_REASON = re.compile(r"(?:i|we)\b(?!'d| want| need| would)[^,.;!?]*[,.;!] (?=\w)")
+"""A clause in which people say why they ask."""
+
+
+def parse_question(
+    text: str,
+    *,
+    cameras: Sequence[str | NamedCamera],
+    now_us: int,
+    zone: tzinfo = UTC,
+    previous: QuestionPlan | None = None,
+    zone_names: Sequence[str] = (),
+) -> QuestionPlan:
+    """Parse a question, a search or a request for an alert.
+
+    Args:
+        text: the sentence.
+        cameras: the cameras that the caller may see.
+        now_us: the time now.
+        zone: the time zone of its times.
+        previous: the plan of the last answer, which the sentence may continue.
+        zone_names: the zones of the cameras.
+
+    Raises:
+        UnsupportedQuestion: no plan can express it.
+        InvalidEventRequest: its time cannot be read.
+    """
+    asked = normalise_characters(text).lower()
+    if len(asked) > _MAX_LENGTH:
+        raise refusal(TOO_MUCH)
+    if found := _UUID.search(asked):
+        is_similar = re.search(r"\b(?:similar|like|alike|resembl\w*|same)\b", asked)
+        return QuestionPlan(intent=Intent.SIMILAR if is_similar else Intent.EVENT, event=found[0])
+    context = QuestionContext(
+        cameras=as_named(cameras), zone_names=zone_names, now_us=now_us, zone=zone,
+        previous=previous,
+    )  # fmt: skip
+    asked = _without_reason(remove_politeness(asked), context)
+    plan = read_alert(asked, context) or _read_question(asked, context)
+    plan = apply_remainder(plan, plan.remainder)  # the intent may have changed since
+    check_plan(plan, now_us)
+    return plan
+
+
+def _read_question(sentence: str, context: QuestionContext) -> QuestionPlan:
+    text, has_marker = follow_ups.remove_marker(remove_request(sentence))
+    if plan := read_neighbour(text, context) or read_comparison(text, context):
+        return plan
+    if context.previous and (
+        earlier := follow_ups.read_earlier(text, follow_ups.previous_plan(context), context)
+    ):
+        return earlier
+    plain = read_clause(text, context)
+    clause = intents.read_special_intent(plain)
+    is_whole = clause.plan.intent is Intent.BUSIEST or (
+        clause.plan.asks_who and bool(plain.plan.cameras or plain.plan.from_us)
+    )
+    if not is_whole and (
+        plan := intents.read_view_question(plain)
+        or intents.read_footage_question(plain)
+        or read_event_question(plain, context)
+    ):
+        return plan
+    if follow_ups.is_fragment(clause, context, has_marker=has_marker):
+        return follow_ups.read_fragment(clause, context, sentence)
+    return intents.finish_question(clause, intents.read_things(clause), context)
+
+
+def _without_reason(text: str, context: QuestionContext) -> str:
+    """Remove "I was out for lunch," unless it names a class, a camera, a time or a colour."""
+    found = _REASON.match(text)
+    if found is None:
+        return text
+    try:
+        query = parse_query(found[0], cameras=context.cameras, now_us=context.now_us)
+    except InvalidEventRequest:
+        return text
+    return text if query.has_filters or COLOURS & set(query.words) else text[found.end() :]

@@ -1,0 +1,166 @@
+"""Answers a question: reads its plan, runs it, and returns both."""
+
+import asyncio
+from collections.abc import Collection
+from dataclasses import replace
+from datetime import UTC, tzinfo
+from itertools import chain
+
+from kilocam.ask.alert_plans import MissingModel
+from kilocam.ask.answers.event_finder import EventFinder
+from kilocam.ask.caller_data import MAX_READS, OpenData, ToolRefused, TooManyCalls
+from kilocam.ask.model_plans import PlanModel
+from kilocam.ask.plan import EXAMPLES, QuestionPlan, UnknownCameraQuestion
+from kilocam.ask.planner import run_plan
+from kilocam.ask.public_plan import to_public
+from kilocam.ask.question_reader import QuestionReader
+from kilocam.ask.text_format import join_parts, use_camera_names, use_timezone
+from kilocam.ask.types import BUILT_IN, Question, Reply, ReportStep, Step
+from kilocam.ask.wording.region_text import add_silent_regions
+from kilocam.core import Clock, SystemClock
+from kilocam.core.languages import ENGLISH, current_language, translate, use_language
+from kilocam.core.tracing import add_span_event, child_span
+from kilocam.events.errors import InvalidEventRequest
+
+ASK_TIMEOUT_S = 60.0
+"""Seconds for the whole answer."""
+MODEL_TIMEOUT_S = 20.0
+"""Seconds for a model's plan, and again for pictures."""
+AUDIO_RETRY_S = 3.0
+
+
+class AskService:
+    """Answers questions with the data that a caller may see.
+
+    Args:
+        model: fills in the plans that the grammar cannot.
+        clock, zone: define what "today" is, unless a question has a zone of its own.
+        language: of answers, if neither the sentence nor the client tells.
+        limit_s, model_s: seconds for the whole answer, and for each model's part.
+        hearing_s: seconds between checks whether late sound is analysed.
+    """
+
+    def __init__(
+        self,
+        model: PlanModel | None = None,
+        clock: Clock | None = None,
+        *,
+        zone: tzinfo = UTC,
+        language: str = ENGLISH,
+        limit_s: float = ASK_TIMEOUT_S,
+        model_s: float = MODEL_TIMEOUT_S,
+        hearing_s: float = AUDIO_RETRY_S,
+    ) -> None:
+        self._model = model
+        self._clock = clock or SystemClock()
+        self.zone = zone
+        self._language = language
+        self._limit_s, self._model_s, self._audio_retry_s = limit_s, model_s, hearing_s
+
+    async def ask(
+        self, question: Question, open_data: OpenData, report_step: ReportStep,
+        without_plates: Collection[str] = (),
+    ) -> Reply:  # fmt: skip
+        """Return the answer, or the reason why there is none; `report_step` gets each step.
+
+        The reads fill `without_plates` with the regions that have switched plates off.
+
+        Raises:
+            ToolRefused: data could not be read, or the caller may not see it.
+        """
+        now_us, zone = self._clock.wall_us(), question.zone or self.zone
+        language = question.language or self._language
+
+        def report(step: Step) -> None:
+            add_span_event("step", {"kilocam.step": step.did})
+            report_step(step)
+
+        data = open_data(report, MAX_READS)
+        try:
+            with use_timezone(zone, now_us), child_span("answer question"):
+                async with asyncio.timeout(self._limit_s):
+                    finder = EventFinder(
+                        data, await data.cameras(), report,
+                        now_us=now_us, zone=zone, audio_retry_s=self._audio_retry_s,
+                    )  # fmt: skip
+                    reader = await asyncio.to_thread(
+                        QuestionReader, replace(question, language=language), finder,
+                        await data.zone_names(), self._model, self._model_s,
+                    )  # fmt: skip
+                    language = reader.language
+                    with use_camera_names(finder.cameras), use_language(language):
+                        reply = await self._answer(reader, finder)
+        except (TimeoutError, TooManyCalls):
+            with use_language(language):
+                reply = _refusal(
+                    translate(
+                        "That took longer than a question may, so it was given up: name a camera, "
+                        "a class or a shorter time."
+                    )
+                )
+        with use_language(language):
+            return add_silent_regions(reply, data.silent_regions(), without_plates)
+
+    async def _answer(self, reader: QuestionReader, finder: EventFinder) -> Reply:
+        try:
+            plan = await reader.read()
+        except InvalidEventRequest as error:
+            text, examples = str(error), translate(EXAMPLES)
+            if examples in text or isinstance(error, UnknownCameraQuestion):
+                return _refusal(text)
+            return _refusal(f"{text.rstrip('.')}. {examples}")
+        reply = await self._run(plan, finder)
+        has_unknown_words = reply.refused and plan.words and not reply.citations
+        if has_unknown_words and not reply.unchecked and (filled := await reader.ask_model()):
+            reply = await self._run(filled, finder)
+        return replace(
+            reply,
+            answer=join_parts(reader.note, reply.answer),
+            refused=reply.refused or reader.is_guess,
+            by=reader.model_name if reader.model_name and reply.by == BUILT_IN else reply.by,
+        )
+
+    async def _run(self, plan: QuestionPlan, finder: EventFinder) -> Reply:
+        given = to_public(plan).model_dump(mode="json", by_alias=True, exclude_defaults=True)
+        finder.report_step(Step(did="read", given=given, came=f"wanted: {plan.intent}"))
+        sides = [side.cameras or finder.names for side in (plan, plan.versus) if side]
+        # The event that a plan names, and those like it, may be of any camera.
+        finder.data.focus(finder.names if plan.event else list(dict.fromkeys(chain(*sides))))
+        try:
+            reply = await run_plan(finder, plan, self._model_s)
+        except MissingModel as error:
+            reply = replace(_refusal(str(error)), missing_model=error.model)
+        except InvalidEventRequest as error:
+            reply = _refusal(str(error))
+        except ToolRefused as error:
+            is_silent = error.status == 503 and finder.data.silent_regions()
+            if (error.status >= 500 and not is_silent) or error.status in (401, 403, 429):
+                raise
+            reply = _refusal(str(error))
+        cited = reply.citations[0].event_id if reply.citations else ""
+        language = current_language()
+        public = to_public(replace(plan, cited=cited)).model_copy(update={"language": language})
+        text = join_parts(reply.answer, _advise(reply, finder))
+        return replace(
+            reply, answer=text, plan=public, language=language, unchecked=finder.unchecked_count
+        )
+
+
+def _advise(reply: Reply, finder: EventFinder) -> str:
+    """Say what would give a better answer."""
+    if reply.missing_model and reply.missing_model not in reply.answer:
+        return translate("The model {model} could check the pictures.", model=reply.missing_model)
+    if finder.model_problem:
+        return translate("Not all pictures were checked: {problem}.", problem=finder.model_problem)
+    if finder.unchecked_count:
+        return translate("Pictures not checked yet: {count}.", count=finder.unchecked_count)
+    return ""
+
+
+def _refusal(text: str) -> Reply:
+    return Reply(
+        answer=text,
+        coverage=translate("Nothing was checked."),
+        refused=True,
+        language=current_language(),
+    )

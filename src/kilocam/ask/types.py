@@ -1,0 +1,127 @@
+"""Types of questions and answers: steps, citations, coverage and replies."""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import tzinfo
+from typing import Literal
+
+from kilocam.ask.public_plan import Plan
+from kilocam.core.languages import ENGLISH
+from kilocam.events.types import Event
+
+BUILT_IN = "built-in"
+"""Author of answers without a language model."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Question:
+    """A sentence, or a plan in its place, with what the client knows of the user."""
+
+    text: str = ""
+    plan: Plan | None = None
+    previous: Plan | None = None
+    """The plan of the answer before."""
+    zone: tzinfo | None = None
+    language: str = ""
+    """For a sentence whose language is unclear."""
+    last_visit_us: int | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Step:
+    """One step towards an answer."""
+
+    did: str
+    """The API operation, or `read`, `wait`, `look`, `model`."""
+    given: Mapping[str, object] = field(default_factory=dict)
+    came: str
+    """The result in a few words, without text from cameras."""
+
+
+ReportStep = Callable[[Step], None]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Citation:
+    """Footage that supports an answer; times as the API writes them."""
+
+    camera: str
+    start: str
+    end: str
+    event_id: str
+    clip_url: str
+    snapshot_url: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CurrentPicture:
+    """The picture of a camera that answers a question about now."""
+
+    camera: str
+    at_us: int | None = None
+    """None: no model has seen it, so the newest one is meant."""
+
+
+SectionKind = Literal["gaps", "unusual", "alerts", "speech", "totals", "incidents"]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SummarySection:
+    """One part of a summary."""
+
+    kind: SectionKind
+    text: str
+    events: Sequence[Event] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CoverageGap:
+    """Time without footage, with its cause."""
+
+    start_us: int
+    end_us: int
+    cause: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CameraCoverage:
+    """What was recorded and analysed of one camera in the time of a question."""
+
+    camera: str
+    start_us: int
+    end_us: int
+    recorded: float | None
+    """Share of the time; None if it is unknown, with the reason in `problem`."""
+    gaps: tuple[CoverageGap, ...] = ()
+    looked: int = 0
+    """Analysed windows in the whole hours around the time."""
+    skipped: Mapping[str, int] = field(default_factory=dict)
+    """Skipped windows by reason."""
+    problem: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Reply:
+    """The answer to a question."""
+
+    answer: str
+    citations: tuple[Citation, ...] = ()
+    coverage: str
+    cameras: tuple[CameraCoverage, ...] = ()
+    """Coverage of at most `MAX_CAMERAS` cameras."""
+    refused: bool = False
+    """The text is no answer but the reason why there is none."""
+    by: str = BUILT_IN
+    """The model that judged pictures or filled in the plan."""
+    plan: Plan | None = None
+    """None if the question was not understood."""
+    language: str = ENGLISH
+    unchecked: int = 0
+    """Candidates that may change the answer, and that no model has seen."""
+    missing_model: str = ""
+    """The model of the catalogue that could judge the rest of the question."""
+    sections: tuple[SummarySection, ...] = ()
+    pictures: tuple[CurrentPicture, ...] = ()
+    unknown_things: tuple[str, ...] = ()
+    """Ids of the cited events that are no matches, but may be: no model could tell what moved."""
+    silent_regions: Sequence[str] = ()

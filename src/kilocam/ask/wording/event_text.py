@@ -1,0 +1,113 @@
+"""Names classes, places and single events in answers.
+
+Text from cameras only appears in quotation marks, and is shortened.
+"""
+
+import re
+from collections.abc import Sequence
+from typing import Literal
+
+from kilocam.ask.plan import QuestionPlan
+from kilocam.ask.text_format import (
+    describe_hours,
+    format_camera,
+    format_length,
+    format_range,
+    join_first,
+    join_words,
+)
+from kilocam.core.languages import NounPhrase, add_colours, join_all, translate, translate_noun
+from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
+from kilocam.core.units import SECOND_US
+from kilocam.events.public_event import describe_plate
+from kilocam.events.search.query_parser import CLASS_GROUPS, CYCLIST, class_noun
+from kilocam.events.types import Event
+
+_MAX_QUOTED = 160
+_MAX_PLACES = 10
+_UNPRINTED = re.compile(r'[\x00-\x1f\x7f"“”\u2028-\u202e\u2066-\u2069]+')
+_NOUNS = {*CLASS_GROUPS, CYCLIST, "event", *FAULT_LABELS, *SIGNAL_LABELS} - {"doorbell"}
+"""Other classes name the system that sent the event."""
+
+
+def quote(text: str) -> str:
+    """Quote text from a camera on one line."""
+    plain = _UNPRINTED.sub(" ", text).strip()
+    return f'"{plain[:_MAX_QUOTED]}…"' if len(plain) > _MAX_QUOTED else f'"{plain}"'
+
+
+def quote_all(words: Sequence[str], last: Literal["and", "or"] = "or") -> str:
+    """Quote each word: `"a", "b" or "c"`."""
+    return join_words([quote(each) for each in words], last)
+
+
+def name_class(label: str, many: int = 1) -> NounPhrase:
+    """The noun for `many` events of a class or group: `person`, `people`."""
+    noun = label if label in _NOUNS else f"{label.replace('_', ' ')} event"
+    return translate_noun(label, class_noun(noun, many), many)
+
+
+def describe_classes(plan: QuestionPlan, many: int = 2) -> NounPhrase:
+    """Describe classes and colours: `red cars`, `people in red or blue`."""
+    nouns = [name_class(kind, many) for kind in plan.class_names or ("event",)]
+    return add_colours(
+        NounPhrase(join_all(nouns, either=True), nouns[0].form), plan.colours,
+        worn=plan.class_names == ("person",), either=plan.any_colour,
+    )  # fmt: skip
+
+
+def describe_subject(plan: QuestionPlan, many: int) -> NounPhrase:
+    """Describe what a plan looks for: `red cars in zone lawn (for at least 2 min)`."""
+    classes = describe_classes(plan, many)
+    text: str = classes
+    plate = plan.plate_description if plan.plates else ""
+    for detail in filter(None, (plate, quote_all([*plan.words, *plan.phrases], "and"))):
+        text = translate("{thing} with {detail}", thing=text, detail=detail)
+    if zones := sorted(plan.zones):
+        text = translate("{thing} in zone {zones}", thing=text, zones=join_all(zones, either=True))
+    return NounPhrase(add_limits(text, plan), classes.form)
+
+
+def add_limits(text: str, plan: QuestionPlan) -> str:
+    """Add the duration and the hours of a plan in brackets, if it has any."""
+    limits = []
+    if plan.min_seconds:
+        length = format_length(plan.min_seconds * SECOND_US, zeros=False)
+        limits.append(translate("for at least {length}", length=length))
+    if plan.hours:
+        limits.append(describe_hours(plan.hours))
+    return f"{text} ({', '.join(limits)})" if limits else text
+
+
+def describe_place(plan: QuestionPlan) -> str:
+    """Describe the cameras of a plan: `at gate and yard`; empty for all cameras."""
+    names = [format_camera(each) for each in plan.places or plan.cameras]
+    return translate("at {cameras}", cameras=join_first(names, _MAX_PLACES)) if names else ""
+
+
+def at_camera(what: str, camera: str) -> str:
+    """Add the name of a camera: `red car at gate`."""
+    return translate("{what} at {camera}", what=what, camera=format_camera(camera))
+
+
+def describe_event(event: Event) -> str:
+    """Describe one event: `person in red at gate, from … to …`."""
+    times = format_range(event.start_us, event.end_us)
+    return translate("{what}, from {range}", what=describe_object(event), range=times)
+
+
+def describe_object(event: Event) -> str:
+    """Describe class, colours and camera, or quote the text."""
+    what: str = add_colours(name_class(event.label), event.colours, worn=event.label == "person")
+    if event.plate:
+        what += f" {describe_plate(event)}"
+        if event.plate_match == "near":
+            what = translate("{vehicle}, a near match,", vehicle=what)
+    return at_camera(quote_event(event) or what, event.camera)
+
+
+def quote_event(event: Event) -> str:
+    """Quote what was said or read; empty for an object."""
+    if event.is_foreign_speech:
+        return translate("speech in another language")
+    return quote(event.text) if event.text else ""

@@ -1,0 +1,209 @@
+"""The models that `kilocam models` knows. A further model needs an entry, a converter and a trial.
+
+This module loads no library for models, so API servers can list the entries.
+"""
+
+import os
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+
+from kilocam.analysis.models.manifest import (
+    SMALL_SPEECH_MODEL,
+    SPEECH_MODEL,
+    STRONG_MODEL,
+    TINY_SPEECH_MODEL,
+    YOLOX_MODEL,
+)
+from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
+from kilocam.model_catalogue.setup.http_download import RemoteFile
+
+HUGGING_FACE = "https://huggingface.co"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CatalogueEntry:
+    """A model, and where its makers publish it."""
+
+    name: str
+    version: str
+    """It changes with the makers' files, and with a conversion that gives other numbers."""
+    purpose: str
+    licence: str
+    source: str
+    files: tuple[RemoteFile, ...]
+    """The weights come first."""
+    installed_bytes: int
+    converter: str
+    """Module of `conversion`, with a function `convert`."""
+    trial: str
+    """Function of `trial.py`."""
+    is_default: bool = False
+    """`kilocam setup` adds it. Of the speech models it adds one, if there is none."""
+    accepts_other_exports: bool = False
+    """A user's file with another hash is tried instead of refused. Only for files that are stored
+    unchanged: converters trust their input."""
+
+    @property
+    def download_bytes(self) -> int:
+        """The size of the makers' files."""
+        return sum(file.size_bytes for file in self.files)
+
+    def remote_files(self) -> list[RemoteFile]:
+        """The makers' files, on the mirror of Hugging Face that `HF_ENDPOINT` names, if any."""
+        mirror = os.environ.get("HF_ENDPOINT", "").strip().rstrip("/") or HUGGING_FACE
+        return [replace(f, url=f.url.replace(HUGGING_FACE, mirror, 1)) for f in self.files]
+
+
+_PinnedFile = tuple[str, int]
+"""SHA-256 and size."""
+_WHISPER_TOKENIZER = ("27fc476bfe7f17299480be2273fc0608e4d5a99aba2ab5dec5374b4482d1a566", 2_480_466)
+
+
+def _whisper_entry(
+    name: str,
+    *,
+    purpose: str,
+    revision: str,
+    weights: _PinnedFile,
+    options: _PinnedFile,
+    installed_bytes: int,
+) -> CatalogueEntry:
+    folder = f"{HUGGING_FACE}/openai/{name}/resolve/{revision}"
+    files = {
+        "model.safetensors": weights,
+        "generation_config.json": options,
+        "tokenizer.json": _WHISPER_TOKENIZER,
+    }
+    return CatalogueEntry(
+        name=name,
+        version=f"{revision[:8]}-1",
+        purpose=purpose,
+        licence="Apache-2.0",
+        source=f"Hugging Face openai/{name}, revision {revision[:8]}",
+        files=tuple(
+            RemoteFile(url=f"{folder}/{file}", sha256=sha256, size_bytes=size_bytes)
+            for file, (sha256, size_bytes) in files.items()
+        ),
+        installed_bytes=installed_bytes,
+        converter="whisper",
+        trial="try_speech_model",
+    )
+
+
+_DETR = f"{HUGGING_FACE}/facebook/detr-resnet-50/resolve/1d5f47bd3bdd2c4bbfa585418ffe6da5028b4c0b"
+_SIGLIP = (
+    f"{HUGGING_FACE}/google/siglip2-base-patch16-224/resolve/"
+    "75de2d55ec2d0b4efc50b3e9ad70dba96a7b2fa2"
+)
+_SMOLVLM = (
+    f"{HUGGING_FACE}/HuggingFaceTB/SmolVLM-256M-Instruct/resolve/"
+    "d039ab0d4b9311b617e8ffec1d06c8464364aeb3"
+)
+_ENTRIES = (
+    CatalogueEntry(
+        name=YOLOX_MODEL,
+        version="0.1.1rc0",
+        purpose="Finds people, vehicles and animals; better than the built-in detector.",
+        licence="Apache-2.0",
+        source="GitHub Megvii-BaseDetection/YOLOX, release 0.1.1rc0",
+        files=(
+            RemoteFile(
+                url="https://github.com/Megvii-BaseDetection/YOLOX/releases/download/0.1.1rc0/"
+                "yolox_nano.onnx",
+                sha256="c789161ed43c8269fcd4e67c67eeeb4e80c622da2eb296a20bc6007bd18a0b7d",
+                size_bytes=3_659_407,
+            ),
+        ),
+        installed_bytes=3_659_407,
+        converter="yolox",
+        trial="try_detector",
+        is_default=True,
+        accepts_other_exports=True,
+    ),
+    CatalogueEntry(
+        name=STRONG_MODEL,
+        version="1d5f47bd-1",
+        purpose="Takes a second look at motion without an object; finds more people at night.",
+        licence="Apache-2.0",
+        source="Hugging Face facebook/detr-resnet-50, revision 1d5f47bd",
+        files=(
+            RemoteFile(
+                url=f"{_DETR}/model.safetensors",
+                sha256="830f5e2eeaada8c8c8281779dcc8ab12833972eb8514ed0a35be6c1d4420ad81",
+                size_bytes=166_587_896,
+            ),
+        ),
+        installed_bytes=166_400_000,
+        converter="detr",
+        trial="try_strong_detector",
+    ),
+    CatalogueEntry(
+        name=DESCRIPTION_MODEL,
+        version="75de2d55-1",
+        purpose="Searches by description, and finds the same person on other cameras.",
+        licence="Apache-2.0",
+        source="Hugging Face google/siglip2-base-patch16-224, revision 75de2d55",
+        files=(
+            RemoteFile(
+                url=f"{_SIGLIP}/model.safetensors",
+                sha256="612923381c76ec5a9bed335d1c48827e3f2e506ac31b044b63b2031fadee6a0b",
+                size_bytes=1_500_800_904,
+            ),
+            RemoteFile(
+                url=f"{_SIGLIP}/tokenizer.json",
+                sha256="cb9140fae3ac5122c972d37adf83e1248471a38147ad76f8215c8872c6fd8322",
+                size_bytes=34_363_039,
+            ),
+        ),
+        installed_bytes=420_000_000,
+        converter="siglip",
+        trial="try_joint_model",
+    ),
+    CatalogueEntry(
+        name=VISION_MODEL,
+        version="d039ab0d-1",
+        purpose="Checks pictures for questions and alerts, such as a worker without a helmet.",
+        licence="Apache-2.0",
+        source="Hugging Face HuggingFaceTB/SmolVLM-256M-Instruct, revision d039ab0d",
+        files=(
+            RemoteFile(
+                url=f"{_SMOLVLM}/model.safetensors",
+                sha256="74dea5904032e5ae99a2e0eef5179e6ac0f1dedc3ab0c7c2a5d4d387c843203e",
+                size_bytes=513_028_808,
+            ),
+            RemoteFile(
+                url=f"{_SMOLVLM}/tokenizer.json",
+                sha256="5ece781dc8d2b2f3e2f289ca0ae50b17cfc27dd27bfe7971bb8241e0b964331a",
+                size_bytes=3_548_256,
+            ),
+        ),
+        installed_bytes=245_000_000,
+        converter="smolvlm",
+        trial="try_vision_model",
+    ),
+    _whisper_entry(
+        SPEECH_MODEL,
+        purpose="Transcribes speech, and recognises speech in other languages.",
+        revision="e37978b90ca9030d5170a5c07aadb050351a65bb",
+        weights=("07cadb9f25677c8d50df603e66a98fbd842cce45047139baeb16e6219a1e807b", 290_403_936),
+        options=("444b3f636d2fff89dd9ecf549e2a085b61f7ff0fa0246d4628bac6a3b8cc9ba4", 3807),
+        installed_bytes=80_000_000,
+    ),
+    _whisper_entry(
+        TINY_SPEECH_MODEL,
+        purpose="Transcribes speech in half the time of whisper-base, with more mistakes.",
+        revision="169d4a4341b33bc18d8881c4b69c2e104e1cc0af",
+        weights=("7ebd0e69e78190ffe1438491fa05cc1f5c1aa3a4c4db3bc1723adbb551ea2395", 151_061_672),
+        options=("a5d5325911f16e74001a72fa13d6e208eee51548f994646de1f4b4cc8b35b512", 3747),
+        installed_bytes=44_000_000,
+    ),
+    _whisper_entry(
+        SMALL_SPEECH_MODEL,
+        purpose="Transcribes speech better than whisper-base, in three times the time.",
+        revision="973afd24965f72e36ca33b3055d56a652f456b4d",
+        weights=("1d7734884874f1a1513ed9aa760a4f8e97aaa02fd6d93a3a85d27b2ae9ca596b", 966_995_080),
+        options=("71565b8ef50d0bf7a1193ed4bbed195b94e70c18894d81bba2f1233dcec3ab53", 3868),
+        installed_bytes=252_000_000,
+    ),
+)
+CATALOGUE: Mapping[str, CatalogueEntry] = {entry.name: entry for entry in _ENTRIES}

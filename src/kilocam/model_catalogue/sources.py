@@ -1,0 +1,93 @@
+"""Gets the makers' files of a model: downloads them, or finds them in a user's folder."""
+
+import shutil
+from collections.abc import Callable
+from pathlib import Path
+
+from kilocam.analysis.errors import DownloadError, SetupError
+from kilocam.analysis.models.manifest import file_digest
+from kilocam.core.units import format_size
+from kilocam.model_catalogue.entries import CatalogueEntry
+from kilocam.model_catalogue.setup.download_retries import DownloadRetries
+from kilocam.model_catalogue.setup.http_download import DownloadOptions, RemoteFile, download_file
+
+SPARE_BYTES = 200_000_000
+"""Stays free on the disk, which may also hold footage and the database."""
+MAX_EXPORT_BYTES = 100_000_000
+
+
+def download_sources(
+    entry: CatalogueEntry,
+    folder: Path,
+    on_bytes: Callable[[int], None],
+    patience_s: float,
+    retries: DownloadRetries | None = None,
+) -> list[Path]:
+    """Complete the files in `folder`; `on_bytes` gets the length of them all as it grows.
+
+    Raises:
+        SetupError: the disk is too full, or a download failed.
+    """
+    folder.mkdir(parents=True, exist_ok=True)
+    present = sum(file.stat().st_size for file in folder.iterdir())
+    check_space(folder, entry.download_bytes - present + entry.installed_bytes)
+    options, retries = DownloadOptions(patience_s=patience_s), retries or DownloadRetries()
+    before = 0
+    for remote in entry.remote_files():
+
+        def report(length: int, before: int = before) -> None:
+            on_bytes(before + length)
+
+        try:
+            download_file(remote, folder / remote.name, report, options, retries)
+        except DownloadError as error:
+            raise SetupError(
+                f"{error}; check the network and run kilocam models add {entry.name}, "
+                "or give that command the files with --from"
+            ) from None
+        before += remote.size_bytes
+    return [folder / remote.name for remote in entry.files]
+
+
+def find_sources(entry: CatalogueEntry, given: Path) -> list[Path]:
+    """Find and check the files in a folder, in its subfolder NAME, or at and beside a file.
+
+    Raises:
+        SetupError: a file is missing, or is not the makers' and has to be.
+    """
+    if given.is_dir():
+        folder = given / entry.name if (given / entry.name).is_dir() else given
+        paths = [folder / remote.name for remote in entry.files]
+    else:
+        paths = [given, *(given.parent / remote.name for remote in entry.files[1:])]
+    for path, remote in zip(paths, entry.files, strict=True):
+        if not path.is_file():
+            raise SetupError(f"the file {path} is missing; get it from {remote.url}")
+    for path, remote in zip(paths, entry.files, strict=True):
+        if not _is_acceptable(entry, path, remote):
+            raise SetupError(
+                f"{path} is not the makers' {remote.name} (SHA-256 differs); "
+                f"get it from {remote.url}"
+            )
+    return [path.absolute() for path in paths]
+
+
+def check_space(folder: Path, needed_bytes: int) -> None:
+    """Check that this much can be written.
+
+    Raises:
+        SetupError: it cannot.
+    """
+    free = shutil.disk_usage(folder).free
+    if free < needed_bytes + SPARE_BYTES:
+        raise SetupError(
+            f"it needs {format_size(needed_bytes + SPARE_BYTES)} on the disk of the models, which "
+            f"has {format_size(free)} free; make room, or set KILOCAM_CACHE to another folder"
+        )
+
+
+def _is_acceptable(entry: CatalogueEntry, path: Path, remote: RemoteFile) -> bool:
+    size = path.stat().st_size
+    if entry.accepts_other_exports:
+        return size <= MAX_EXPORT_BYTES
+    return size == remote.size_bytes and file_digest(path) == remote.sha256

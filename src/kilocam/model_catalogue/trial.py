@@ -1,0 +1,108 @@
+"""Tries a new model on a known picture or recording, through the code that will use it.
+
+The picture shows one man with a camera on a tripod (see `NOTICE`). Each function raises
+`ModelError` if the model does not run, or sees something else.
+"""
+
+from importlib import resources
+from typing import cast
+
+import numpy as np
+from PIL import Image
+
+from kilocam.analysis.detection.detector import THRESHOLD, Pixels
+from kilocam.analysis.detection.detr import DetrDetector
+from kilocam.analysis.detection.plugins import (
+    Detector,
+    ScalingDetector,
+    has_fixed_size,
+    make_detector,
+)
+from kilocam.analysis.errors import ModelError
+from kilocam.analysis.models.manifest import Model
+from kilocam.analysis.picture_reader import PictureReader
+from kilocam.core.types.geometry import iou
+from kilocam.enrichments.audio.audio_reader import AudioSegment
+from kilocam.enrichments.embeddings.image_model import ObjectEmbedder
+from kilocam.enrichments.embeddings.text_model import TextEmbedder
+from kilocam.enrichments.embeddings.types import TextEmbeddingTask
+from kilocam.enrichments.vision_language.engine import VisionEngine
+from kilocam.enrichments.vision_language.types import VisionTask
+from kilocam.media import decode_audio_file, encode_jpeg
+
+_SIDE = 416
+_MAN = (0.0, 0.12, 0.64, 0.87)
+_MIN_OVERLAP = 0.7
+"""A box around the whole picture has 0.56."""
+_RIGHT_TEXT = "a man with a camera on a tripod"
+_WRONG_TEXTS = ("a red delivery van", "a woman with a stroller", "a cat")
+_MIN_LEAD = 0.05
+"""By which the cosine of the right text exceeds those of the wrong ones."""
+
+
+def try_detector(model: Model) -> None:
+    """The detector finds the man."""
+    _expect_man(make_detector(model))
+
+
+def try_strong_detector(model: Model) -> None:
+    """DETR finds the man."""
+    _expect_man(DetrDetector(model))
+
+
+def try_joint_model(model: Model) -> None:
+    """The picture is clearly nearer to its description than to other texts."""
+    pictures = ObjectEmbedder(model, PictureReader())
+    picture = pictures.vector(known_picture(pictures.width, pictures.height))
+    del pictures  # no worker holds both networks either
+    texts = TextEmbedder(model)
+    right, *wrong = (
+        float(picture @ texts.embed(TextEmbeddingTask(text=text)).vector)
+        for text in (_RIGHT_TEXT, *_WRONG_TEXTS)
+    )
+    if not all(right >= each + _MIN_LEAD for each in wrong):
+        raise ModelError("it does not match a known picture with its description")
+
+
+def try_vision_model(model: Model) -> None:
+    """The model sees the camera, and no dog."""
+    engine, jpeg = VisionEngine(model), encode_jpeg(known_picture(_SIDE, _SIDE))
+    camera, dog = (
+        engine.answer(VisionTask(jpeg=jpeg, question=f"Is there a {each}? Answer yes or no."))
+        for each in ("camera", "dog")
+    )
+    if not camera > 0.5 > dog:
+        raise ModelError("it does not tell what a known picture shows")
+
+
+def try_speech_model(model: Model) -> None:
+    """The model understands a sentence."""
+    from kilocam.enrichments.audio.whisper_model import WhisperRecogniser  # slow to import
+
+    transcript = WhisperRecogniser(model).transcribe(known_speech(), "en")
+    if transcript is None or "young man" not in transcript.text.lower():
+        raise ModelError("it does not understand a known recording")
+
+
+def known_speech() -> AudioSegment:
+    """A real voice that says "He was not an ill-disposed young man"."""
+    with resources.as_file(resources.files(__package__) / "known_speech.opus") as file:
+        return AudioSegment(0, decode_audio_file(file))
+
+
+def known_picture(width: int, height: int) -> Pixels:
+    """The picture in this size, RGB."""
+    with (resources.files(__package__) / "known_picture.jpg").open("rb") as file:
+        picture = Image.open(file).convert("RGB")
+    return np.array(picture.resize((width, height), Image.Resampling.BILINEAR))
+
+
+def _expect_man(detector: Detector) -> None:
+    if has_fixed_size(detector):
+        size = detector.width, detector.height
+    else:
+        size = cast("ScalingDetector", detector).input_size(_SIDE, _SIDE)
+    found = detector.detect(known_picture(*size), 1.0, 0)
+    people = [each for each in found if each.label == "person" and each.score >= THRESHOLD]
+    if not any(iou(each.box, _MAN) >= _MIN_OVERLAP for each in people):
+        raise ModelError("it does not find the person in a known picture")

@@ -1,0 +1,1 @@
+"""Summaries of stored events: review, charts, the daily digest and the timeline."""

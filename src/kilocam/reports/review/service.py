@@ -1,0 +1,194 @@
+"""Lists, counts and marks incidents. They are computed from events at each request."""
+
+from collections import defaultdict
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
+from dataclasses import replace
+
+from kilocam.core.units import DAY_US
+from kilocam.database import Row, TenantDatabase, Transaction
+from kilocam.events.columns import load_event_queries
+from kilocam.events.errors import map_event_errors
+from kilocam.events.partitions import earliest_row_us
+from kilocam.events.search.incidents import STEP_US
+from kilocam.events.search.ranking import use_custom_plans
+from kilocam.events.types import Event, event_from_row
+from kilocam.reports.review.incident_scan import has_events, load_parts, scan_incidents
+from kilocam.reports.review.neighbours import join_neighbours
+from kilocam.reports.review.ranges import SQL, CameraRange, fetch_in_ranges
+from kilocam.reports.review.types import ClassTally, IncidentCard, IncidentPart, Position, Selection
+
+_EVENT_SQL = load_event_queries()
+_BLINDING_FAULTS = ("offline", "frozen", "black", "covered")
+_MAX_FAULTS = 2000
+
+
+class ReviewService:
+    """Incidents and their marks; all methods raise `EventsUnavailable` without the database."""
+
+    def __init__(self, database: TenantDatabase) -> None:
+        self._database = database
+
+    async def present_state(self, tenant: str, from_us: int) -> tuple[int, list[str]]:
+        """The present `as_of`, and the cameras with windows since a time, removed or not."""
+        async with self._for(tenant) as transaction:
+            rows = await transaction.fetch(_EVENT_SQL["cameras"], tenant, from_us - DAY_US)
+            return await transaction.fetchval(_EVENT_SQL["now_at"]), [row["camera"] for row in rows]
+
+    async def cards(
+        self, selection: Selection, limit: int, before: Position | None = None
+    ) -> tuple[list[IncidentCard], Position | None]:
+        """A page of incidents, newest first, and where the next one begins."""
+        async with self._for(selection.tenant) as transaction:
+            incidents, after = await scan_incidents(transaction, selection, limit, before)
+            return await _load_cards(transaction, selection, incidents), after
+
+    async def card_of(self, selection: Selection, event: Event) -> IncidentCard | None:
+        """The incident of an event, with that event's picture; None if it is not selected."""
+        if (selection.labels and event.label not in selection.labels) or (
+            selection.zones and selection.zones.isdisjoint(event.zones)
+        ):
+            return None
+        cameras = {event.camera, *selection.neighbours.get(event.camera, ())} & selection.cameras
+        at_us = event.start_us
+        ranges = [CameraRange(each, at_us - STEP_US, at_us + STEP_US) for each in cameras]
+        async with self._for(selection.tenant) as transaction:
+            parts = await load_parts(transaction, selection, ranges)
+            incidents, _ = join_neighbours(parts, selection.neighbours, len(parts))
+            holding = [each for each in incidents if any(_holds(part, event) for part in each)]
+            cards = await _load_cards(transaction, selection, holding[:1])
+        if not cards:
+            return None
+        others = (each for each in cards[0].pictures if each.camera != event.camera)
+        return replace(cards[0], pictures=(event, *others))
+
+    async def count(self, selection: Selection, limit: int) -> tuple[int, bool]:
+        """The number of incidents up to a limit, and whether there are more."""
+        async with self._for(selection.tenant) as transaction:
+            incidents, after = await scan_incidents(transaction, selection, limit)
+        return len(incidents), after is not None
+
+    async def has_incidents(self, selection: Selection) -> bool:
+        """Whether a list would show any."""
+        async with self._for(selection.tenant) as transaction:
+            found = await has_events(transaction, selection)
+            if found and selection.only_unseen:
+                return bool((await scan_incidents(transaction, selection, 1))[0])
+            return found
+
+    async def events(
+        self, selection: Selection, ranges: Sequence[CameraRange], page: range, *, seen: bool
+    ) -> list[Event]:
+        """Some of an incident's events, in order of time."""
+        async with self._for(selection.tenant) as transaction:
+            rows = await fetch_in_ranges(
+                transaction, "events_of_ranges", selection, ranges, seen, page.start, len(page)
+            )
+        return [event_from_row(row) for row in rows]
+
+    async def faults(self, selection: Selection) -> list[tuple[str, CameraRange]]:
+        """Label and time of the faults during which a camera showed nothing, the longest first."""
+        span = selection.tenant, selection.from_us, selection.to_us
+        async with self._for(selection.tenant) as transaction:
+            rows = await transaction.fetch(
+                SQL["faults"], *span, list(selection.cameras), _BLINDING_FAULTS, _MAX_FAULTS
+            )
+        return [(e["label"], CameraRange(e["camera"], e["start_us"], e["end_us"])) for e in rows]
+
+    async def mark(
+        self,
+        selection: Selection,
+        ranges: Sequence[CameraRange] | None,
+        actor: str,
+        id_: str,
+        *,
+        seen: bool = True,
+    ) -> None:
+        """Mark the selected events in some ranges, or else all as seen; `id_` is for `undo`."""
+        is_whole = ranges is None
+        if ranges is None:
+            ranges = [CameraRange(e, selection.from_us, selection.to_us) for e in selection.cameras]
+        if ranges:
+            async with self._for(selection.tenant) as transaction:
+                await transaction.execute(
+                    SQL["put_marks"], selection.tenant, id_, *zip(*ranges, strict=True),
+                    sorted(selection.labels) or None, sorted(selection.zones) or None,
+                    selection.as_of, seen or is_whole, is_whole, actor,
+                )  # fmt: skip
+
+    async def mark_events(
+        self,
+        tenant: str,
+        events: Sequence[str],
+        cameras: Sequence[str],
+        actor: str,
+        id_: str,
+        *,
+        seen: bool,
+    ) -> None:
+        """Mark single events, if they are of these cameras (empty: all)."""
+        named = events, earliest_row_us(events), cameras or None
+        async with self._for(tenant) as transaction:
+            await transaction.execute(SQL["put_event_marks"], tenant, *named, id_, seen, actor)
+
+    async def seen_events(
+        self, tenant: str, events: Sequence[str], cameras: Sequence[str]
+    ) -> dict[str, str]:
+        """The actor for those of some events that are seen, and of these cameras (empty: all)."""
+        named = events, earliest_row_us(events), cameras or None
+        async with self._for(tenant) as transaction:
+            rows = await transaction.fetch(SQL["seen_events"], tenant, *named)
+        return {row["id"]: row["seen_by"] for row in rows if row["seen_by"]}
+
+    async def undo(self, tenant: str, id_: str, actor: str) -> None:
+        """Take back a mark of this actor. Other marks of the same events stay."""
+        async with self._for(tenant) as transaction:
+            await transaction.execute(SQL["drop_marks"], tenant, id_, actor)
+
+    @asynccontextmanager
+    async def _for(self, tenant: str) -> AsyncIterator[Transaction]:
+        with map_event_errors():
+            async with self._database.for_tenant(tenant) as transaction:
+                await use_custom_plans(transaction)
+                yield transaction
+
+
+def _holds(part: IncidentPart, event: Event) -> bool:
+    is_within = part.start_us <= event.start_us <= part.last_us
+    return part.camera == event.camera and event.label in part.labels and is_within
+
+
+async def _load_cards(
+    transaction: Transaction, selection: Selection, incidents: Sequence[Sequence[IncidentPart]]
+) -> list[IncidentCard]:
+    """An incident that was marked or withdrawn since the scan is left out."""
+    parts = [part for incident in incidents for part in incident]
+    ranges = [CameraRange(each.camera, each.start_us, each.last_us + 1) for each in parts]
+    seen = [each.is_seen for each in parts]
+    tallies = defaultdict[IncidentPart, list[Row]](list)
+    for row in await fetch_in_ranges(transaction, "tallies", selection, ranges, seen):
+        tallies[parts[row["number"] - 1]].append(row)
+    found = ((each, [row for part in each for row in tallies[part]]) for each in incidents)
+    return [_card(incident, rows) for incident, rows in found if rows]
+
+
+def _card(parts: Sequence[IncidentPart], rows: Sequence[Row]) -> IncidentCard:
+    by_label = defaultdict[str, list[Row]](list)
+    best: dict[str, Row] = {}
+    for row in sorted(rows, key=lambda each: -each["rank"]):
+        by_label[row["label"]].append(row)
+        best.setdefault(row["camera"], row)
+    return IncidentCard(
+        parts=tuple(sorted(parts, key=lambda each: (each.start_us, each.camera))),
+        classes=tuple(
+            ClassTally(
+                label=label,
+                event_count=sum(row["events"] for row in of_label),
+                at_once=max(row["at_once"] for row in of_label),
+            )
+            for label, of_label in by_label.items()
+        ),
+        zones=tuple(sorted({zone for row in rows for zone in row["all_zones"]})),
+        pictures=tuple(map(event_from_row, best.values())),
+        seen_by=rows[0]["seen_by"] or "",
+    )

@@ -1,0 +1,1 @@
+"""Finds events by what their pictures show: embeddings, and checks by a vision-language model."""

@@ -1,0 +1,97 @@
+"""Scores the events of a picture check with the text-image model, as their embeddings arrive."""
+
+from collections.abc import Sequence
+from typing import NamedTuple, Self
+
+from kilocam.database import TenantDatabase
+from kilocam.events.errors import EventsUnavailable
+from kilocam.events.types import Event
+from kilocam.visual_search.embeddings.description_scores import Description, Floats
+from kilocam.visual_search.embeddings.description_search import TextModel
+from kilocam.visual_search.embeddings.on_demand import EmbeddingOrder, OnDemandEmbeddings
+from kilocam.visual_search.embeddings.stored_vectors import read_vectors
+from kilocam.visual_search.picture_checks.interfaces import PermittedPictures
+
+MIN_HOPEFUL_LOGITS = 0.5
+"""A picture with less of a lead over the neutral texts is not worth the vision model's time."""
+
+
+class PictureScore(NamedTuple):
+    """What the text-image model says of a picture; better ones are greater."""
+
+    is_good: bool
+    rank: float
+    is_hopeless: bool
+
+    @classmethod
+    def of(cls, description: Description, picture: Floats, label: str) -> Self:
+        """Score an embedding. A model without a scale for its cosines only ranks."""
+        judges = bool(description.logit_scale)
+        return cls(
+            judges and description.is_good_match(picture, label),
+            description.rank(picture, label),
+            judges and description.lead_logits(picture, label) < MIN_HOPEFUL_LOGITS,
+        )
+
+
+class EventRanking:
+    """The scores of one request. It has none until `begin`. Methods raise `EventsUnavailable`."""
+
+    def __init__(
+        self,
+        database: TenantDatabase,
+        texts: TextModel,
+        missing: OnDemandEmbeddings,
+        pictures: PermittedPictures,
+    ) -> None:
+        self._database = database
+        self._texts = texts
+        self._missing = missing
+        self._pictures = pictures
+        self.model = missing.embedder.description_model()
+        self.judges = bool(self.model and texts.logit_scale(self.model))
+        self.scores: dict[str, PictureScore] = {}
+        self.waiting: dict[str, Event] = {}
+        """The events whose embeddings are being made."""
+        self._begun: tuple[Description, EmbeddingOrder] | None = None
+
+    async def begin(self, text: str, events: Sequence[Event]) -> None:
+        """Score the events that have an embedding, and order the others' in the given order."""
+        # Embeddings are made of pictures without masks.
+        events = [e for e in events if e.shows_object and e.id not in self._pictures.masks]
+        model, texts = self.model, self._texts
+        if not (model and text and events):
+            return
+        labels, scale = {each.label for each in events}, texts.logit_scale(model)
+        description = await Description.encode(
+            text, labels, lambda t: texts.encode(model, t), scale
+        )
+        lacking = await self._score(description, events)
+        order = self._missing.order_events(self._pictures.tenant, model, lacking)
+        self.waiting = {each.id: each for each in lacking}
+        self._begun = description, order
+
+    async def update(self, wait_s: float) -> None:
+        """Wait for embeddings, and score the new ones. After a failure, no event is waiting."""
+        if not self.waiting or self._begun is None:
+            return
+        description, order = self._begun
+        await order.wait(wait_s)
+        waiting, self.waiting, pending = self.waiting, {}, order.pending
+        if settled := [each for each in waiting.values() if each.id not in pending]:
+            await self._score(description, settled)
+        self.waiting = {id_: each for id_, each in waiting.items() if id_ in pending}
+        if problem := self._missing.problem(self.model):
+            raise EventsUnavailable(problem)
+
+    async def _score(self, description: Description, events: Sequence[Event]) -> list[Event]:
+        """Returns the events without an embedding."""
+        async with read_vectors(self._database, self._pictures.tenant) as vectors:
+            found = await vectors.by_id(self.model, events)
+        for event in events:
+            if event.id in found:
+                at_us, vector = found[event.id]
+                # In another picture, the object may have been under a mask.
+                if at_us == event.best_us or event.camera not in self._pictures.masked_cameras:
+                    self.scores[event.id] = PictureScore.of(description, vector, event.label)
+        return [each for each in events if each.id not in found]

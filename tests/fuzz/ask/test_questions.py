@@ -1,0 +1,47 @@
+"""Spliced sentences and changed plans are read or refused, and each plan survives its client."""
+
+import random
+from contextlib import suppress
+from dataclasses import replace
+
+from bench.plans import FILES, read_file
+
+from kilocam.ask.plan import Intent
+from kilocam.ask.public_plan import Plan, from_public, to_public
+from kilocam.ask.question_parser import parse_question
+from kilocam.events.errors import InvalidEventRequest
+
+SITE = {"cameras": ["front-door", "driveway", "back-yard"], "now_us": 1_798_288_200_000_000}
+CITED = "0123abcd-0123-4567-89ab-0123456789ab"
+NOISE = [*"\"'~,?{\\\0é犬²", "99", "25:61", '"a b"', "or", "not", "{0}", "9" * 30, "0 minutes"]
+ROUNDS = 2000
+
+
+def spliced(chance):
+    files = [path for path in FILES if path.name.startswith("en")]
+    texts = [each.texts[-1].split() for path in files for each in read_file(path)]
+    for _ in range(ROUNDS):
+        one, other = chance.choices(texts, k=2)
+        noise = chance.choices(NOISE, k=chance.random() < 0.2)
+        yield [*one[: chance.randrange(9)], *noise, *other[chance.randrange(6) :]]
+
+
+def test_any_sentence_is_refused_or_its_plan_comes_back_unchanged():
+    previous = None
+    for words in spliced(random.Random(1)):
+        try:
+            plan = parse_question(" ".join(words), previous=previous, zone_names=["lawn"], **SITE)
+        except InvalidEventRequest:
+            continue
+        plan = replace(plan, cited=CITED)
+        previous = from_public(Plan.model_validate_json(to_public(plan).model_dump_json()), **SITE)
+        assert previous == plan, words
+
+
+def test_any_words_of_a_plan_are_read_or_refused():
+    chance = random.Random(2)
+    for words in spliced(chance):
+        classes = chance.sample(["person", "vehicle", "cyclist", "speech"], chance.randrange(3))
+        plan = Plan(intent=chance.choice(list(Intent)), classes=classes, words=words)
+        with suppress(InvalidEventRequest):
+            assert "\0" not in from_public(plan, **SITE).text

@@ -1,0 +1,5 @@
+"""Real footage."""
+
+from tests.integration.analysis.conftest import busy, detector, still, street
+
+__all__ = ["busy", "detector", "still", "street"]

@@ -1,0 +1,233 @@
+"""Adding and removing a model, with a server on this machine in place of its makers."""
+
+import hashlib
+import json
+import math
+import os
+import shutil
+import subprocess
+import sys
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import onnx
+import pytest
+from onnx import helper, numpy_helper
+from tests.fakes.file_server import FileServer
+from tests.fakes.yolox import yolox_network
+
+from kilocam.analysis.errors import SetupError
+from kilocam.analysis.models.built_in import link_models
+from kilocam.analysis.models.install_state import install_problem
+from kilocam.analysis.models.manifest import STRONG_MODEL, YOLOX_MODEL, is_installed, load_model
+from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.model_catalogue.entries import CATALOGUE
+from kilocam.model_catalogue.installer import InstallCancelled, ModelInstaller
+from kilocam.model_catalogue.setup import download_retries
+from kilocam.model_catalogue.status import entry_status
+
+
+def passing_network() -> bytes:
+    """It has the shapes of YOLOX, and always sees a person where the known picture has one."""
+    cells = np.zeros((1, 3549, 85), np.float32)
+    x, y, width, height = np.array([0.32, 0.555, 0.64, 0.87]) * 416 / 8
+    cells[0, 0, :6] = x, y, math.log(width), math.log(height), 1, 1
+    graph = helper.make_graph(
+        [helper.make_node("Identity", ["cells"], ["out"])],
+        "person",
+        [helper.make_tensor_value_info("in", onnx.TensorProto.FLOAT, (1, 3, 416, 416))],
+        [helper.make_tensor_value_info("out", onnx.TensorProto.FLOAT, cells.shape)],
+        [numpy_helper.from_array(cells, "cells")],
+    )
+    model = helper.make_model(graph, opset_imports=[helper.make_opsetid("", 11)], ir_version=7)
+    return model.SerializeToString()
+
+
+@pytest.fixture
+def makers() -> Iterator[FileServer]:
+    with FileServer(passing_network()) as server:
+        yield server
+
+
+@pytest.fixture
+def entry(makers):
+    return replace(CATALOGUE[YOLOX_MODEL], files=(makers.remote(),))
+
+
+def models(*arguments: object, cache: Path) -> subprocess.CompletedProcess[str]:
+    command = [sys.executable, "-m", "kilocam", "models", *map(str, arguments), "--cache", cache]
+    return subprocess.run(command, capture_output=True, text=True, check=False, timeout=280)
+
+
+def test_model_appears_only_after_its_trial_and_leaves_nothing_behind(entry, makers, tmp_path):
+    seen = {}
+
+    def note(progress):
+        seen[progress.step] = [each.name for each in tmp_path.glob("[!.]*")]
+
+    installer = ModelInstaller(entry, tmp_path, note)
+    assert installer.add()
+    assert seen == {"checking": [], "downloading": [], "converting": [], "trying": []}
+    model = load_model(YOLOX_MODEL, tmp_path)
+    assert (model.network, model.manifest.version) == (makers.content, entry.version)
+    assert (model.manifest.classes[0], model.manifest.classes[79]) == ("person", "toothbrush")
+    assert not installer.add()
+
+    (tmp_path / model.manifest.file).unlink()
+    assert entry_status(entry, tmp_path).state == "failed"
+    assert installer.remove()
+    assert [each.name for each in tmp_path.rglob("*") if each.is_file()] == ["yolox-nano.lock"]
+    assert not installer.remove()
+
+
+def test_second_installation_waits_for_the_first(entry, makers, tmp_path):
+    makers.may_answer.clear()
+
+    def release(progress):
+        if "waiting" in progress.step:
+            makers.may_answer.set()
+
+    with ThreadPoolExecutor() as pool:
+        both = [pool.submit(ModelInstaller(entry, tmp_path, release).add) for _ in range(2)]
+    assert sorted(each.result() for each in both) == [False, True]
+    assert len(makers.requests) == 1
+
+
+def test_interrupted_installation_is_reported_and_resumed(entry, makers, tmp_path, monkeypatch):
+    monkeypatch.setattr(download_retries, "backoff", lambda *_: 0)
+
+    def interrupt(progress):
+        if progress.done_bytes:
+            raise KeyboardInterrupt
+
+    makers.cut_after = [1000]
+    with pytest.raises(KeyboardInterrupt):
+        ModelInstaller(entry, tmp_path, interrupt).add()
+    assert "interrupted" in install_problem(YOLOX_MODEL, tmp_path)
+
+    makers.status = 503
+    with pytest.raises(SetupError, match="503"):
+        ModelInstaller(entry, tmp_path).add()
+    assert makers.requests[-1].headers["Range"].startswith("bytes=")
+    assert "503" in entry_status(entry, tmp_path).problem
+
+
+def test_removal_stops_the_wait_for_a_busy_server(entry, makers, tmp_path):
+    makers.faults, makers.retry_after = [503], "500"
+    waiting = threading.Event()
+    with ThreadPoolExecutor() as pool:
+        installer = ModelInstaller(entry, tmp_path, lambda now: now.cause and waiting.set())
+        adding = pool.submit(installer.add)
+        assert waiting.wait(60)
+        ModelInstaller(entry, tmp_path).remove()
+    assert isinstance(adding.exception(), InstallCancelled)
+
+
+def test_built_in_model_is_linked_and_stays_removed_until_it_is_added(entry, makers, tmp_path):
+    image, volume = tmp_path / "image", tmp_path / "volume"
+    ModelInstaller(entry, image).add()
+    installer = ModelInstaller(entry, volume)
+    link_models(image, volume)
+    assert installer.intact_manifest()
+    assert installer.remove()
+    link_models(image, volume)
+    assert entry_status(entry, volume).state == "available"
+    assert installer.add()
+    assert (entry_status(entry, volume).state, len(makers.requests)) == ("installed", 1)
+
+    ModelInstaller(entry, image).remove()  # as a new image without it
+    link_models(image, volume)
+    assert not any(each.is_symlink() for each in volume.iterdir())
+    assert installer.add()
+    ModelInstaller(entry, image).add()
+    link_models(image, volume)
+    assert not any(each.is_symlink() for each in volume.iterdir())
+
+
+@pytest.mark.parametrize("volume", ["volume", "/dev/null/read-only"])
+def test_commands_see_the_built_in_models(entry, tmp_path, volume):
+    ModelInstaller(entry, tmp_path / "image/models").add()
+    caches = {"KILOCAM_BUILT_IN_CACHE": tmp_path / "image", "KILOCAM_CACHE": tmp_path / volume}
+    command = [sys.executable, "-m", "kilocam", "models", "list"]
+    assert "installed" in subprocess.check_output(command, env=os.environ | caches, text=True)
+
+
+def test_removal_stops_a_download(entry, makers, tmp_path):
+    makers.content, makers.endless_bytes = b"", entry.download_bytes
+    begun = threading.Event()
+    with ThreadPoolExecutor() as pool:
+        installer = ModelInstaller(entry, tmp_path, lambda now: now.done_bytes and begun.set())
+        adding = pool.submit(installer.add)
+        assert begun.wait(60)
+        assert entry_status(entry, tmp_path).step == "downloading"
+        assert ModelInstaller(entry, tmp_path).remove()
+    assert isinstance(adding.exception(), InstallCancelled)
+    assert entry_status(entry, tmp_path).state == "available"
+
+
+def test_full_disk_is_noticed_before_the_download(entry, makers, tmp_path):
+    too_large = replace(entry, installed_bytes=shutil.disk_usage(tmp_path).total)
+    with pytest.raises(SetupError, match="make room"):
+        ModelInstaller(too_large, tmp_path).add()
+    assert not makers.requests
+
+
+def test_download_must_be_the_makers_file(entry, makers, tmp_path):
+    makers.content = makers.content[::-1]
+    with pytest.raises(SetupError, match="SHA-256"):
+        ModelInstaller(entry, tmp_path).add()
+    assert not is_installed(YOLOX_MODEL, tmp_path)
+
+
+def test_other_export_is_accepted_only_if_it_passes_the_trial(tmp_path):
+    (tmp_path / "yolox_nano.onnx").write_bytes(passing_network())
+    done = models("add", YOLOX_MODEL, "--from", tmp_path, cache=tmp_path)
+    assert "another export" in done.stdout
+    manifest = load_model(YOLOX_MODEL, tmp_path / "models").manifest
+    assert manifest.sha256 == hashlib.sha256(passing_network()).hexdigest()
+    assert "Megvii" not in manifest.source
+
+    (tmp_path / "blind.onnx").write_bytes(yolox_network())
+    done = models("add", YOLOX_MODEL, "--from", tmp_path / "blind.onnx", cache=tmp_path)
+    assert done.returncode == 1
+    assert "known picture" in done.stderr.splitlines()[-1]
+    assert load_model(YOLOX_MODEL, tmp_path / "models").manifest == manifest
+
+    listed = json.loads(models("list", "--json", cache=tmp_path).stdout)["items"]
+    assert [each["state"] for each in listed] == ["installed", *["available"] * 6]
+    assert listed[0]["source"] == manifest.source
+
+
+def test_carried_files_must_be_complete_and_the_makers(tmp_path):
+    installer = ModelInstaller(CATALOGUE[DESCRIPTION_MODEL], tmp_path / "models")
+    folder = tmp_path / DESCRIPTION_MODEL
+    folder.mkdir()
+    (folder / "model.safetensors").write_bytes(b"half of it")
+    with pytest.raises(SetupError, match=r"tokenizer\.json is missing"):
+        installer.add(tmp_path)
+    (folder / "tokenizer.json").write_text("{}")
+    with pytest.raises(SetupError, match="SHA-256"):
+        installer.add(folder / "model.safetensors")
+
+
+def test_process_that_the_system_kills_is_reported_as_lack_of_memory(entry, tmp_path, monkeypatch):
+    killed = tmp_path / "python"
+    killed.write_text("#!/bin/sh\nkill -9 $$\n")
+    killed.chmod(0o755)
+    monkeypatch.setattr(sys, "executable", str(killed))
+    with pytest.raises(SetupError, match="too little free memory"):
+        ModelInstaller(entry, tmp_path / "models").add()
+    assert not is_installed(YOLOX_MODEL, tmp_path / "models")
+
+
+@pytest.mark.full
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize("name", [STRONG_MODEL, DESCRIPTION_MODEL])
+def test_large_model_is_downloaded_converted_and_tried(name, tmp_path):
+    assert ModelInstaller(CATALOGUE[name], tmp_path).add()
+    size = sum(each.stat().st_size for each in tmp_path.rglob("*") if each.is_file())
+    assert size == pytest.approx(CATALOGUE[name].installed_bytes, rel=0.01)
