@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 
 from kilocam.api import CameraLookup
-from kilocam.api.operations.searches.similarity import SimilarityOperations
+from kilocam.api.operations.search.similarity import SimilarityOperations
 from kilocam.core import SystemClock
 from kilocam.core.types.analysis_results import EmbeddingOutcome
 from kilocam.database import TenantDatabase

@@ -36,17 +36,17 @@ from kilocam.analysis import Contribution, SkipReason, TimedBox
 from kilocam.api import CameraLookup, Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.operations.analysis_stats import AnalysisOperations
-from kilocam.api.operations.answers.reads import AnswerSources
-from kilocam.api.operations.ask import AskOperations
-from kilocam.api.operations.backfill import BackfillOperations
-from kilocam.api.operations.cameras import CameraOperations
-from kilocam.api.operations.digest import DigestOperations
-from kilocam.api.operations.events import EventOperations
-from kilocam.api.operations.footage import FootageOperations
-from kilocam.api.operations.long.states import StateOperations
-from kilocam.api.operations.rules import RuleOperations
-from kilocam.api.operations.searches.by_words import SearchOperations
+from kilocam.api.operations.ask.ask import AskOperations
+from kilocam.api.operations.ask.reads import AnswerSources
+from kilocam.api.operations.cameras.cameras import CameraOperations
+from kilocam.api.operations.events.backfill import BackfillOperations
+from kilocam.api.operations.events.events import EventOperations
+from kilocam.api.operations.events.rules import RuleOperations
+from kilocam.api.operations.footage.footage import FootageOperations
+from kilocam.api.operations.reports.digest import DigestOperations
+from kilocam.api.operations.search.by_words import SearchOperations
+from kilocam.api.operations.system.analysis_stats import AnalysisOperations
+from kilocam.api.operations.system.operation_states import StateOperations
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations

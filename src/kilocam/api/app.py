@@ -35,10 +35,10 @@ from kilocam.api.middleware import (
     PrivateByDefaultMiddleware,
 )
 from kilocam.api.openapi import PROBLEM_RESPONSE, OpenApiDocument
-from kilocam.api.operations.camera_controls import CONTROL_PROBLEMS
-from kilocam.api.operations.events import EVENT_PROBLEMS
-from kilocam.api.operations.outputs import OUTPUT_PROBLEMS
-from kilocam.api.operations.sites import SITE_PROBLEMS
+from kilocam.api.operations.cameras.camera_controls import CONTROL_PROBLEMS
+from kilocam.api.operations.events.events import EVENT_PROBLEMS
+from kilocam.api.operations.outputs.outputs import OUTPUT_PROBLEMS
+from kilocam.api.operations.sites.sites import SITE_PROBLEMS
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem, ProblemTranslator, install_error_handlers
 from kilocam.api.rate_limit import RateLimit

@@ -38,15 +38,15 @@ from kilocam.analysis import ObjectEmbedding, SkipReason, StageCount, TimedBox
 from kilocam.api import CameraLookup, Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.operations.analysis_stats import AnalysisOperations
-from kilocam.api.operations.events import EVENT_PROBLEMS, EventOperations
-from kilocam.api.operations.privacy import PrivacyOperations
-from kilocam.api.operations.searches.by_words import SearchOperations
-from kilocam.api.operations.searches.saved_searches import SavedSearchOperations
-from kilocam.api.operations.searches.similarity import (
+from kilocam.api.operations.alerts.saved_searches import SavedSearchOperations
+from kilocam.api.operations.events.events import EVENT_PROBLEMS, EventOperations
+from kilocam.api.operations.search.by_words import SearchOperations
+from kilocam.api.operations.search.similarity import (
     MAX_UPLOADS,
     MAX_UPLOADS_PER_TENANT,
 )
+from kilocam.api.operations.system.analysis_stats import AnalysisOperations
+from kilocam.api.operations.system.privacy import PrivacyOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.api.routes.alert_stream import AlertStreamRoute

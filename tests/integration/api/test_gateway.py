@@ -17,7 +17,7 @@ from tests.integration.api.conftest import SPEC, GatewayFixture, Stored, open_ga
 from kilocam import __version__
 from kilocam.api import RateLimit
 from kilocam.api.authentication import SESSION_COOKIE
-from kilocam.api.operations.searches.similarity import MAX_UPLOAD_BYTES
+from kilocam.api.operations.search.similarity import MAX_UPLOAD_BYTES
 from kilocam.core import format_time
 from kilocam.database import TenantDatabase
 from kilocam.fleet import SYSTEM, Principal, Role

@@ -15,7 +15,7 @@ from pydantic import ValidationError
 from kilocam.api.catalogue import Caller, Nothing
 from kilocam.api.https.certificates import PEM, ensure_certificate, list_hosts, read_chain
 from kilocam.api.https.listener import HttpsListener
-from kilocam.api.operations.access.https import HttpsOperations, SetHttps
+from kilocam.api.operations.accounts.https import HttpsOperations, SetHttps
 from kilocam.api.problems import Problem
 from kilocam.core.settings.http import HttpSettings, split_address
 from kilocam.fleet import InvalidField, Principal, Role

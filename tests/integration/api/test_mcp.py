@@ -33,10 +33,10 @@ from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.mcp_endpoint import PATH, McpEndpoint
 from kilocam.api.mcp_tools import SCHEME
-from kilocam.api.operations.cameras import CameraOperations
-from kilocam.api.operations.events import EventOperations
-from kilocam.api.operations.footage import FootageOperations
-from kilocam.api.operations.searches.by_words import SearchOperations
+from kilocam.api.operations.cameras.cameras import CameraOperations
+from kilocam.api.operations.events.events import EventOperations
+from kilocam.api.operations.footage.footage import FootageOperations
+from kilocam.api.operations.search.by_words import SearchOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time

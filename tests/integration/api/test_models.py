@@ -7,7 +7,7 @@ from tests.integration.api.conftest import GatewayFixture
 
 from kilocam.analysis import CanaryCounts, CanaryTrial, CanaryVerdict, ModelManifest
 from kilocam.analysis.canary.verdict import DetectorAgreement
-from kilocam.api.operations.models import ModelOperations
+from kilocam.api.operations.system.models import ModelOperations
 from kilocam.roles.analyst.model_status_file import model_list, write_model_status
 
 pytestmark = pytest.mark.asyncio

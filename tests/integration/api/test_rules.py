@@ -18,9 +18,9 @@ from kilocam.accounts.sessions import SessionManager
 from kilocam.api import CameraLookup, Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.operations.events import EventOperations
-from kilocam.api.operations.long.apply_rule import RuleEvaluation
-from kilocam.api.operations.rules import RuleOperations
+from kilocam.api.operations.events.apply_rule import RuleEvaluation
+from kilocam.api.operations.events.events import EventOperations
+from kilocam.api.operations.events.rules import RuleOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time

@@ -20,10 +20,10 @@ from kilocam.api import Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.long_calls import LongCalls
-from kilocam.api.operations.cameras import CameraOperations
-from kilocam.api.operations.long.analyse_windows import SkippedWindowOperations
-from kilocam.api.operations.long.fetch_footage import FetchOperations
-from kilocam.api.operations.sites import SiteCameraStatuses, SiteOperations
+from kilocam.api.operations.cameras.cameras import CameraOperations
+from kilocam.api.operations.events.analyse_windows import SkippedWindowOperations
+from kilocam.api.operations.footage.fetch_footage import FetchOperations
+from kilocam.api.operations.sites.sites import SiteCameraStatuses, SiteOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.core import CameraKey, format_time, make_timed_id, now_us

@@ -8,7 +8,7 @@ import pytest
 from tests.integration.fleet.conftest import FleetFixture
 
 from kilocam.api.catalogue import Caller
-from kilocam.api.operations.sites import (
+from kilocam.api.operations.sites.sites import (
     SiteCameraIn,
     SiteCameraStatuses,
     SiteOperations,

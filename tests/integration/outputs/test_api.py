@@ -15,7 +15,7 @@ from kilocam.accounts.sessions import SessionManager
 from kilocam.api import Catalogue, RateLimit
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.operations.outputs import OutputOperations
+from kilocam.api.operations.outputs.outputs import OutputOperations
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import mount_operations
 from kilocam.fleet import Fleet, Keyring, Principal, Role

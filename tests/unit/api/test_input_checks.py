@@ -3,7 +3,7 @@
 import pytest
 
 from kilocam.api.input_checks import read_query
-from kilocam.api.operations.events import ListEvents
+from kilocam.api.operations.events.events import ListEvents
 from kilocam.api.problems import Problem
 
 FIELDS = ListEvents.model_fields

@@ -6,7 +6,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from kilocam.api.catalogue import Caller, Nothing
-from kilocam.api.operations.retention import RetentionOperations
+from kilocam.api.operations.storage.retention import RetentionOperations
 from kilocam.core.settings import StorageSettings
 from kilocam.fleet import Principal, Role
 

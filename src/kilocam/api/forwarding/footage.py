@@ -12,8 +12,8 @@ from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, Caller
 from kilocam.api.forwarding.segments import SiteSegments
 from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
-from kilocam.api.operations.files.stored_files import while_masks_hold
-from kilocam.api.operations.footage import FootageOut, GapOut, RangeIn, SpanOut, span_out
+from kilocam.api.operations.footage.footage import FootageOut, GapOut, RangeIn, SpanOut, span_out
+from kilocam.api.operations.footage.stored_files import while_masks_hold
 from kilocam.api.operations.player.analysis_details import (
     AnalysisDetailsIn,
     AnalysisDetailsOut,

@@ -9,7 +9,7 @@ from typing import TypeAlias
 from kilocam.api.catalogue import Caller
 from kilocam.api.forwarding.setup import need_admin
 from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls
-from kilocam.api.operations.rules import (
+from kilocam.api.operations.events.rules import (
     Definition,
     OneRule,
     PutRule,

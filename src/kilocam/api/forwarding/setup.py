@@ -9,8 +9,8 @@ from typing import Any
 
 from kilocam.api.catalogue import Caller, Catalogue
 from kilocam.api.forwarding.site_calls import AnyOperation, SiteCalls, site_deadline
-from kilocam.api.operations.camera_discovery import DiscoveryOut
-from kilocam.api.operations.cameras import (
+from kilocam.api.operations.camera_setup.camera_discovery import DiscoveryOut
+from kilocam.api.operations.cameras.cameras import (
     AddCamera,
     CameraList,
     CameraOut,

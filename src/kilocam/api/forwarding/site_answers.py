@@ -10,7 +10,7 @@ from typing import Annotated, TypeVar
 
 from pydantic import BaseModel, Field
 
-from kilocam.api.operations.footage import GapOut
+from kilocam.api.operations.footage.footage import GapOut
 from kilocam.api.problems import Problem
 from kilocam.api.sites.camera_ids import from_site
 from kilocam.api.sites.links import LinkedSite

@@ -15,7 +15,7 @@ from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Reach
 from kilocam.api.input_checks import read_query
-from kilocam.api.operations.searches.saved_searches import alert_out
+from kilocam.api.operations.alerts.saved_searches import alert_out
 from kilocam.api.problems import Problem
 from kilocam.api.regions.alerts import AlertReader, resume_number
 from kilocam.api.sites.regions import Regions

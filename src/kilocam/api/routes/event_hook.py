@@ -15,7 +15,7 @@ from kilocam.api.access_log import HOOK_PATH
 from kilocam.api.authentication import CallerAuthenticator, client_address
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.middleware import IS_HEAD
-from kilocam.api.operations.external.added_events import AddEvent
+from kilocam.api.operations.events.added_events import AddEvent
 from kilocam.api.peers import ApiPeers
 from kilocam.api.problems import Problem
 from kilocam.api.rate_limit import RateLimit

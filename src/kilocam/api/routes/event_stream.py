@@ -24,7 +24,12 @@ from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import REGION_FIELD, NarrowToRegion, Reach
 from kilocam.api.input_checks import check_storable_text, read_query
-from kilocam.api.operations.events import FollowEvents, Restricted, event_filter, permitted_cameras
+from kilocam.api.operations.events.events import (
+    FollowEvents,
+    Restricted,
+    event_filter,
+    permitted_cameras,
+)
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.regions.event_feed import Changed, EventFollower, RegionalFeed
 from kilocam.api.routes.websocket import (

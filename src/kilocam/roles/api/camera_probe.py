@@ -7,7 +7,12 @@ from contextlib import asynccontextmanager
 from dataclasses import asdict
 from pathlib import Path
 
-from kilocam.api.operations.camera_setup import FoundStreamsOut, ProbeOut, SubStreamOut, TrackOut
+from kilocam.api.operations.camera_setup.camera_setup import (
+    FoundStreamsOut,
+    ProbeOut,
+    SubStreamOut,
+    TrackOut,
+)
 from kilocam.camera_setup.stream_finder import LoginRefused, StreamFinder, StreamPlayer, open_player
 from kilocam.camera_setup.sub_stream_finder import NoSubStream, SubStreamFinder
 from kilocam.core import GapCause, redact_camera_url

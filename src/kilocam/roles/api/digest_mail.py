@@ -3,7 +3,7 @@
 from functools import partial
 
 from kilocam.api.catalogue import Caller
-from kilocam.api.operations.digest import DigestOperations
+from kilocam.api.operations.reports.digest import DigestOperations
 from kilocam.api.sites.regions import Regions
 from kilocam.core.settings import Settings
 from kilocam.fleet import Principal, Role

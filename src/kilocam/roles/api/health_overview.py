@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
 
-from kilocam.api.operations.cameras import CameraStatusSource
+from kilocam.api.operations.cameras.cameras import CameraStatusSource
 from kilocam.api.operations.health.camera_checks import CameraChecks
 from kilocam.api.operations.health.camera_effort import list_efforts
 from kilocam.api.operations.health.failure_checks import FailureChecks
@@ -13,7 +13,7 @@ from kilocam.api.operations.health.overview import HealthOperations
 from kilocam.api.operations.health.site_checks import site_check
 from kilocam.api.operations.health.system_checks import SystemChecks
 from kilocam.api.operations.health.wall import WallOperations
-from kilocam.api.operations.model_catalogue import ModelSource
+from kilocam.api.operations.system.model_catalogue import ModelSource
 from kilocam.core import Clock, SystemClock
 from kilocam.core.types.analysis_effort import EffortReports
 from kilocam.database import TenantDatabase

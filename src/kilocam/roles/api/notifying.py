@@ -7,9 +7,9 @@ from functools import partial
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.catalogue import Caller
-from kilocam.api.operations.external.rule_actions import RuleActions
-from kilocam.api.operations.inbox import InboxOperations
-from kilocam.api.operations.notification_rules import NotificationRuleOperations
+from kilocam.api.operations.alerts.inbox import InboxOperations
+from kilocam.api.operations.alerts.notification_rules import NotificationRuleOperations
+from kilocam.api.operations.alerts.rule_actions import RuleActions
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.regions.notification_feed import RegionFollower
 from kilocam.api.regions.notified_events import NotifiedEvents

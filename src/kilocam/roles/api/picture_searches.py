@@ -6,7 +6,7 @@ from contextlib import AsyncExitStack, asynccontextmanager
 
 from kilocam.alerts.check_queue import MAX_CHECK_S
 from kilocam.analysis import models_directory
-from kilocam.api.operations.searches.similarity import SimilarityOperations
+from kilocam.api.operations.search.similarity import SimilarityOperations
 from kilocam.api.picture_checks import PictureChecks
 from kilocam.api.regions.questions.queries import SharedQueries
 from kilocam.core import SystemClock

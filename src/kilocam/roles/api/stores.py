@@ -15,8 +15,8 @@ from kilocam.api import CameraLookup
 from kilocam.api.app import PROBLEMS
 from kilocam.api.long_calls import LongCalls
 from kilocam.api.mask_access import MaskAccess
-from kilocam.api.operations.external.event_classes import EventClasses
-from kilocam.api.operations.sites import SiteCameraStatuses
+from kilocam.api.operations.events.event_classes import EventClasses
+from kilocam.api.operations.sites.sites import SiteCameraStatuses
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.sites.links import SiteLinks
 from kilocam.api.sites.regions import Regions

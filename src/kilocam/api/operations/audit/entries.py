@@ -12,6 +12,7 @@ from pydantic import Field
 from kilocam.accounts import UserDirectory
 from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Operation
 from kilocam.api.input_checks import check_time_order
+from kilocam.api.operations.alerts.notification_rules import Language
 from kilocam.api.operations.audit.wording import (
     AuditWording,
     find_actions,
@@ -19,9 +20,8 @@ from kilocam.api.operations.audit.wording import (
     name_actor,
     read_fields,
 )
-from kilocam.api.operations.cameras import Limit
-from kilocam.api.operations.footage import Moment
-from kilocam.api.operations.notification_rules import Language
+from kilocam.api.operations.cameras.cameras import Limit
+from kilocam.api.operations.footage.footage import Moment
 from kilocam.core import format_time
 from kilocam.core.languages import use_language
 from kilocam.core.types.api_model import ApiModel

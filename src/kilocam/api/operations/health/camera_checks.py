@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import replace
 from functools import partial
 
-from kilocam.api.operations.cameras import UNREPORTED, CameraStatusSource
+from kilocam.api.operations.cameras.cameras import UNREPORTED, CameraStatusSource
 from kilocam.api.operations.health.findings import OFF, UNCHECKED, HealthCheck, HealthFinding
 from kilocam.api.operations.health.shared_results import SharedResults
 from kilocam.core import CameraKey, Clock

@@ -6,7 +6,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import Caller
-from kilocam.api.operations.cameras import CameraStatusSource
+from kilocam.api.operations.cameras.cameras import CameraStatusSource
 from kilocam.core import KilocamError
 from kilocam.core.types.analysis_effort import Effort, EffortCause, EffortReports, describe_effort
 from kilocam.core.types.api_model import ApiModel

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from kilocam.api.operations.health.findings import Audience, HealthFinding
 from kilocam.api.operations.health.shared_results import SharedResults
-from kilocam.api.operations.machines import MachineSource
+from kilocam.api.operations.system.machines import MachineSource
 from kilocam.core import Clock
 from kilocam.core.failures import TASK_FAILING, FailureReport
 from kilocam.core.units import SECOND_US

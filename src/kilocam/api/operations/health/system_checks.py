@@ -12,9 +12,9 @@ from kilocam.api.operations.health.findings import (
     HealthCheck,
     HealthFinding,
 )
-from kilocam.api.operations.machines import MachineSource
-from kilocam.api.operations.model_catalogue import ModelSource
-from kilocam.api.operations.models import ModelList
+from kilocam.api.operations.system.machines import MachineSource
+from kilocam.api.operations.system.model_catalogue import ModelSource
+from kilocam.api.operations.system.models import ModelList
 from kilocam.fleet.reports import ReportReader
 from kilocam.machines import MachineError
 from kilocam.outputs import OutputStatus

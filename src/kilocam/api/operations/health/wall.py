@@ -18,7 +18,7 @@ from kilocam.api.catalogue import (
     Reach,
     RegionalAnswer,
 )
-from kilocam.api.operations.cameras import CameraStatusSource, OneCamera
+from kilocam.api.operations.cameras.cameras import CameraStatusSource, OneCamera
 from kilocam.api.operations.health.shared_results import SharedResults
 from kilocam.api.problems import Problem
 from kilocam.api.regions.camera_split import split_cameras

@@ -8,8 +8,8 @@ from pydantic import Field
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.input_checks import check_time_order
-from kilocam.api.operations.events import SightOut
-from kilocam.api.operations.footage import RangeIn
+from kilocam.api.operations.events.events import SightOut
+from kilocam.api.operations.footage.footage import RangeIn
 from kilocam.api.problems import Problem
 from kilocam.core import Span, format_time
 from kilocam.core.types.analysed_pictures import AnalysedPicture, JudgedBox, Verdict

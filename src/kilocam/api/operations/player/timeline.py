@@ -8,8 +8,8 @@ from pydantic import Field
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import NO_CAMERA, Caller, Catalogue, Operation, Reach, RegionalAnswer
 from kilocam.api.input_checks import REPEATABLE
-from kilocam.api.operations.events import Limit, Restricted, event_filter, permitted_cameras
-from kilocam.api.operations.footage import (
+from kilocam.api.operations.events.events import Limit, Restricted, event_filter, permitted_cameras
+from kilocam.api.operations.footage.footage import (
     MAX_FOOTAGE_US,
     Moment,
     RangeIn,

@@ -9,8 +9,8 @@ from pydantic import Field
 from kilocam.accounts import UserDirectory
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Nothing, Operation, Reach
-from kilocam.api.operations.cameras import CameraId
-from kilocam.api.operations.events import Limit
+from kilocam.api.operations.cameras.cameras import CameraId
+from kilocam.api.operations.events.events import Limit
 from kilocam.api.operations.review.seen_events import name_actor
 from kilocam.core import CameraKey, format_time
 from kilocam.core.ids import EventSource

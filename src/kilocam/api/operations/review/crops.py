@@ -6,8 +6,8 @@ from pydantic import Field
 
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import BinaryAnswer, Caller, Catalogue, Operation, Reach
-from kilocam.api.operations.cameras import CameraId
-from kilocam.api.operations.footage import Moment, parse_picture_part
+from kilocam.api.operations.cameras.cameras import CameraId
+from kilocam.api.operations.footage.footage import Moment, parse_picture_part
 from kilocam.api.stream_choice import STORED_AFTER_US
 from kilocam.core import CameraKey, now_us
 from kilocam.core.cache import Cache

@@ -10,7 +10,13 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
-from kilocam.api.operations.rules import OneRule, Points, RulesOfCamera, Schedule, check_classes
+from kilocam.api.operations.events.rules import (
+    OneRule,
+    Points,
+    RulesOfCamera,
+    Schedule,
+    check_classes,
+)
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import IGNORE_KIND
 from kilocam.fleet import Fleet, FleetConflict, FleetNotFound, OptionalName, Role, StoredRule

@@ -10,14 +10,14 @@ from zoneinfo import ZoneInfo
 from kilocam.accounts import UserDirectory
 from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import NO_CAMERA, Caller, Catalogue, Nothing, Operation, Reach
-from kilocam.api.operations.digest import DigestOperations
-from kilocam.api.operations.events import (
+from kilocam.api.operations.events.events import (
     EventList,
     event_filter,
     permitted_cameras,
     refuse_unknown_cameras,
     split_names,
 )
+from kilocam.api.operations.reports.digest import DigestOperations
 from kilocam.api.operations.review.notes import ReviewDigests, blind_times_out
 from kilocam.api.operations.review.regional import (
     MAX_COUNT,

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from datetime import date, tzinfo
 
 from kilocam.api.catalogue import Caller
-from kilocam.api.operations.digest import DigestOperations
+from kilocam.api.operations.reports.digest import DigestOperations
 from kilocam.api.operations.review.schemas import BlindTimeOut
 from kilocam.core import format_time, now_us
 from kilocam.core.cache import Cache

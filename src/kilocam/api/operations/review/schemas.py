@@ -7,8 +7,8 @@ from pydantic import AfterValidator, Field
 
 from kilocam.api.catalogue import RegionalAnswer
 from kilocam.api.input_checks import REPEATABLE
-from kilocam.api.operations.digest import Day
-from kilocam.api.operations.events import Restricted
+from kilocam.api.operations.events.events import Restricted
+from kilocam.api.operations.reports.digest import Day
 from kilocam.api.operations.typed_times import check_zone_name
 from kilocam.api.regions.positions import positions_pattern
 from kilocam.core.types.api_model import ApiModel

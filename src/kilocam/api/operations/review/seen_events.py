@@ -16,8 +16,8 @@ from kilocam.api.catalogue import (
     Reach,
     RegionalAnswer,
 )
-from kilocam.api.operations.events import split_names
-from kilocam.api.operations.inbox import ListReviewed
+from kilocam.api.operations.alerts.inbox import ListReviewed
+from kilocam.api.operations.events.events import split_names
 from kilocam.api.operations.review.schemas import SeenMark
 from kilocam.api.regions.camera_split import split_cameras
 from kilocam.api.sites.regions import CENTRAL, Regions

@@ -1,1 +1,0 @@
-"""Operations that let further browsers in: sign-in links and HTTPS."""

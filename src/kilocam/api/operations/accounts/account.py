@@ -1,0 +1,178 @@
+"""Operations of users on their own password, one-time codes and passkeys."""
+
+from typing import Annotated, Any
+
+from pydantic import Field
+
+from kilocam.accounts import Credentials, Passkeys, User, UserDirectory
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach
+from kilocam.api.operations.accounts.users import UserOut, user_out
+from kilocam.api.problems import Problem
+from kilocam.api.rate_limit import GuessLimit
+from kilocam.core.types.api_model import ApiModel
+from kilocam.fleet import DisplayName, Role
+
+Secret = Annotated[str, Field(max_length=1000, repr=False)]
+
+
+class Confirmed(ApiModel):
+    """A change that needs the password."""
+
+    current_password: Secret
+
+
+class ChangePassword(Confirmed):
+    """A new password."""
+
+    password: Secret
+
+
+class CodeKeyOut(ApiModel):
+    """A key for an authenticator app."""
+
+    key: str
+    uri: Annotated[str, Field(description="The same for a QR code.")]
+
+
+class SetCodeKey(Confirmed):
+    """A key and its present code. An empty key turns codes off."""
+
+    key: Annotated[str, Field(pattern="^([A-Z2-7]{32})?$", repr=False)]
+    code: Secret = ""
+
+
+class PasskeyAnswer(ApiModel):
+    """The answer of an authenticator to a challenge of `get_sign_in_options`."""
+
+    challenge: Secret
+    credential: Annotated[dict[str, Any], Field(description="`PublicKeyCredential` as JSON.")]
+
+
+class PasskeyHandleOut(ApiModel):
+    """What an authenticator needs to make a passkey."""
+
+    user_handle: Annotated[str, Field(description="For `user.id` of WebAuthn, as UTF-8.")]
+
+
+class AddPasskey(Confirmed, PasskeyAnswer):
+    """A new passkey; its user handle comes from `prepare_passkey`."""
+
+    name: DisplayName
+
+
+class OnePasskey(ApiModel):
+    """A passkey."""
+
+    id: str
+
+
+class AccountOperations:
+    """The operations on the caller's own account."""
+
+    def __init__(
+        self,
+        users: UserDirectory,
+        credentials: Credentials,
+        passkeys: Passkeys,
+        guesses: GuessLimit,
+    ) -> None:
+        self._users = users
+        self._credentials = credentials
+        self._passkeys = passkeys
+        self._guesses = guesses
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the operations to the catalogue."""
+        add = catalogue.add
+        add(Operation(
+            name="get_account", summary="Get your own user.",
+            method="GET", path="/v1/account", needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=Nothing, gives=UserOut, call=self.get,
+        ))  # fmt: skip
+        add(Operation(
+            name="change_password", summary="Change your password; all your sessions end.",
+            method="PUT", path="/v1/account/password", needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=ChangePassword, gives=Nothing, call=self.change_password, status=204,
+        ))  # fmt: skip
+        add(Operation(
+            name="propose_code_key", summary="Get a new key for one-time codes.",
+            method="POST", path="/v1/account/codes", needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=Nothing, gives=CodeKeyOut, call=self.propose_code_key,
+        ))  # fmt: skip
+        add(Operation(
+            name="set_code_key", summary="Turn one-time codes on or off.",
+            method="PUT", path="/v1/account/codes", needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=SetCodeKey, gives=UserOut, call=self.set_code_key,
+        ))  # fmt: skip
+        add(Operation(
+            name="prepare_passkey", summary="Get the user handle for your passkeys.",
+            method="POST", path="/v1/account/passkey-handle", needs=Role.VIEWER,
+            takes=Nothing, gives=PasskeyHandleOut, call=self.prepare_passkey, reach=Reach.PERMITTED,
+        ))  # fmt: skip
+        add(Operation(
+            name="add_passkey", summary="Add a passkey.",
+            method="POST", path="/v1/account/passkeys", needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=AddPasskey, gives=UserOut, call=self.add_passkey, status=201,
+        ))  # fmt: skip
+        add(Operation(
+            name="remove_passkey", summary="Remove a passkey.",
+            method="DELETE", path="/v1/account/passkeys/{id}", needs=Role.VIEWER,
+            takes=OnePasskey, gives=UserOut, call=self.remove_passkey, reach=Reach.PERMITTED,
+        ))  # fmt: skip
+
+    async def get(self, caller: Caller, _given: Nothing) -> UserOut:
+        """The caller's user."""
+        return user_out(self._user(caller))
+
+    async def change_password(self, caller: Caller, given: ChangePassword) -> Nothing:
+        """Set a new password."""
+        id_ = await self._confirm(caller, given)
+        await self._credentials.set_password(caller.tenant, id_, given.password)
+        return Nothing()
+
+    async def propose_code_key(self, caller: Caller, _given: Nothing) -> CodeKeyOut:
+        """A key, which has no effect before `set_code_key`."""
+        key, uri = self._credentials.propose_code_key(self._user(caller))
+        return CodeKeyOut(key=key, uri=uri)
+
+    async def set_code_key(self, caller: Caller, given: SetCodeKey) -> UserOut:
+        """Store or remove the key."""
+        id_ = await self._confirm(caller, given)
+        return user_out(
+            await self._credentials.set_code_key(caller.tenant, id_, given.key, given.code)
+        )
+
+    async def prepare_passkey(self, caller: Caller, _given: Nothing) -> PasskeyHandleOut:
+        """The handle, which is made at the first call."""
+        handle = await self._passkeys.user_handle(caller.tenant, self._user(caller).id)
+        return PasskeyHandleOut(user_handle=handle)
+
+    async def add_passkey(self, caller: Caller, given: AddPasskey) -> UserOut:
+        """Store a passkey."""
+        id_ = await self._confirm(caller, given)
+        return user_out(
+            await self._passkeys.add(
+                caller.tenant, id_, given.name, given.challenge, given.credential
+            )
+        )
+
+    async def remove_passkey(self, caller: Caller, given: OnePasskey) -> UserOut:
+        """Remove a passkey."""
+
+        def edit(user: User) -> User:
+            return user.replace(passkeys=[each for each in user.passkeys if each.id != given.id])
+
+        return user_out(await self._users.change(caller.tenant, self._user(caller).id, edit))
+
+    def _user(self, caller: Caller) -> User:
+        user = self._users.users(caller.tenant).get(caller.principal.user)
+        if user is None:
+            raise Problem(404, "not-found", "tokens and links have no account: sign in as a user")
+        return user
+
+    async def _confirm(self, caller: Caller, given: Confirmed) -> str:
+        """The id of the caller's user, if the password is right."""
+        user = self._user(caller)
+        async with self._guesses.attempt(f"{caller.tenant}/{user.id}", caller.address):
+            await self._credentials.confirm(user, given.current_password)
+        return user.id

@@ -1,0 +1,1 @@
+"""Alerts, their actions and the inbox."""

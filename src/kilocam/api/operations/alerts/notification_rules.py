@@ -1,0 +1,394 @@
+"""Operations on notification rules and on the mode home or away."""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import Annotated, Literal
+
+from pydantic import AfterValidator, Field
+
+from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
+from kilocam.api.operations.alerts.rule_actions import ActionChanges, RuleActions
+from kilocam.api.operations.cameras.layouts import ChosenId
+from kilocam.api.operations.events.events import check_labels
+from kilocam.api.operations.footage.footage import Moment
+from kilocam.api.regions.rule_previews import RulePreviews
+from kilocam.api.regions.zones import AllZones, check_zones_known
+from kilocam.api.sites.regions import Regions
+from kilocam.core import format_time, now_us
+from kilocam.core.languages import ENGLISH, language_codes
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.plates import PLATE_LABELS
+from kilocam.events import RuleHitStore, stored_labels
+from kilocam.fleet import InvalidField, Principal, Role, missing_document
+from kilocam.fleet.plates.lists import PlateList
+from kilocam.fleet.rules import CameraRuleStore, CameraZone
+from kilocam.notifications import (
+    Notification,
+    NotificationRule,
+    NotificationService,
+    Presence,
+    RuleConditions,
+    check_service_url,
+)
+from kilocam.notifications.rule_targets import Obstacle, RuleTargets
+from kilocam.notifications.rules import PresetTurn, RuleLanguage
+
+
+def _check_language(code: str) -> str:
+    if code and code not in language_codes():
+        raise ValueError(f"Kilocam lacks this language: choose from {', '.join(language_codes())}")
+    return code
+
+
+Language = Annotated[str, Field(max_length=8), AfterValidator(_check_language)]
+
+
+class OneNotificationRule(ApiModel):
+    """A notification rule."""
+
+    id: ChosenId
+
+
+class PutNotificationRule(ActionChanges, RuleConditions, OneNotificationRule):
+    """A new or changed rule. It notifies its user of what the user may see."""
+
+    user: Annotated[str, Field(description="Id of the user, for administrators. Default: you.")] = (
+        ""
+    )
+    paused_until: Moment | None = None
+    services: Annotated[
+        tuple[Annotated[str, Field(max_length=1000)], ...] | None,
+        Field(max_length=10, description="Apprise URLs, for administrators. Null: unchanged."),
+    ] = None
+    language: Annotated[
+        Language, Field(description="Of the messages, such as `es`. Default: `site.language`.")
+    ] = ""
+    other_language: Annotated[
+        Language, Field(description="As in the answer; it replaces the `language` `en`.")
+    ] = ""
+
+
+class NotificationRuleOut(RuleLanguage, RuleConditions, OneNotificationRule):
+    """A rule without the addresses of its services and of its webhook."""
+
+    user: str
+    paused_until: str | None
+    service_names: list[str]
+    webhook_host: str = ""
+    turn: PresetTurn | None = None
+    last_fired: Annotated[str | None, Field(description="Null: not within 30 days.")]
+    obstacle: Annotated[
+        Obstacle | None,
+        Field(
+            description="Why it cannot fire: none of its cameras or zones exists, its zones are "
+            "for other objects, or its saved search is gone."
+        ),
+    ]
+
+
+class ZoneOut(ApiModel):
+    """A zone of a camera, and the notification rules that name it."""
+
+    camera: str
+    name: str
+    title: Annotated[str, Field(description="Its name for people.")]
+    rules: Annotated[list[str], Field(description="Names of the rules that you may change.")]
+    other_rules: Annotated[int, Field(description="Number of further rules.")]
+
+
+class ZoneList(RegionalAnswer):
+    """The zones of all cameras that you see, by name."""
+
+    items: list[ZoneOut]
+    next_cursor: None = None
+
+
+class PresenceMode(ApiModel):
+    """Rules can apply in only one of these modes."""
+
+    mode: Literal["home", "away"]
+
+
+class NotificationRuleList(PresenceMode):
+    """Your rules by name, and the present mode. Administrators get the rules of all users."""
+
+    items: list[NotificationRuleOut]
+    next_cursor: None = None
+
+
+class PreviewNotificationRule(ApiModel):
+    """A rule for events or for a saved search, which need not be stored."""
+
+    rule: RuleConditions
+
+
+class RulePreviewOut(RegionalAnswer):
+    """The messages that you would have got in the last seven days, in either mode."""
+
+    messages: int
+    since: Annotated[
+        str | None,
+        Field(description="Start of a shorter time: there are many events, or the search is new."),
+    ]
+
+
+class DeliveryOut(ApiModel):
+    """The result of a test message."""
+
+    reached: Annotated[int, Field(description="Number of receivers and actions that took it.")]
+    problem: str
+
+
+class NotificationRuleOperations:
+    """The operations on notification rules."""
+
+    def __init__(
+        self,
+        service: NotificationService,
+        camera_rules: CameraRuleStore,
+        cameras: CameraLookup,
+        hits: RuleHitStore,
+        regions: Regions,
+        *,
+        actions: RuleActions,
+    ) -> None:
+        self._actions = actions
+        self._previews = RulePreviews(service, hits, cameras, regions)
+        self._cameras = cameras
+        self._zones = AllZones(camera_rules, regions)
+        self._service = service
+        self._documents = service.documents
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the operations to the catalogue."""
+        add, one = catalogue.add, "/v1/notification-rules/{id}"
+        add(Operation(
+            name="list_notification_rules", summary="List notification rules, and get the mode.",
+            method="GET", path="/v1/notification-rules", needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=Nothing, gives=NotificationRuleList, call=self.list,
+        ))  # fmt: skip
+        add(Operation(
+            name="put_notification_rule", summary="Save or pause a notification rule.",
+            method="PUT", path=one, needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=PutNotificationRule, gives=NotificationRuleOut, call=self.put,
+        ))  # fmt: skip
+        add(Operation(
+            name="remove_notification_rule", summary="Remove a notification rule.",
+            method="DELETE", path=one, needs=Role.VIEWER, reach=Reach.PERMITTED, status=204,
+            takes=OneNotificationRule, gives=RuleConditions, call=self.remove,
+        ))  # fmt: skip
+        add(Operation(
+            name="send_test_notification", summary="Test the receivers and actions of a rule.",
+            method="POST", path=f"{one}/test", needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=OneNotificationRule, gives=DeliveryOut, call=self.send_test,
+        ))  # fmt: skip
+        add(Operation(
+            name="preview_notification_rule", summary="Count a rule's messages for the last week.",
+            method="POST", path="/v1/notification-previews", needs=Role.VIEWER, repeats=True,
+            takes=PreviewNotificationRule, gives=RulePreviewOut, call=self.preview,
+            reach=Reach.PERMITTED,
+        ))  # fmt: skip
+        add(Operation(
+            name="list_zones", summary="List the zones that notification rules can name.",
+            method="GET", path="/v1/zones", needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=Nothing, gives=ZoneList, call=self.zones,
+        ))  # fmt: skip
+        add(Operation(
+            name="set_mode", summary="Switch between home and away.",
+            method="PUT", path="/v1/mode", needs=Role.OPERATOR,
+            takes=PresenceMode, gives=PresenceMode, call=self.set_mode,
+        ))  # fmt: skip
+
+    async def list(self, caller: Caller, _given: Nothing) -> NotificationRuleList:
+        """The rules that the caller may change."""
+        rules = await self._documents.list(caller.tenant, NotificationRule)
+        rules.sort(key=lambda rule: rule.name.casefold())
+        rules = [rule for rule in rules if _may_change(caller, rule)]
+        targets = await self._targets(caller)
+        fired = await self._service.inbox.last_fired(caller.tenant, [rule.id for rule in rules])
+        return NotificationRuleList(
+            items=[self._out(caller, rule, targets, fired.get(rule.id)) for rule in rules],
+            mode=(await self._documents.get_or(caller.tenant, Presence())).mode,
+        )
+
+    async def zones(self, caller: Caller, _given: Nothing) -> ZoneList:
+        """The zones of the caller's cameras."""
+        targets = await self._targets(caller)
+        naming: defaultdict[CameraZone, list[NotificationRule]] = defaultdict(list)
+        for rule in await self._documents.list(caller.tenant, NotificationRule):
+            if rule.zones and rule.trigger != "health":
+                for zone in targets.zones_of(rule, self._owner(caller, rule)):
+                    if zone.name in rule.zones:
+                        naming[zone].append(rule)
+        items = []
+        for zone in targets.zones:
+            if caller.principal.sees(zone.camera):
+                names = sorted(rule.name for rule in naming[zone] if _may_change(caller, rule))
+                others = len(naming[zone]) - len(names)
+                items.append(
+                    ZoneOut(
+                        camera=zone.camera,
+                        name=zone.name,
+                        title=zone.title or zone.name,
+                        rules=names,
+                        other_rules=others,
+                    )
+                )
+        return ZoneList(items=items)
+
+    async def put(self, caller: Caller, given: PutNotificationRule) -> NotificationRuleOut:
+        """Add or replace a rule."""
+        conditions = {name: getattr(given, name) for name in RuleConditions.model_fields}
+        new = NotificationRule(id=given.id, owner=caller.actor, **conditions)
+        before = _checked(caller, await self._documents.get_or(caller.tenant, new))
+        targets = await self._targets(caller)
+        if given.services or given.user not in ("", caller.principal.user):
+            caller.need(Role.ADMIN, "a rule with services or for another user")
+        searches = await self._cameras.visible_searches(caller, targets.searches)
+        # The events of a class from outside may all have expired.
+        added = [each for each in given.classes if before is new or each not in before.classes]
+        await check_labels(self._cameras, caller, "classes", added)
+        _check_conditions(caller, given, {each.name for each in searches})
+        lists = await self._documents.list(caller.tenant, PlateList, list(given.plate_lists))
+        _check_plates(given, {each.id for each in lists})
+        language = given.language or self._service.language
+        if given.other_language and given.language in ("", ENGLISH):
+            language = given.other_language
+        user = self._service.receiver(caller.tenant, given.user or before.user)
+        rule = before.with_language(language).replace(
+            **conditions,
+            owner=user.subject,
+            active_from_us=given.paused_until or min(before.active_from_us, now_us()),
+        )
+        # A rule whose zone was removed can still be paused or renamed.
+        if before is new or _place(before) != _place(rule):
+            _check_zones(caller, rule, targets.zones_of(rule, self._owner(caller, rule)))
+        if given.services is not None:
+            urls = [url.strip() for url in given.services]
+            rule = rule.replace(
+                service_names=[await asyncio.to_thread(check_service_url, url) for url in urls],
+                services=[self._service.sender.seal_service(caller.tenant, url) for url in urls],
+            )
+        rule = await self._actions.change(user, rule, given, is_new_user=rule.owner != before.owner)
+        await self._service.put_rule(caller.tenant, rule)
+        fired = await self._service.inbox.last_fired(caller.tenant, [rule.id])
+        return self._out(caller, rule, targets, fired.get(rule.id))
+
+    async def preview(self, caller: Caller, given: PreviewNotificationRule) -> RulePreviewOut:
+        """Apply a rule to stored events, as the caller sees them."""
+        rule = NotificationRule(owner=caller.actor, **dict(given.rule))
+        if rule.trigger == "health":
+            raise InvalidField("rule.trigger", "not all faults are stored: choose event or search")
+        targets = await self._targets(caller)
+        searches = await self._cameras.visible_searches(caller, targets.searches)
+        await check_labels(self._cameras, caller, "classes", rule.classes)
+        _check_conditions(caller, rule, {each.name for each in searches})
+        user = caller.principal
+        zones = [each for each in targets.zones_of(rule, user) if each.name in rule.zones]
+        cameras = {each.camera for each in zones} if rule.zones else targets.cameras_of(rule, user)
+        if not cameras:
+            return RulePreviewOut(messages=0, since=None)
+        named = caller.narrow(sorted(cameras) if any(_place(rule)) else ())
+        drawn_us = max((each.updated_us for each in zones), default=0)
+        count, since_us = await self._previews.count(caller, rule, named, drawn_us)
+        return RulePreviewOut(messages=count, since=format_time(since_us) if since_us else None)
+
+    async def remove(self, caller: Caller, given: OneNotificationRule) -> RuleConditions:
+        """Remove a rule; its notifications stay. The result is for the audit log."""
+        rule = await self._get(caller, given.id)
+        await self._documents.remove(caller.tenant, NotificationRule, given.id)
+        return RuleConditions(name=rule.name)
+
+    async def send_test(self, caller: Caller, given: OneNotificationRule) -> DeliveryOut:
+        """Send a message now, once."""
+        rule = await self._get(caller, given.id)
+        test = Notification(
+            id=0, rule=rule.id, rule_name=rule.name, kind="test", camera="", label="", event="",
+            at_us=now_us(),
+        )  # fmt: skip
+        user = self._service.receiver(caller.tenant, rule.user)
+        sent = await self._service.sender.send(user, rule, test)
+        return DeliveryOut(reached=len(sent.reached), problem=sent.problem)
+
+    async def set_mode(self, caller: Caller, given: PresenceMode) -> PresenceMode:
+        """Set the mode for all users of the tenant."""
+        await self._documents.put(caller.tenant, Presence(mode=given.mode))
+        return given
+
+    async def _get(self, caller: Caller, id_: str) -> NotificationRule:
+        return _checked(caller, await self._documents.get(caller.tenant, NotificationRule, id_))
+
+    def _owner(self, caller: Caller, rule: NotificationRule) -> Principal:
+        """The rule of a disabled user is judged by the caller's cameras."""
+        return self._service.users.principal(caller.tenant, rule.user) or caller.principal
+
+    async def _targets(self, caller: Caller) -> RuleTargets:
+        tenant = caller.tenant
+        cameras, zones = await self._zones.load(caller)
+        details = self._service.users.cameras(tenant)
+        return RuleTargets(
+            cameras={id_: details[id_].groups if id_ in details else () for id_ in cameras},
+            zones=zones,
+            searches=await self._service.searches.list_searches(tenant),
+        )
+
+    def _out(
+        self, caller: Caller, rule: NotificationRule, targets: RuleTargets, fired_us: int | None
+    ) -> NotificationRuleOut:
+        is_paused = rule.active_from_us > now_us()
+        obstacle = targets.find_obstacle(rule, self._owner(caller, rule))
+        is_unknown = caller.silent_regions and obstacle in ("no_zone", "other_objects")
+        return NotificationRuleOut(
+            **rule.model_dump(include={*RuleConditions.model_fields, "id", "service_names"}),
+            webhook_host=rule.webhook_host,
+            turn=rule.turn,
+            language=rule.language,
+            other_language=rule.other_language,
+            user=rule.user,
+            paused_until=format_time(rule.active_from_us) if is_paused else None,
+            last_fired=None if fired_us is None else format_time(fired_us),
+            obstacle=None if is_unknown else obstacle,
+        )
+
+
+def _check_conditions(caller: Caller, given: RuleConditions, searches: set[str]) -> None:
+    for camera in given.cameras:
+        caller.for_camera(camera)
+    if given.trigger == "search" and given.search not in searches:
+        raise InvalidField("search", "no saved search has this name: save one first")
+
+
+def _check_plates(given: RuleConditions, lists: set[str]) -> None:
+    if given.plate_lists and not given.plates:
+        raise InvalidField("plates", "say whether plates on these lists are wanted, or others")
+    if given.plates and given.trigger != "event":
+        raise InvalidField("plates", "only rules for events can name plates")
+    if given.plates and given.classes and PLATE_LABELS.isdisjoint(stored_labels(given.classes)):
+        raise InvalidField("classes", "only vehicles have plates: choose them")
+    for id_ in sorted({*given.plate_lists} - lists):
+        raise InvalidField("plate_lists", f"no list of plates has the id {id_!r}: add it first")
+
+
+def _place(rule: RuleConditions) -> tuple[set[str], ...]:
+    return set(rule.zones), set(rule.cameras), set(rule.groups)
+
+
+def _check_zones(caller: Caller, rule: RuleConditions, zones: Sequence[CameraZone]) -> None:
+    known = sorted({zone.name for zone in zones})
+    for name in rule.zones:
+        if name not in known:
+            check_zones_known(caller)
+            remedy = f"choose from {', '.join(known[:20])}" if known else "draw it first"
+            raise InvalidField("zones", f"the cameras of this rule have no zone {name!r}: {remedy}")
+
+
+def _may_change(caller: Caller, rule: NotificationRule) -> bool:
+    return rule.owner == caller.actor or caller.principal.role is Role.ADMIN
+
+
+def _checked(caller: Caller, rule: NotificationRule) -> NotificationRule:
+    if not _may_change(caller, rule):
+        raise missing_document(NotificationRule, rule.id)
+    return rule

@@ -1,0 +1,237 @@
+"""Operations on saved searches and their alerts."""
+
+from collections.abc import Awaitable, Callable
+from dataclasses import replace
+from typing import Annotated
+
+from pydantic import AfterValidator, Field
+
+from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.alerts.types import Alert, SavedSearch
+from kilocam.api.camera_lookup import CameraLookup
+from kilocam.api.catalogue import Caller, Catalogue, Nothing, Operation, Reach, RegionalAnswer
+from kilocam.api.operations.events.events import Limit
+from kilocam.api.regions.alerts import AlertReader, resume_number
+from kilocam.api.regions.questions.inquiries import Inquiry
+from kilocam.api.regions.search_copies import SearchCopies
+from kilocam.api.regions.zones import AllZones
+from kilocam.api.sites.regions import Regions
+from kilocam.core import format_time
+from kilocam.core.types.active_hours import ActiveHours
+from kilocam.core.types.api_model import ApiModel
+from kilocam.core.types.zone_name import ZoneName
+from kilocam.events.public_event import EventOut, event_out
+from kilocam.fleet import Role
+
+_MAX_ALERTS = 500
+Name = Annotated[str, Field(min_length=1, max_length=100)]
+
+
+def check_search_name(name: str) -> str:
+    """Return the name if a URL can have it."""
+    if name in (".", ".."):  # URLs treat them as folders, also when escaped (WHATWG URL)
+        raise ValueError("it means a folder in URLs: choose another name")
+    return name
+
+
+class SaveSearch(ApiModel):
+    """A search for new events."""
+
+    name: Annotated[Name, AfterValidator(check_search_name)]
+    query: Annotated[
+        str,
+        Field(
+            min_length=1,
+            max_length=500,
+            description="Query as for a search, without a time; or a request such as 'tell me when "
+            "a person is at the gate'.",
+        ),
+    ]
+
+
+class SavedOut(ApiModel):
+    """A saved search with its filters."""
+
+    name: str
+    query: str
+    classes: list[str]
+    cameras: list[str]
+    words: Annotated[
+        list[str],
+        Field(
+            description="An event matches if it has all of them. 'red or blue' needs one of the "
+            "two."
+        ),
+    ]
+    zones: list[str]
+    hours: Annotated[ActiveHours | None, Field(description="Null: at all times.")]
+    timezone: Annotated[str, Field(description="Time zone of `hours`.")]
+    min_seconds: Annotated[int, Field(description="How long an object must stay.")]
+    description: Annotated[str, Field(description="What a vision model must see in the picture.")]
+    created: str
+    note: Annotated[
+        str, Field(description="When it is saved: what its alerts do not check, as a sentence.")
+    ] = ""
+
+
+class SavedList(ApiModel):
+    """All saved searches, by name."""
+
+    items: list[SavedOut]
+    next_cursor: None = None
+
+
+class OneSearch(ApiModel):
+    """A saved search."""
+
+    name: Name
+
+
+class ListAlerts(ApiModel):
+    """A page of alerts."""
+
+    after: Annotated[
+        int | None,
+        Field(ge=0, description="`after` of the last answer. Default: the newest alerts."),
+    ] = None
+    limit: Limit = 100
+
+
+class AlertOut(ApiModel):
+    """An event that matches a saved search; you get it once for each search."""
+
+    id: Annotated[
+        int, Field(description="Growing number. An alert that you get twice has the same one.")
+    ]
+    search: str
+    at: Annotated[str, Field(description="Time of the match.")]
+    event: EventOut
+    not_checked: Annotated[
+        bool, Field(description="No model has compared the picture with the search's description.")
+    ]
+
+
+class AlertList(RegionalAnswer):
+    """Alerts in order of time."""
+
+    items: list[AlertOut]
+    after: Annotated[
+        int,
+        Field(
+            description="Send it as `after` with the next request. It stays before the alerts that "
+            "a silent region holds back, so later ones may come twice."
+        ),
+    ]
+
+
+class SavedSearchOperations:
+    """The operations on saved searches."""
+
+    def __init__(
+        self, searches: SavedSearchStore, cameras: CameraLookup, *, has_captions: bool = False,
+        remove_rules: Callable[[str, str], Awaitable[None]] | None = None,
+        regions: Regions | None = None, zones: AllZones | None = None,
+    ) -> None:  # fmt: skip
+        """`has_captions`: a language model describes events, so alerts can match its words.
+
+        `remove_rules` removes the notification rules that belong to a tenant's search.
+        """
+        self._remove_rules = remove_rules
+        self._has_captions = has_captions
+        self._searches = searches
+        self._cameras = cameras
+        self._zones = zones
+        self._regions = regions = regions or Regions()
+        self._copies = SearchCopies(searches, regions)
+        self._reader = AlertReader(searches, cameras, regions)
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the operations to the catalogue."""
+        add = catalogue.add
+        add(Operation(
+            name="save_search", summary="Save a search; each new event that matches is an alert.",
+            method="POST", path="/v1/searches", needs=Role.OPERATOR, status=201,
+            takes=SaveSearch, gives=SavedOut, call=self.save,
+        ))  # fmt: skip
+        add(Operation(
+            name="list_searches", summary="List saved searches.",
+            method="GET", path="/v1/searches", needs=Role.VIEWER, tool=True,
+            takes=Nothing, gives=SavedList, call=self.list, reach=Reach.PERMITTED,
+        ))  # fmt: skip
+        add(Operation(
+            name="remove_search", summary="Remove a saved search and its alerts.",
+            method="DELETE", path="/v1/searches/{name:text}", needs=Role.OPERATOR, status=204,
+            takes=OneSearch, gives=Nothing, call=self.remove,
+        ))  # fmt: skip
+        add(Operation(
+            name="list_alerts", summary="List the alerts of saved searches.",
+            method="GET", path="/v1/alerts", needs=Role.VIEWER, tool=True,
+            takes=ListAlerts, gives=AlertList, call=self.alerts, reach=Reach.PERMITTED,
+        ))  # fmt: skip
+
+    async def save(self, caller: Caller, given: SaveSearch) -> SavedOut:
+        """Save a search."""
+        context = await self._cameras.query_context(caller)
+        inquiry = Inquiry(caller, await self._regions.concerned(caller))
+        context = replace(context, cameras=[inquiry.with_region(e) for e in context.cameras])
+        if self._zones and (zones := await self._zones.of_regions(caller)):
+            names = [(each.camera, ZoneName(each.name, each.title)) for each in zones]
+            context = replace(context, region_zones=names)
+        saved = await self._searches.save(
+            caller.tenant, given.name, given.query, context, has_captions=self._has_captions
+        )
+        late = await self._copies.publish(caller, saved.cameras)
+        return saved_out(replace(saved, note=f"{saved.note} {late}".strip()))
+
+    async def list(self, caller: Caller, given: Nothing) -> SavedList:
+        """The saved searches, except those that name cameras that the caller may not see."""
+        del given
+        searches = await self._searches.list_searches(caller.tenant)
+        visible = await self._cameras.visible_searches(caller, searches)
+        return SavedList(items=[saved_out(each) for each in visible])
+
+    async def remove(self, caller: Caller, given: OneSearch) -> Nothing:
+        """Remove a saved search; its rules go first, so that a crash leaves none without it."""
+        if self._remove_rules is not None:
+            await self._remove_rules(caller.tenant, given.name)
+        await self._searches.delete(caller.tenant, given.name)
+        await self._copies.publish(caller)
+        return Nothing()
+
+    async def alerts(self, caller: Caller, given: ListAlerts) -> AlertList:
+        """A page of alerts."""
+        # The newest alerts may be those of cameras that the caller does not see.
+        filtered = given.after is None and caller.principal.cameras is not None
+        limit = _MAX_ALERTS if filtered else given.limit
+        found, unread, after = await self._reader.read(caller, given.after, limit)
+        items = [alert_out(each) for each in found[-given.limit :]]
+        return AlertList(items=items, after=resume_number(after, unread))
+
+
+def alert_out(alert: Alert) -> AlertOut:
+    """An alert in the form of the API."""
+    return AlertOut(
+        id=alert.number,
+        search=alert.search,
+        at=format_time(alert.at_us),
+        event=event_out(alert.event),
+        not_checked=alert.not_checked,
+    )
+
+
+def saved_out(search: SavedSearch) -> SavedOut:
+    """A saved search in the form of the API."""
+    return SavedOut(
+        name=search.name,
+        query=search.query,
+        classes=list(search.labels),
+        cameras=list(search.cameras),
+        words=[search.words] if " or " in search.words else search.words.split(),
+        zones=list(search.zones),
+        hours=search.hours,
+        timezone=search.timezone,
+        min_seconds=search.min_seconds,
+        description=search.description,
+        created=format_time(search.created_us),
+        note=search.note,
+    )

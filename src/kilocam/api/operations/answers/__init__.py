@@ -1,1 +1,0 @@
-"""What the answers to questions read, here and in regions."""

@@ -1,0 +1,1 @@
+"""Questions, and the data that their answers read."""

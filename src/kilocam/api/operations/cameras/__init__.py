@@ -1,0 +1,1 @@
+"""Cameras: their state, streams, devices, controls and layouts."""

@@ -1,0 +1,1 @@
+"""Events, those from other systems, drawn rules, lists of plates and back-fills."""

@@ -1,1 +1,0 @@
-"""Other systems: their events, and what notification rules do to them."""

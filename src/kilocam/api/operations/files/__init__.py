@@ -1,1 +1,0 @@
-"""Long operations that make files of footage: kept clips and exports."""

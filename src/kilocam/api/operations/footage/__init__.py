@@ -1,0 +1,1 @@
+"""Footage: ranges, pictures, clips, exports and their files."""

@@ -1,1 +1,0 @@
-"""Long tasks: the state of operations, and kinds that have no other home."""

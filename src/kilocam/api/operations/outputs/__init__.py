@@ -1,0 +1,1 @@
+"""Outputs: their state and their settings."""

@@ -1,0 +1,1 @@
+"""Charts and the digest of a day."""

@@ -1,0 +1,342 @@
+"""The search for events by a query in words."""
+
+import asyncio
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import UTC, tzinfo
+
+from kilocam.api.camera_lookup import CameraLookup, access_filter
+from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
+from kilocam.api.input_checks import check_time_order
+from kilocam.api.operations.events.events import (
+    check_labels,
+    permitted_cameras,
+)
+from kilocam.api.operations.search.picture_matches import (
+    describe_picture_matches,
+    progress_out,
+)
+from kilocam.api.operations.search.word_schemas import (
+    FacetOut,
+    FacetsOut,
+    IncidentOut,
+    PicturesOut,
+    ResultList,
+    ResultOut,
+    Search,
+)
+from kilocam.api.operations.typed_times import ZoneOf
+from kilocam.api.regions.questions.descriptions import SharedDescriptions
+from kilocam.api.regions.questions.inquiries import Inquiry, InquirySubject
+from kilocam.api.regions.questions.queries import SharedQueries
+from kilocam.api.sites.regions import Regions
+from kilocam.ask import describe_search_limits
+from kilocam.ask.question_language import translate_question
+from kilocam.ask.text_format import join_parts
+from kilocam.ask.wording.event_text import quote_all
+from kilocam.core import format_time
+from kilocam.core.languages import ENGLISH, current_language, translate, use_language
+from kilocam.events import (
+    TEXT_AND_AUDIO_CLASSES,
+    AccessFilter,
+    Event,
+    EventFilter,
+    EventQueries,
+    Facets,
+    HybridSearch,
+    Incident,
+    QueryContext,
+    SearchMatch,
+    SearchResult,
+    group_incidents,
+)
+from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.plates.search import PlateResult, PlateSearch
+from kilocam.events.public_event import (
+    box_out,
+    clip_url,
+    event_title,
+    known_plates_out,
+    snapshot_url,
+)
+from kilocam.events.search.event_search import EventSearch
+from kilocam.events.search.facets import facets_of_events
+from kilocam.events.search.silent_regions import describe_silent_regions
+from kilocam.fleet import Role
+
+
+class SearchOperations:
+    """The operation `search`."""
+
+    def __init__(
+        self,
+        events: EventQueries,
+        cameras: CameraLookup,
+        hybrid_search: HybridSearch | None = None,
+        zone_of: ZoneOf | None = None,
+        queries: SharedQueries | None = None,
+    ) -> None:
+        """`hybrid_search` also searches by embeddings; `zone_of` gives a tenant's time zone.
+
+        `queries` reach the regions.
+        """
+        self._queries = queries = queries or SharedQueries(Regions(), events, cameras)
+        self._cameras = cameras
+        self._descriptions = hybrid_search and SharedDescriptions(
+            queries, hybrid_search.pictures, cameras
+        )
+        self._zone_of = zone_of
+
+    def register(self, catalogue: Catalogue) -> None:
+        """Add the operation to the catalogue."""
+        catalogue.add(Operation(
+            name="search", summary="Search events with a question in plain English.",
+            method="POST", path="/v1/search", needs=Role.VIEWER, tool=True,
+            takes=Search, gives=ResultList, call=self.search, reach=Reach.PERMITTED,
+        ))  # fmt: skip
+
+    async def search(self, caller: Caller, given: Search) -> ResultList:
+        """The best matches, or all matches in order of time."""
+        check_time_order(given.start, given.end)
+        cameras = await permitted_cameras(self._cameras, caller, given.cameras)
+        await check_labels(self._cameras, caller, "classes", given.classes)
+        wanted = EventFilter(
+            cameras=cameras, labels=given.classes, from_us=given.start, to_us=given.end
+        )
+        zone = given.zone(caller.tenant, self._zone_of)
+        context = await self._cameras.query_context(caller, zone)
+        ids = [each.id for each in context.cameras]
+
+        async def answer(inquiry: Inquiry) -> ResultList:
+            events, hybrid = self._queries.open(inquiry), None
+            if self._descriptions:
+                hybrid = HybridSearch(events, self._descriptions.open(inquiry, ids))
+            return await _SearchRun(inquiry, self._cameras, events, hybrid).run(
+                given, wanted, context
+            )
+
+        subject = InquirySubject("search", given.query)
+        return await self._queries.inquiries.run(caller, subject, answer, cameras)
+
+
+@dataclass(frozen=True, slots=True)
+class _SearchRun:
+    """One search, in the regions that answer."""
+
+    _inquiry: Inquiry
+    _cameras: CameraLookup
+    _events: EventSearch
+    _hybrid: HybridSearch | None
+
+    async def run(self, given: Search, wanted: EventFilter, context: QueryContext) -> ResultList:
+        caller, zone = self._inquiry.caller, context.zone
+        names = {each.id: each.name for each in context.cameras}
+        known = await self._cameras.plates.load(caller.tenant)
+        visible = access_filter(caller, self._cameras.redact_events)
+        plates = PlateSearch(events=self._events, tenant=caller.tenant, access_filter=visible)
+        if known and (by_plate := await plates.search(given.query, wanted, known, context)):
+            return _plate_results(by_plate, given, names, zone or UTC, self._inquiry)
+        answer, language = await self._find_in_any_language(caller, given, wanted, context)
+        in_texts = known and answer.unmatched_words and not answer.phrases
+        if in_texts and (by_plate := await plates.search_texts(given.query, wanted, context)):
+            return _plate_results(by_plate, given, names, zone or UTC, self._inquiry)
+        by_pictures = answer.pictures is not None and answer.pictures.decides
+        facets = None
+        if given.facets and by_pictures:
+            events = [each.event for each in answer.found]
+            facets = facets_of_events(events, zone or UTC, whole=len(events) < given.limit)
+        elif given.facets:
+            masked_cameras = self._cameras.partly_masked_cameras(caller)
+            facets = await self._events.facets(caller.tenant, answer, masked_cameras, zone)
+        effective = answer.wanted or wanted
+        found, more = answer.found, None
+        if by_pictures:
+            found = _in_time_order(answer) if given.order == "time" else found
+        elif given.cursor or given.order == "time" or (not given.order and _sorts_by_time(answer)):
+            page = await self._events.matches_in_time_order(
+                caller.tenant, answer, cursor=given.cursor, limit=given.limit, access_filter=visible
+            )
+            more = page.next_cursor
+            found = tuple(
+                SearchMatch(event=each, score=round(each.score, 4), matched=answer.matched_words)
+                for each in page.items
+            )
+        good = {each.event.id for each in answer.pictures.good} if answer.pictures else set()
+        with use_language(language):
+            note = _note(answer, _describe_missing(self._inquiry, effective.cameras))
+        return ResultList(
+            pictures=_pictures(answer, names),
+            items=[_result(e.event, e.score, names, by_picture=e.event.id in good) for e in found],
+            more=more,
+            unmatched=[] if by_pictures and good else list(answer.unmatched_words),
+            note=note,
+            start=_time(effective.from_us),
+            end=_time(effective.to_us),
+            incidents=[_incident(each, names) for each in group_incidents(found)],
+            facets=_facets(facets) if facets else None,
+        )
+
+    async def _find_in_any_language(
+        self, caller: Caller, given: Search, wanted: EventFilter, context: QueryContext
+    ) -> tuple[SearchResult, str]:
+        """Return the result and the query's language. Only a complete translation is searched."""
+        query = await asyncio.to_thread(
+            translate_question, given.query, context.cameras, current_language()
+        )
+        is_translated = query.language not in ("", ENGLISH) and not (
+            query.unknown_words or query.refusal
+        )
+        if is_translated and not await self._matches_as_typed(caller, given, wanted, context):
+            with suppress(InvalidEventRequest):  # a model may still read the description as typed
+                english = given.model_copy(update={"query": query.english})
+                return await self._find(caller, english, wanted, context), query.language
+        return await self._find(
+            caller, given, wanted, context
+        ), query.language or current_language()
+
+    async def _matches_as_typed(
+        self, caller: Caller, given: Search, wanted: EventFilter, context: QueryContext
+    ) -> bool:
+        """Whether all words are those of a sign, of speech or of a zone."""
+        try:
+            answer = await self._events.search(
+                caller.tenant, given.query, wanted, context=context,
+                access_filter=access_filter(caller, self._cameras.redact_results),
+            )  # fmt: skip
+        except InvalidEventRequest:
+            return False
+        return answer.matched_words.issuperset(answer.words)
+
+    async def _find(
+        self, caller: Caller, given: Search, wanted: EventFilter, context: QueryContext
+    ) -> SearchResult:
+        visible: AccessFilter[SearchMatch] = access_filter(caller, self._cameras.redact_results)
+        if self._hybrid is None:
+            return await self._events.search(
+                caller.tenant, given.query, wanted, limit=given.limit, context=context,
+                access_filter=visible,
+            )  # fmt: skip
+        return await self._hybrid.search(
+            caller.tenant, given.query, wanted, limit=given.limit, context=context,
+            access_filter=visible, wait_s=given.wait,
+            picture_filter=access_filter(caller, self._cameras.redact_picture_matches),
+        )  # fmt: skip
+
+
+def _describe_missing(inquiry: Inquiry, cameras: Sequence[str]) -> str:
+    without_plates = inquiry.caller.regions_without_plates.difference(inquiry.settle(cameras))
+    return describe_silent_regions(inquiry.missing_regions(cameras), without_plates)
+
+
+def _note(answer: SearchResult, missing: str) -> str:
+    if not missing:
+        return describe_picture_matches(answer) or describe_search_limits(answer)
+    # A word that is in no result may be in an event there.
+    rest = describe_picture_matches(answer, is_partial=True)
+    if not rest and answer.found and answer.unmatched_words:
+        rest = translate("I left out {words}.", words=quote_all(answer.unmatched_words))
+    return join_parts(missing, rest)
+
+
+def _sorts_by_time(answer: SearchResult) -> bool:
+    """Whether the query names a time, and pictures say no more about it than texts."""
+    has_pictures = answer.pictures is not None and bool(answer.pictures.good)
+    return answer.names_time and not (has_pictures and (answer.unmatched_words or not answer.words))
+
+
+def _in_time_order(answer: SearchResult) -> tuple[SearchMatch, ...]:
+    """The results from the start of the query's time on, else the newest first."""
+    found = sorted(answer.found, key=lambda each: each.event.start_us)
+    return tuple(found if answer.names_time else reversed(found))
+
+
+def _pictures(answer: SearchResult, names: Mapping[str, str]) -> PicturesOut | None:
+    if (pictures := answer.pictures) is None:
+        return None
+    closest = pictures.closest if pictures.decides and not answer.found else ()
+    return PicturesOut(
+        **progress_out(pictures.progress).model_dump(),
+        model=pictures.model,
+        start=format_time(pictures.from_us),
+        closest=[_result(each.event, 0.0, names) for each in closest],
+        problem=pictures.problem,
+    )
+
+
+def _result(
+    event: Event, score: float, names: Mapping[str, str], *, by_picture: bool = False
+) -> ResultOut:
+    return ResultOut(
+        by_picture=by_picture,
+        score=score,
+        kind=event.label if event.label in TEXT_AND_AUDIO_CLASSES else "event",
+        label=event.label,
+        colours=list(event.colours),
+        camera=event.camera,
+        start=format_time(event.start_us),
+        end=format_time(event.end_us),
+        title=event_title(event, names.get(event.camera)),
+        text=[event.text] if event.text else [],
+        description=event.description,
+        described_by=event.described_by,
+        box=box_out(event.box),
+        event_id=event.id,
+        source=event.source,
+        snapshot_url=snapshot_url(event),
+        clip_url=clip_url(event),
+        plate=event.plate,
+        known_plates=known_plates_out(event),
+        plate_match=event.plate_match,
+    )
+
+
+def _plate_results(
+    answer: PlateResult, given: Search, names: Mapping[str, str], zone: tzinfo, inquiry: Inquiry
+) -> ResultList:
+    found, more = answer.found[: given.limit], None
+    if given.cursor or given.order == "time" or (not given.order and answer.names_time):
+        page = answer.page_in_time_order(given.cursor, given.limit)
+        found, more = page.items, page.next_cursor
+    return ResultList(
+        items=[_result(each.event, each.score, names) for each in found],
+        more=more,
+        unmatched=list(answer.unmatched_words),
+        note=join_parts(_describe_missing(inquiry, answer.wanted.cameras), answer.note),
+        start=_time(answer.wanted.from_us),
+        end=_time(answer.wanted.to_us),
+        incidents=[_incident(each, names) for each in group_incidents(found)],
+        facets=_facets(answer.facets(zone)) if given.facets else None,
+    )
+
+
+def _incident(incident: Incident, names: Mapping[str, str]) -> IncidentOut:
+    best = incident.best
+    return IncidentOut(
+        camera=best.camera,
+        start=format_time(incident.start_us),
+        end=format_time(incident.end_us),
+        title=event_title(best, names.get(best.camera)),
+        event_ids=[each.id for each in incident.events],
+        best_event_id=best.id,
+        snapshot_url=snapshot_url(best),
+        clip_url=clip_url(replace(best, start_us=incident.start_us, end_us=incident.end_us)),
+    )
+
+
+def _facets(facets: Facets) -> FacetsOut:
+    def out(counts: Sequence[tuple[str, int]]) -> list[FacetOut]:
+        return [FacetOut(value=value, events=events) for value, events in counts]
+
+    return FacetsOut(
+        events=facets.events,
+        whole=facets.whole,
+        classes=out(facets.classes),
+        cameras=out(facets.cameras),
+        colours=out(facets.colours),
+        hours=out(facets.hours),
+    )
+
+
+def _time(wall_us: int | None) -> str | None:
+    return None if wall_us is None else format_time(wall_us)

@@ -1,1 +1,0 @@
-"""Operations that search events: by words, by similarity, and by saved searches."""

@@ -1,0 +1,1 @@
+"""Machines, servers, models, long operations and switches of a tenant."""
