@@ -72,17 +72,17 @@ def losses(old: Json, new: Json) -> Iterator[str]:
                 yield f"{group}: {name} is gone"
                 continue
             for field, kinds in before.get("sent", {}).items():
-                if not _includes(now["sent"].get(field, ()), kinds):
+                if not includes(now["sent"].get(field, ()), kinds):
                     yield f"{group}: {name} no longer takes {field or 'this'} as {kinds}"
             for field in set(now.get("required", ())) - set(before.get("required", ())):
                 yield f"{group}: {name} requires {field}"
             for field, kinds in before.get("given", {}).items():
                 found = now.get("given", {}).get(field)
-                if not found or not _includes(kinds, found):
+                if not found or not includes(kinds, found):
                     yield f"{group}: {name} gives {field} as {found}, not {kinds}"
 
 
-def _includes(wide: Collection[str], narrow: Collection[str]) -> bool:
+def includes(wide: Collection[str], narrow: Collection[str]) -> bool:
     """Whether every value of the types `narrow` is one of the types `wide`."""
     wider = {"integer": "number", "=": "string"}
     return bool(wide) and all(
@@ -106,7 +106,7 @@ def flatten(
     merged: Flat = {}
     choices = [c for key in ("anyOf", "oneOf", "allOf") for c in schema.get(key, ())]
     if not choices:
-        merged[path] = sorted(_kinds(schema))
+        merged[path] = sorted(kinds_of(schema))
     inner = [(path, choice) for choice in choices]
     inner += [(f"{path}.{k}".strip("."), v) for k, v in schema.get("properties", {}).items()]
     for key, mark in (("items", "[]"), ("additionalProperties", "{}")):
@@ -118,7 +118,8 @@ def flatten(
     return merged
 
 
-def _kinds(schema: Json) -> set[str]:
+def kinds_of(schema: Json) -> set[str]:
+    """The types of one schema; `=a` stands for the value `a` of an enumeration."""
     if "const" in schema or "enum" in schema:
         return {f"={value}" for value in schema.get("enum", [schema.get("const")])}
     kind = schema.get("type", "any")
@@ -254,11 +255,11 @@ def main(release: str = "") -> None:
         raise SystemExit("\n".join(lost))
     file.parent.mkdir(exist_ok=True)
     file.write_text(
-        _lines(found) if release else json.dumps(found, indent=1, sort_keys=True) + "\n"
+        format_lines(found) if release else json.dumps(found, indent=1, sort_keys=True) + "\n"
     )
 
 
-def _lines(surface: Json) -> str:
+def format_lines(surface: Json) -> str:
     """JSON with one line for each public thing."""
     groups = (
         f'"{group}": {{\n'
