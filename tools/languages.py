@@ -16,7 +16,8 @@ from kilocam.core.languages.language_file import language_paths, load_language, 
 from kilocam.core.types.analysis_results import SkipReason
 from kilocam.core.types.footage import GapCause
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
-from kilocam.events.search.query_parser import CLASS_GROUPS, COLOURS, CYCLIST
+from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST
+from kilocam.events.search.vocabulary import COLOURS
 from kilocam.ingest.camera_status import CameraState
 
 SOURCE = Path(kilocam.__file__).parent

@@ -10,8 +10,9 @@ from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.core.types.object_classes import KIND_OF
 from kilocam.core.types.plates import looks_like_plate
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
-from kilocam.events.search.alert_requests import SOUND_WORDS
-from kilocam.events.search.query_parser import CYCLIST, SearchQuery, split_name
+from kilocam.events.search.lexicon import CYCLIST
+from kilocam.events.search.query_parser import SearchQuery, split_name
+from kilocam.events.search.vocabulary import SOUND_WORDS
 from kilocam.visual_search.picture_checks.questions import MAX_DESCRIPTION_LENGTH
 
 _SOUNDS = SOUND_WORDS | {"glass", "cries"}

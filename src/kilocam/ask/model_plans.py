@@ -15,7 +15,7 @@ from kilocam.ask.public_plan import Plan
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events.errors import EventsError
-from kilocam.events.search.query_parser import CLASS_GROUPS, CYCLIST
+from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST
 
 _ANSWER_TOKENS = 300
 _CHARACTERS_PER_TOKEN = 4

@@ -6,12 +6,6 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Literal
 
-from kilocam.ask.vocabulary import (
-    ANY_PERSON_WORDS,
-    CLOTHING_WORDS,
-    MOVEMENT_WORDS,
-    PERSON_WORDS,
-)
 from kilocam.core.languages import translatable
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.plates import PlateFilter
@@ -19,7 +13,14 @@ from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
 from kilocam.events.rules.hits import HitCount
 from kilocam.events.rules.track_rules import RuleHit
-from kilocam.events.search.query_parser import CLASS_GROUPS, stored_labels
+from kilocam.events.search.lexicon import CLASS_GROUPS
+from kilocam.events.search.query_parser import stored_labels
+from kilocam.events.search.vocabulary import (
+    ANY_PERSON_WORDS,
+    CLOTHING_WORDS,
+    MOVEMENT_WORDS,
+    PERSON_WORDS,
+)
 from kilocam.events.types import Event
 
 PRESENT_US = 30_000_000

@@ -38,7 +38,7 @@ from kilocam.core.ids import EventSource
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.types.analysis_results import SPEECH
 from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
-from kilocam.events.search.query_parser import class_of
+from kilocam.events.search.lexicon import class_of
 from kilocam.events.types import Event, EventFilter
 
 _ABOUT_ONE = frozenset({Intent.FIRST, Intent.LAST, Intent.WHEN, Intent.HOW_LONG})

@@ -6,19 +6,20 @@ from dataclasses import replace
 
 from kilocam.ask.caller_data import CallerData
 from kilocam.ask.plan import QuestionPlan, UnsupportedQuestion
-from kilocam.ask.vocabulary import COMMON_WORDS
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.types.object_classes import VEHICLE
 from kilocam.core.types.plates import PLATE_LABELS
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.public_event import describe_plate
+from kilocam.events.search.lexicon import class_of
 from kilocam.events.search.plate_mentions import (
     PlateMention,
     find_mentions,
     names_lists,
     names_plates,
 )
-from kilocam.events.search.query_parser import class_of, has_meaning, normalise_characters
+from kilocam.events.search.query_parser import has_meaning, normalise_characters
+from kilocam.events.search.vocabulary import COMMON_WORDS
 from kilocam.events.types import Event, EventFilter
 
 _MAX_SHOWN = 10

@@ -8,7 +8,6 @@ from uuid import UUID
 
 from pydantic import AwareDatetime, Field
 
-from kilocam.ask.grammar.lexicon import singular
 from kilocam.ask.grammar.places import with_cameras
 from kilocam.ask.grammar.refusals import check_plan
 from kilocam.ask.grammar.remainder import apply_remainder
@@ -24,8 +23,9 @@ from kilocam.core.languages import translate
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.api_model import ApiModel, Ids
+from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST, singular
 from kilocam.events.search.named_cameras import as_named
-from kilocam.events.search.query_parser import CLASS_GROUPS, CYCLIST, normalise_characters
+from kilocam.events.search.query_parser import normalise_characters
 
 _Word = Annotated[str, Field(max_length=500)]
 _Option = Literal[

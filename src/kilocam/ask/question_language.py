@@ -10,7 +10,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
 
-from kilocam.ask.vocabulary import COMMON_WORDS, word_set
 from kilocam.core.languages import ENGLISH, translate, use_language
 from kilocam.core.languages.dictionary import (
     QuestionDictionary,
@@ -30,6 +29,7 @@ from kilocam.core.languages.rewrite_rules import (
 from kilocam.core.names import NamedCamera, fold_name, name_spellings
 from kilocam.core.types.zone_name import spell_zone
 from kilocam.events.search.query_parser import normalise_characters
+from kilocam.events.search.vocabulary import COMMON_WORDS, word_set
 
 _MAX_LENGTH = 500
 """The parser refuses longer questions."""

@@ -20,7 +20,8 @@ from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.core.names import NamedCamera
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.named_cameras import as_named
-from kilocam.events.search.query_parser import COLOURS, normalise_characters, parse_query
+from kilocam.events.search.query_parser import normalise_characters, parse_query
+from kilocam.events.search.vocabulary import COLOURS
 
 _MAX_LENGTH = 500
 _UUID = re.compile(r"\b[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}\b")

@@ -37,10 +37,9 @@ from kilocam.events.search.event_queries import EventQueries
 from kilocam.events.search.facets import Facets
 from kilocam.events.search.hybrid import HybridSearch
 from kilocam.events.search.incidents import Incident, group_incidents
+from kilocam.events.search.lexicon import CYCLIST, TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.query_parser import (
-    CYCLIST,
     OBJECT_CLASSES,
-    TEXT_AND_AUDIO_CLASSES,
     QueryContext,
     explain_unknown_class,
     labels_of_class,

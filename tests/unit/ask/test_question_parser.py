@@ -7,9 +7,9 @@ import pytest
 from kilocam.analysis.detection.colours import COLOURS as NAMED
 from kilocam.ask.plan import ImpossibleQuestion, Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.question_parser import parse_question
-from kilocam.ask.vocabulary import COLOURS, PERSON_WORDS
 from kilocam.core import parse_time
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.search.vocabulary import COLOURS, PERSON_WORDS
 
 DAY = 86_400_000_000
 NOW = 20_000 * DAY + 15 * 3_600_000_000

@@ -10,7 +10,7 @@ from kilocam.ask.plan_result import PlanResult
 from kilocam.core.languages import translate
 from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF
-from kilocam.events.search.query_parser import CYCLIST
+from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.types import EventFilter
 from kilocam.reports.digest.daily_digest import EventCounts
 

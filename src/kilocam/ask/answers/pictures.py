@@ -23,7 +23,7 @@ from kilocam.ask.wording.event_text import describe_event
 from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.types.model_states import VISION_MODEL
-from kilocam.events.search.query_parser import CYCLIST
+from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.types import Event
 from kilocam.visual_search.picture_checks.types import PictureRequest, PictureResult
 

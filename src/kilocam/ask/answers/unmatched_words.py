@@ -11,11 +11,12 @@ from kilocam.ask.caller_data import CallerData, ToolRefused
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import format_clock, join_parts, join_words
-from kilocam.ask.vocabulary import CLOTHING_WORDS
 from kilocam.ask.wording.event_text import at_camera, describe_classes, quote, quote_all
 from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core.languages import ENGLISH, current_language, name_colours, translate
-from kilocam.events.search.query_parser import COLOURS, CYCLIST, labels_of_class
+from kilocam.events.search.lexicon import CYCLIST
+from kilocam.events.search.query_parser import labels_of_class
+from kilocam.events.search.vocabulary import CLOTHING_WORDS, COLOURS
 from kilocam.events.types import Event, EventFilter, SearchResult
 
 _MIN_SIMILARITY = 0.6

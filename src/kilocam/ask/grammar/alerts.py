@@ -11,14 +11,15 @@ from kilocam.ask.grammar.follow_ups import (
 )
 from kilocam.ask.grammar.idioms import compile_replacements, replace_all
 from kilocam.ask.grammar.intents import named_intent, read_footage_question, read_things
-from kilocam.ask.grammar.lexicon import DELIVERED_THINGS, WILD_ANIMALS, labels_of, singular
 from kilocam.ask.grammar.merging import merge_parts, merge_subject
-from kilocam.ask.grammar.places import is_place, unknown_camera_error
+from kilocam.ask.grammar.places import unknown_camera_error
 from kilocam.ask.grammar.refusals import refusal
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.plan import FOOTAGE_INTENTS, ImpossibleQuestion, Intent, QuestionPlan
 from kilocam.core.languages import translatable
 from kilocam.events.search.alert_requests import alert_condition, asks_for_alert
+from kilocam.events.search.lexicon import DELIVERED_THINGS, WILD_ANIMALS, labels_of, singular
+from kilocam.events.search.place_words import is_place
 
 _TELL = r"(?:tell|notify|alert|warn|ping|text|let) (?:me|us)\b"
 _REQUESTS = compile_replacements(

@@ -4,14 +4,12 @@ import re
 from dataclasses import replace
 from typing import Literal
 
-from kilocam.ask.grammar import lexicon
 from kilocam.ask.grammar.clauses import Clause, QuestionContext
 from kilocam.ask.grammar.follow_ups import SHOW, previous_plan, read_fragment
 from kilocam.ask.grammar.intents import (
     named_intent,
     read_things,
 )
-from kilocam.ask.grammar.lexicon import kind_of
 from kilocam.ask.grammar.merging import SUBSET, merge_subject
 from kilocam.ask.grammar.noun_phrases import split_words
 from kilocam.ask.grammar.refusals import NOT_UNDERSTOOD, refusal
@@ -20,7 +18,10 @@ from kilocam.ask.plan import (
     Intent,
     QuestionPlan,
 )
-from kilocam.events.search.query_parser import COLOURS, similar_labels
+from kilocam.events.search import lexicon
+from kilocam.events.search.lexicon import kind_of
+from kilocam.events.search.query_parser import similar_labels
+from kilocam.events.search.vocabulary import COLOURS
 
 _POINTER = re.compile(
     rf"\b(?:that|this|the same) (?:(?:{'|'.join(COLOURS)}) )?([a-z]+)"

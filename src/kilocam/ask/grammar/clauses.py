@@ -6,17 +6,17 @@ from dataclasses import dataclass
 from datetime import tzinfo
 
 from kilocam.ask.grammar.idioms import replace_idioms
-from kilocam.ask.grammar.lexicon import kind_of
 from kilocam.ask.grammar.places import find_places, unknown_camera_error, with_cameras
 from kilocam.ask.grammar.refusals import refuse_impossible
 from kilocam.ask.grammar.remainder import QUOTED
 from kilocam.ask.grammar.subjects import is_content
 from kilocam.ask.grammar.times import read_times
 from kilocam.ask.plan import Intent, QuestionPlan
-from kilocam.ask.vocabulary import COMMON_WORDS
 from kilocam.core.names import NamedCamera
+from kilocam.events.search.lexicon import kind_of
 from kilocam.events.search.named_cameras import CAMERA_MARK, unquote_names
 from kilocam.events.search.query_parser import correct_spelling, extract_zones
+from kilocam.events.search.vocabulary import COMMON_WORDS
 
 _NAME_AFTER_CAMERA = re.compile(r"\bcam(?:era)?\s+'?([a-z0-9][\w-]*)")
 _NAME_BEFORE_CAMERA = re.compile(r"\bthe ([a-z][\w-]*) cam(?:era)?\b")

@@ -2,18 +2,17 @@
 
 from collections.abc import Sequence
 
-from kilocam.ask.grammar import lexicon
-from kilocam.ask.grammar.lexicon import ARTICLES, LINKS, PREPOSITIONS, kind_of, singular
 from kilocam.ask.grammar.noun_phrases import (
     find_subjects,
     is_verb,
     split_phrases,
     trim_links,
 )
-from kilocam.ask.grammar.places import is_place
-from kilocam.ask.vocabulary import MOTION_WORDS
 from kilocam.core.types.object_classes import UNKNOWN
-from kilocam.events.search.query_parser import COLOURS
+from kilocam.events.search import lexicon
+from kilocam.events.search.lexicon import ARTICLES, LINKS, PREPOSITIONS, kind_of, singular
+from kilocam.events.search.place_words import is_place
+from kilocam.events.search.vocabulary import COLOURS, MOTION_WORDS
 
 _NOT_SHOWN = MOTION_WORDS.difference(lexicon.VISIBLE_VERBS).union(lexicon.LINGERING_VERBS)
 _NOUNS_TOO = ("leaves", "open", "exit", "lock", "damage", "empty", "closed")

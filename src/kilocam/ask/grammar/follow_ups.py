@@ -10,10 +10,9 @@ from kilocam.ask.grammar.intents import (
     named_intent,
     read_things,
 )
-from kilocam.ask.grammar.lexicon import kind_of
 from kilocam.ask.grammar.merging import SUBSET, merge_parts, merge_subject
 from kilocam.ask.grammar.noun_phrases import split_words
-from kilocam.ask.grammar.places import is_place, unknown_camera_error, with_cameras
+from kilocam.ask.grammar.places import unknown_camera_error, with_cameras
 from kilocam.ask.grammar.refusals import NO_DATE, NOT_UNDERSTOOD, refusal
 from kilocam.ask.grammar.subjects import is_content
 from kilocam.ask.plan import (
@@ -24,7 +23,9 @@ from kilocam.ask.plan import (
 )
 from kilocam.core.languages import translatable
 from kilocam.core.units import DAY_US, HOUR_US
-from kilocam.events.search.query_parser import COLOURS
+from kilocam.events.search.lexicon import kind_of
+from kilocam.events.search.place_words import is_place
+from kilocam.events.search.vocabulary import COLOURS
 
 _NO_PREVIOUS = translatable("I don't remember earlier questions, so please ask in full.")
 _MARKER = re.compile(

@@ -2,8 +2,8 @@
 
 import re
 
-from kilocam.ask.grammar.lexicon import GARMENTS, kind_of
 from kilocam.events.search.alert_requests import ALL_THAT_MOVES
+from kilocam.events.search.lexicon import GARMENTS, kind_of
 from kilocam.events.search.query_parser import name_unknown_things
 from kilocam.events.search.time_parser import NUMBERS
 

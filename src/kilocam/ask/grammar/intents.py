@@ -4,10 +4,9 @@ import re
 from dataclasses import replace
 from typing import Literal
 
-from kilocam.ask.grammar import lexicon
 from kilocam.ask.grammar.clauses import Clause, QuestionContext
 from kilocam.ask.grammar.noun_phrases import split_words
-from kilocam.ask.grammar.places import is_place, unknown_camera_error
+from kilocam.ask.grammar.places import unknown_camera_error
 from kilocam.ask.grammar.refusals import (
     NO_STATES,
     NOT_UNDERSTOOD,
@@ -19,9 +18,16 @@ from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.subjects import is_content, read_subject
 from kilocam.ask.grammar.times import refuse_unread_time
 from kilocam.ask.plan import TEXT_CLASSES, Intent, QuestionPlan
-from kilocam.ask.vocabulary import CAMERA_WORDS, OUTAGE_WORDS, RECORDING_WORDS, STATUS_WORDS
+from kilocam.events.search import lexicon
 from kilocam.events.search.named_cameras import CAMERA_MARK
-from kilocam.events.search.query_parser import COLOURS
+from kilocam.events.search.place_words import is_place
+from kilocam.events.search.vocabulary import (
+    CAMERA_WORDS,
+    COLOURS,
+    OUTAGE_WORDS,
+    RECORDING_WORDS,
+    STATUS_WORDS,
+)
 
 _INTENTS = (
     (Intent.COUNT, r"\bhow (?:many(?! cam(?:era)?s?\b)|often)\b|\bcount\b|\bnumber of\b"),

@@ -3,8 +3,6 @@
 import re
 from dataclasses import replace
 
-from kilocam.ask.grammar import lexicon
-from kilocam.ask.grammar.lexicon import kind_of
 from kilocam.ask.grammar.noun_phrases import split_phrases, split_words, trim_links
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.subjects import is_content
@@ -12,7 +10,10 @@ from kilocam.ask.plan import (
     Intent,
     QuestionPlan,
 )
-from kilocam.events.search.query_parser import COLOURS, similar_labels
+from kilocam.events.search import lexicon
+from kilocam.events.search.lexicon import kind_of
+from kilocam.events.search.query_parser import similar_labels
+from kilocam.events.search.vocabulary import COLOURS
 
 SUBSET = re.compile(
     r"\b(?:of|among) (?:them|these|those)\b|\b(?:ones|those|these)\b"

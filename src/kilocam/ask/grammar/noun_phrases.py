@@ -3,11 +3,11 @@
 import re
 from collections.abc import Sequence
 
-from kilocam.ask.grammar import lexicon
-from kilocam.ask.grammar.lexicon import ARTICLES, CONJUNCTIONS, LINKS, PREPOSITIONS, kind_of
-from kilocam.ask.vocabulary import MOTION_WORDS
+from kilocam.events.search import lexicon
+from kilocam.events.search.lexicon import ARTICLES, CONJUNCTIONS, LINKS, PREPOSITIONS, kind_of
 from kilocam.events.search.named_cameras import CAMERA_MARK
-from kilocam.events.search.query_parser import COLOURS, WORD
+from kilocam.events.search.query_parser import WORD
+from kilocam.events.search.vocabulary import COLOURS, MOTION_WORDS
 
 _VERBS = MOTION_WORDS.union(lexicon.VISIBLE_VERBS, lexicon.UNSEEN_VERBS, lexicon.LINGERING_VERBS)
 _WORD = re.compile(rf"{WORD.pattern}|[,{CAMERA_MARK}]")

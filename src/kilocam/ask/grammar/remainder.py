@@ -8,9 +8,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
-from kilocam.ask.grammar import lexicon
 from kilocam.ask.grammar.description import describe, split_unseen
-from kilocam.ask.grammar.lexicon import LINKS, kind_of, labels_of, singular
 from kilocam.ask.grammar.noun_phrases import (
     find_subjects,
     is_verb,
@@ -20,15 +18,24 @@ from kilocam.ask.grammar.noun_phrases import (
 )
 from kilocam.ask.grammar.refusals import NO_RELATION, refusal
 from kilocam.ask.plan import FOOTAGE_INTENTS, MAX_SEARCH_WORDS, Intent, QuestionPlan
-from kilocam.ask.vocabulary import CAMERA_WORDS, CLOTHING_WORDS, MOTION_WORDS, PERSON_WORDS
 from kilocam.core.types.object_classes import UNKNOWN
-from kilocam.events.search.alert_requests import SOUND_WORDS
-from kilocam.events.search.query_parser import (
-    COLOURS,
+from kilocam.events.search import lexicon
+from kilocam.events.search.lexicon import (
     CYCLIST,
+    LINKS,
     UNKNOWN_THING,
-    class_of,
-    similar_labels,
+    kind_of,
+    labels_of,
+    singular,
+)
+from kilocam.events.search.query_parser import similar_labels
+from kilocam.events.search.vocabulary import (
+    CAMERA_WORDS,
+    CLOTHING_WORDS,
+    COLOURS,
+    MOTION_WORDS,
+    PERSON_WORDS,
+    SOUND_WORDS,
 )
 
 QUOTED = re.compile(r'"([^"]{1,100})"')
@@ -127,8 +134,7 @@ def _apply_to_objects(plan: QuestionPlan, words: list[str]) -> QuestionPlan:
 def _is_class_word(word: str, plan: QuestionPlan) -> bool:
     """Whether the classes say all that a text search could: not for "courier"."""
     labels = (*plan.labels, *(("person", "bicycle") if CYCLIST in plan.labels else ()))
-    is_plain = singular(word) not in lexicon.VISIBLE_KINDS or class_of(word)
-    return bool(is_plain) and not set(labels_of(word)).isdisjoint(labels)
+    return not lexicon.is_visible_kind(word) and not set(labels_of(word)).isdisjoint(labels)
 
 
 def _with_subject(words: list[str], plan: QuestionPlan) -> list[str]:

@@ -4,23 +4,12 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.ask.grammar import lexicon
-from kilocam.ask.grammar.lexicon import (
-    ARTICLES,
-    CONJUNCTIONS,
-    LINKS,
-    PREPOSITIONS,
-    kind_of,
-    labels_of,
-    singular,
-)
 from kilocam.ask.grammar.noun_phrases import (
     find_subjects,
     split_phrases,
     split_words,
     trim_links,
 )
-from kilocam.ask.grammar.places import is_place
 from kilocam.ask.grammar.refusals import NO_NUMBER, NO_RELATION, refusal
 from kilocam.ask.grammar.remainder import HEARD_MARK, TOPIC_MARK, apply_remainder
 from kilocam.ask.plan import (
@@ -30,26 +19,34 @@ from kilocam.ask.plan import (
     QuestionPlan,
     group_labels,
 )
-from kilocam.ask.vocabulary import (
+from kilocam.core.languages import translatable
+from kilocam.events.search import lexicon
+from kilocam.events.search.lexicon import (
+    ARTICLES,
+    CLASS_GROUPS,
+    CONJUNCTIONS,
+    CYCLIST,
+    LINKS,
+    PREPOSITIONS,
+    TEXT_AND_AUDIO_CLASSES,
+    kind_of,
+    labels_of,
+    singular,
+)
+from kilocam.events.search.named_cameras import CAMERA_MARK
+from kilocam.events.search.place_words import is_place
+from kilocam.events.search.query_parser import parse_query, topic_words
+from kilocam.events.search.time_parser import NUMBERS
+from kilocam.events.search.vocabulary import (
     CLOTHING_WORDS,
+    COLOURS,
     IGNORED_WORDS,
     MOTION_WORDS,
     PERSON_WORDS,
     SOUND_VERBS,
-)
-from kilocam.core.languages import translatable
-from kilocam.events.search.alert_requests import SOUND_WORDS
-from kilocam.events.search.named_cameras import CAMERA_MARK
-from kilocam.events.search.query_parser import (
-    CLASS_GROUPS,
-    COLOURS,
-    CYCLIST,
+    SOUND_WORDS,
     STOP_WORDS,
-    TEXT_AND_AUDIO_CLASSES,
-    parse_query,
-    topic_words,
 )
-from kilocam.events.search.time_parser import NUMBERS
 
 _FRAME = (
     IGNORED_WORDS | STOP_WORDS | lexicon.PRESENCE_VERBS | lexicon.FILLERS | LINKS | {CAMERA_MARK}

@@ -6,7 +6,6 @@ from dataclasses import replace
 from datetime import datetime, timedelta, tzinfo
 
 from kilocam.ask.grammar.idioms import compile_replacements, replace_all
-from kilocam.ask.grammar.lexicon import LINGERING_VERBS
 from kilocam.ask.grammar.refusals import NO_DATE, refusal
 from kilocam.ask.plan import PRESENT_US, Intent, QuestionPlan
 from kilocam.core.languages import translatable
@@ -21,6 +20,7 @@ from kilocam.events.search.clock_times import (
     parse_clock_time,
     part_of_day_minutes,
 )
+from kilocam.events.search.lexicon import LINGERING_VERBS
 from kilocam.events.search.time_parser import (
     NUMBERS,
     WEEKDAYS,

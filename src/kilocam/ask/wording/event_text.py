@@ -20,7 +20,8 @@ from kilocam.core.languages import NounPhrase, add_colours, join_all, translate,
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.core.units import SECOND_US
 from kilocam.events.public_event import describe_plate
-from kilocam.events.search.query_parser import CLASS_GROUPS, CYCLIST, class_noun
+from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST
+from kilocam.events.search.query_parser import class_noun
 from kilocam.events.types import Event
 
 _MAX_QUOTED = 160

@@ -22,12 +22,12 @@ from kilocam.events.search.plate_mentions import (
     names_plates,
 )
 from kilocam.events.search.query_parser import (
-    COLOURS,
     QueryContext,
     SearchQuery,
     has_meaning,
     normalise_characters,
 )
+from kilocam.events.search.vocabulary import COLOURS
 from kilocam.events.types import AccessFilter, Event, EventFilter, ResultPage, SearchMatch
 
 _NEAR_CURSOR = "near-"

@@ -10,22 +10,15 @@ from dataclasses import replace
 
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES, UNKNOWN_THING, class_of
 from kilocam.events.search.query_parser import (
-    COLOURS,
-    TEXT_AND_AUDIO_CLASSES,
-    UNKNOWN_THING,
     SearchQuery,
     class_noun,
-    class_of,
     normalise_characters,
     split_name,
 )
+from kilocam.events.search.vocabulary import COLOURS, SOUND_WORDS
 
-SOUND_WORDS = frozenset(re.findall("[a-z]+", """
-    bark barks barked barking meow meowing scream screams screamed screaming gunshot gunshots siren
-    sirens alarm alarms doorbell bell horn explosion thunder fireworks knock knocked knocking crying
-"""))  # fmt: skip
-"""Words for sounds: "did the dog bark?" does not ask for a picture of a dog."""
 _FILLERS = frozenset(re.findall("[a-z']+", """
     come comes coming came go goes going went walk walks walking walked drive drives driving drove
     pull pulls pulling arrive arrives arriving arrived appear appears appeared approach approaches

@@ -10,12 +10,9 @@ from dataclasses import replace
 from typing import Protocol
 
 from kilocam.events.search.event_search import EventSearch
-from kilocam.events.search.query_parser import (
-    COLOURS,
-    TEXT_AND_AUDIO_CLASSES,
-    QueryContext,
-    SearchQuery,
-)
+from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
+from kilocam.events.search.query_parser import QueryContext, SearchQuery
+from kilocam.events.search.vocabulary import COLOURS
 from kilocam.events.types import (
     AccessFilter,
     EventFilter,

@@ -1,8 +1,9 @@
 """Turns a question in English into filters and words for full-text search.
 
 "people at the gate in the last 10 minutes" becomes the class person, the camera `gate` and a time.
-`time_parser.py` reads times and `named_cameras.py` cameras; words in quotation marks are phrases
-(`phrases.py`). Cameras, the time now and the time zone are arguments.
+`time_parser.py` reads times, `named_cameras.py` and `place_words.py` cameras, and `lexicon.py` has
+the nouns. Words in quotation marks are phrases (`phrases.py`). Cameras, the time now and the time
+zone are arguments.
 """
 
 import difflib
@@ -11,16 +12,26 @@ import unicodedata
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, tzinfo
-from functools import lru_cache
 
 from kilocam.core.names import NamedCamera
-from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT
 from kilocam.core.types.object_classes import CAMERA_GROUPS, OBJECT_GROUPS, UNKNOWN
 from kilocam.core.types.zone_name import spell_zone
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
+from kilocam.events.search.lexicon import (
+    CLASS_GROUPS,
+    COLOUR_NAMES,
+    CYCLIST,
+    TEXT_AND_AUDIO_CLASSES,
+    UNKNOWN_THING,
+    class_of,
+    is_visible_kind,
+    kind_of,
+)
 from kilocam.events.search.named_cameras import as_named, find_cameras, unquote_names
+from kilocam.events.search.place_words import add_place_words
 from kilocam.events.search.time_parser import parse_time_expression, reject_unparsed_time
+from kilocam.events.search.vocabulary import COLOURS, COMMON_WORDS, STOP_WORDS
 from kilocam.events.types import Event, EventFilter
 
 WORD = re.compile(
@@ -29,58 +40,19 @@ WORD = re.compile(
     r"|[\u2190-\u2bff\U0001f000-\U0001faff]"
 )
 """A word of any script, with the marks above and below its letters; or one emoji."""
-COLOURS = frozenset({
-    "black", "grey", "white", "red", "orange", "brown", "yellow", "green", "blue", "purple", "pink",
-})  # fmt: skip
 _ANY_TIME_US = 1_700_000_000_000_000
 _MAX_WORDS = 16
 _MAX_TEXT_LENGTH = 500
 _SECONDARY_COLOUR_FACTOR = 0.75
 """Weight of a colour that is not the main one."""
 
-CLASS_GROUPS = {**OBJECT_GROUPS, TEXT: (TEXT,), SPEECH: (SPEECH,), SOUND: (SOUND,)}
-"""Classes and groups that a question can name, with their labels."""
-CYCLIST = "cyclist"
-"""Named like a class: bicycles that moved with a person on or beside them."""
-UNKNOWN_THING = "unknown-thing"
-"""The noun of the class `UNKNOWN`, whose name alone is an adjective: "unknown people"."""
 _UNKNOWN_THINGS = re.compile(
     r"\b(?:unknown|unidentified|unrecogni[sz](?:ed|able)) (?:moving )?(?:thing|object|movement)s?\b"
     r"|\b(?:some|any)thing (?:unknown|unidentified|unrecogni[sz](?:ed|able))\b"
     r"|(?<!\bdid )(?<!\bhas )(?<!\bhad )\bsomething moved\b|^unknowns?$"
 )
-_SYNONYMS = {
-    UNKNOWN_THING: UNKNOWN,
-    "people": "person", "man": "person", "men": "person", "woman": "person", "women": "person",
-    "human": "person", "somebody": "person", "someone": "person", "anybody": "person",
-    "anyone": "person", "walker": "person", "pedestrian": "person", "child": "person",
-    "children": "person", "boy": "person", "girl": "person", "lady": "person", "guy": "person",
-    "gentleman": "person", "kid": "person", "visitor": "person", "intruder": "person",
-    "burglar": "person", "thief": "person",
-    "customer": "person", "stranger": "person", "everybody": "person", "everyone": "person",
-    "automobile": "car", "van": "car", "taxi": "car", "suv": "car", "lorry": "truck",
-    "lorries": "truck", "coach": "bus", "ship": "boat", "bike": "bicycle",
-    "motorbike": "motorcycle", "moped": "motorcycle", "scooter": "motorcycle", "puppy": "dog",
-    "kitten": "cat", "luggage": "suitcase", "rucksack": "backpack", "purse": "handbag",
-    "traffic": "vehicle", "said": "speech", "says": "speech", "say": "speech", "saying": "speech",
-    "spoke": "speech", "spoken": "speech", "heard": "speech", "hear": "speech", "speak": "speech",
-    "speaking": "speech", "talk": "speech", "talked": "speech", "talking": "speech",
-    "mention": "speech", "mentioned": "speech", "shout": "speech", "shouted": "speech",
-    "shouting": "speech", "sign": "text", "lettering": "text",
-    "plate": "text", "written": "text", "reads": "text", "sounds": "sound", "noise": "sound",
-}  # fmt: skip
-TEXT_AND_AUDIO_CLASSES = frozenset({SPEECH, TEXT, SOUND})
-"""Classes of OCR text, transcripts and sounds."""
 OBJECT_CLASSES = tuple(OBJECT_GROUPS)
 """Classes and groups of objects; rules may name only these."""
-_SPELL_CHECKED = [
-    word
-    for word in (*CLASS_GROUPS, CYCLIST, *_SYNONYMS)
-    if _SYNONYMS.get(word, word) != UNKNOWN and _SYNONYMS.get(word) not in TEXT_AND_AUDIO_CLASSES
-]
-"""Words whose misspellings are recognised; "spraying" is not "saying"."""
-_NOT_CLASSES = ("beard", "coat")
-"""These are not misspellings of "bear" and "cat"."""
 _ANY_PERSON_WORDS = ("somebody", "someone", "anybody", "anyone", "everybody", "everyone", "people")
 _TOPIC = re.compile(
     r"\b(?:about|mention(?:ed|s)?(?! by)) (.+)"
@@ -88,13 +60,6 @@ _TOPIC = re.compile(
     r"|\b([a-z]+) (?:(?:was|were|is|ever|been) )*mentioned\b"
 )
 """The topic of speech or writing: it is searched in text, not as an object."""
-_SPELLINGS = {"gray": "grey"}
-_STOP_TEXT = """
-    a an the at in on by of near to from with and or any all some is was were are there did do does
-    who what when where which show me find see seen every camera cameras cam event events it that
-    this has have had been be for my our your please i you we they can could
-"""
-STOP_WORDS = frozenset(_STOP_TEXT.split())
 _EXCLUSION_WORDS = frozenset(("no", "not", "without", "except", "excluding", "but"))
 _NOUNS = {
     "person": ("person", "people"), "bus": ("bus", "buses"), "sheep": ("sheep", "sheep"),
@@ -283,17 +248,18 @@ def parse_query(
     unquoted, phrases = extract_phrases(unquote_names(plain, named))
     zones, unquoted = extract_zones(unquoted, zone_names, named)
     places = find_cameras(unquoted, named, has_meaning)
+    places = add_place_words(places, named, is_common, is_search=True)
     rest, from_us, to_us = parse_time_expression(correct_spelling(places.text), now_us, zone)
     words = _words(name_unknown_things(rest))
     labels: dict[str, None] = {}
     class_words: dict[str, None] = {}
     search_words: dict[str, None] = {}
-    text_classes = {class_of(word) for word in words} & set(TEXT_AND_AUDIO_CLASSES)
+    text_classes = {kind_of(word) for word in words} & set(TEXT_AND_AUDIO_CLASSES)
     if text_classes:  # somebody may have said "something moved"
         words = _words(rest)
     topics = topic_words(rest) if text_classes else ()
     for word in words:
-        known = class_of(word)
+        known = class_of(word) if text_classes else kind_of(word)  # a sign may say "staff"
         if (
             word in topics
             and known not in (None, *TEXT_AND_AUDIO_CLASSES)
@@ -306,9 +272,9 @@ def parse_query(
             continue  # "someone said" does not ask for a person in the picture
         elif known is not None:
             labels.update(dict.fromkeys(CLASS_GROUPS.get(known, (known,))))
-            class_words[word] = None
+            (search_words if is_visible_kind(word) else class_words)[word] = None
         elif word not in STOP_WORDS:
-            search_words[_SPELLINGS.get(word, word)] = None
+            search_words[word if text_classes else COLOUR_NAMES.get(word, word)] = None
     reject_unparsed_time(search_words)
     return SearchQuery(
         labels=tuple(labels),
@@ -343,7 +309,13 @@ def has_meaning(name: str, common_words: frozenset[str] = COLOURS) -> bool:
         query = parse_query(name, cameras=(), now_us=_ANY_TIME_US)
     except InvalidEventRequest:
         return " " not in name  # "night" is a time, "night yard" is not
-    return common_words.issuperset(query.words)
+    has_further_noun = any(kind_of(word) and not class_of(word) for word in query.class_words)
+    return common_words.issuperset(query.words) and not has_further_noun  # a camera "Pets"
+
+
+def is_common(name: str) -> bool:
+    """Whether a camera's name consists of words with a meaning in questions."""
+    return has_meaning(name, COMMON_WORDS)
 
 
 def names_any(text: str, cameras: Sequence[NamedCamera], ids: frozenset[str]) -> bool:
@@ -390,32 +362,13 @@ def _has_other_meaning(name: str, cameras: Sequence[NamedCamera]) -> bool:
     if name in COLOURS or name.isdigit():
         return True
     try:
-        alone = parse_query(f"at {name}", cameras=cameras, now_us=_ANY_TIME_US)
+        alone = parse_query(f"at {name}", cameras=(), now_us=_ANY_TIME_US)
     except InvalidEventRequest:
-        return True
-    return alone.has_filters
-
-
-@lru_cache(maxsize=4096)
-def class_of(word: str) -> str | None:
-    """Return the class of a word: by name, plural, synonym or a small misspelling."""
-    for form in (word, word.removesuffix("s"), word.removesuffix("es"), re.sub("ies$", "y", word)):
-        known = _SYNONYMS.get(form, form)
-        if form == UNKNOWN:
-            return None
-        if known in CLASS_GROUPS or known == CYCLIST:
-            return known
-    if len(word) < 5 or word in STOP_WORDS:
-        return None
-    singular = word.removesuffix("s")
-    if singular in _NOT_CLASSES:
-        return None
-    near = difflib.get_close_matches(singular, _SPELL_CHECKED, n=1, cutoff=0.85) or [
-        each
-        for each in _SPELL_CHECKED
-        if each[0] == singular[0] and sorted(each) == sorted(singular)
-    ]  # swapped letters: "bycicle", "costumer"
-    return _SYNONYMS.get(near[0], near[0]) if near else None
+        alone = None
+    is_time = alone is None or alone.from_us is not None
+    return bool(
+        is_time or class_of(name) or find_cameras(f"at {name}", cameras, has_meaning).cameras
+    )
 
 
 def _intersection(given: Iterable[str], asked: Sequence[str]) -> tuple[str, ...] | None:

@@ -7,7 +7,10 @@ words is as good an answer, although its class is speech.
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.events.search.query_parser import COLOURS, TEXT_AND_AUDIO_CLASSES, SearchQuery
+from kilocam.core.ids import EventSource
+from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
+from kilocam.events.search.query_parser import SearchQuery
+from kilocam.events.search.vocabulary import COLOURS
 from kilocam.events.types import EventFilter, SearchMatch, SearchResult
 
 
@@ -37,7 +40,7 @@ def add_text_matches(
         replace(each, score=query.score(each.event, len(words)), matched=frozenset(words))
         for each in matches
         if each.event.id not in known
-        and (each.event.text or each.event.description)
+        and (each.event.text or each.event.description or each.event.source is EventSource.EXTERNAL)
         and all(phrase.is_in(each.event.text) for phrase in query.phrases)
     ]
     if not added:

@@ -6,7 +6,7 @@ from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.database import TenantDatabase
 from kilocam.database.named_queries import load_queries
 from kilocam.events.errors import map_event_errors
-from kilocam.events.search.query_parser import TEXT_AND_AUDIO_CLASSES
+from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
 
 _SQL = load_queries("kilocam.events.store", "active_cameras.sql")
 _NO_OBJECTS = [*FAULT_LABELS, *TEXT_AND_AUDIO_CLASSES]

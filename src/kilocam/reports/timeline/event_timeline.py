@@ -13,7 +13,7 @@ from kilocam.database import Row, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import map_event_errors
 from kilocam.events.partitions import earliest_row_us
-from kilocam.events.search.query_parser import TEXT_AND_AUDIO_CLASSES
+from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.ranking import earliest_event_start, filter_parameters, use_custom_plans
 from kilocam.events.store.window_pictures import StoredWindow, load_stored_windows
 from kilocam.events.types import Event, EventFilter, event_from_row

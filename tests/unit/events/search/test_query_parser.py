@@ -6,7 +6,8 @@ import pytest
 from tests.unit.events.search.test_hybrid import made_event
 
 from kilocam.events.errors import InvalidEventRequest
-from kilocam.events.search.query_parser import CLASS_GROUPS, SearchQuery, parse_query
+from kilocam.events.search.lexicon import CLASS_GROUPS
+from kilocam.events.search.query_parser import SearchQuery, parse_query
 from kilocam.events.types import EventFilter
 
 HOUR = 3_600_000_000

@@ -30,7 +30,7 @@ from kilocam.events import (
 )
 from kilocam.events.errors import map_event_errors
 from kilocam.events.public_event import EventOut, event_out
-from kilocam.events.search.query_parser import class_of
+from kilocam.events.search.lexicon import class_of
 from kilocam.events.store.reported_events import MAX_TEXT_LENGTH
 from kilocam.fleet import Fleet, InvalidField, Role
 

@@ -27,7 +27,7 @@ from kilocam.core import format_time, now_us
 from kilocam.core.types.analysis_results import TEXT
 from kilocam.core.types.reported_events import FAULT_LABELS
 from kilocam.core.units import find_timezone
-from kilocam.events.search.query_parser import CYCLIST
+from kilocam.events.search.lexicon import CYCLIST
 from kilocam.fleet import Fleet, FleetNotFound, InvalidField, Role
 from kilocam.reports.charts.hours import ChartHour, add_hours
 from kilocam.reports.charts.service import ChartScope, ChartService

@@ -1,8 +1,6 @@
-"""Words of questions that are no class, camera or time, by their meaning for the planner."""
+"""Words of searches, questions and alerts that are no class, camera or time, by their meaning."""
 
 import re
-
-from kilocam.events.search.query_parser import COLOURS
 
 
 def word_set(text: str) -> frozenset[str]:
@@ -10,6 +8,12 @@ def word_set(text: str) -> frozenset[str]:
     return frozenset(re.findall(r"[a-z'-]+", text))
 
 
+COLOURS = word_set("black grey white red orange brown yellow green blue purple pink")
+STOP_WORDS = word_set("""
+    a an the at in on by of near to from with and or any all some is was were are there did do does
+    who what when where which show me find see seen every camera cameras cam event events it that
+    this has have had been be for my our your please i you we they can could
+""")
 RECORDING_WORDS = word_set("""
     dark offline online outage outages gap gaps recording recorded coverage missing
     connected disconnected working alive frozen live running up down footage lose lost work worked
@@ -57,6 +61,11 @@ PERSON_WORDS = word_set("""
 """Words for people, whom events do not distinguish."""
 ANY_PERSON_WORDS = word_set("man men guy guys")
 """Words that often mean any person."""
+SOUND_WORDS = word_set("""
+    bark barks barked barking meow meowing scream screams screamed screaming gunshot gunshots siren
+    sirens alarm alarms doorbell bell horn explosion thunder fireworks knock knocked knocking crying
+""")  # fmt: skip
+"""Words for sounds: "did the dog bark?" does not ask for a picture of a dog."""
 SOUND_VERBS = word_set("ring rang rung off")
 """Verbs for some sounds."""
 CLOTHING_WORDS = word_set("""

@@ -1,13 +1,54 @@
-"""Nouns and verbs with which people describe what they look for.
+"""The one lexicon of searches, questions and alerts: nouns, colours and verbs.
 
 A word that is missing here still works: pictures decide about it. These lists tell which class it
 has, and whether a single picture can show it.
 """
 
+import difflib
 import re
+from functools import lru_cache
 
-from kilocam.ask.vocabulary import CLOTHING_WORDS, COMMON_WORDS, word_set
-from kilocam.events.search.query_parser import CLASS_GROUPS, CYCLIST, class_of
+from kilocam.core.types.analysis_results import SOUND, SPEECH, TEXT
+from kilocam.core.types.object_classes import OBJECT_GROUPS, UNKNOWN
+from kilocam.events.search.vocabulary import CLOTHING_WORDS, COMMON_WORDS, STOP_WORDS, word_set
+
+CLASS_GROUPS = {**OBJECT_GROUPS, TEXT: (TEXT,), SPEECH: (SPEECH,), SOUND: (SOUND,)}
+"""Classes and groups that a question can name, with their labels."""
+CYCLIST = "cyclist"
+"""Named like a class: bicycles that moved with a person on or beside them."""
+UNKNOWN_THING = "unknown-thing"
+"""The noun of the class `UNKNOWN`, whose name alone is an adjective: "unknown people"."""
+_SYNONYMS = {
+    UNKNOWN_THING: UNKNOWN,
+    "people": "person", "man": "person", "men": "person", "woman": "person", "women": "person",
+    "human": "person", "somebody": "person", "someone": "person", "anybody": "person",
+    "anyone": "person", "walker": "person", "pedestrian": "person", "child": "person",
+    "children": "person", "boy": "person", "girl": "person", "lady": "person", "guy": "person",
+    "gentleman": "person", "kid": "person", "visitor": "person", "intruder": "person",
+    "burglar": "person", "thief": "person",
+    "customer": "person", "stranger": "person", "everybody": "person", "everyone": "person",
+    "automobile": "car", "van": "car", "taxi": "car", "suv": "car", "lorry": "truck",
+    "lorries": "truck", "coach": "bus", "ship": "boat", "bike": "bicycle",
+    "motorbike": "motorcycle", "moped": "motorcycle", "scooter": "motorcycle", "puppy": "dog",
+    "kitten": "cat", "luggage": "suitcase", "rucksack": "backpack", "purse": "handbag",
+    "traffic": "vehicle", "said": "speech", "says": "speech", "say": "speech", "saying": "speech",
+    "spoke": "speech", "spoken": "speech", "heard": "speech", "hear": "speech", "speak": "speech",
+    "speaking": "speech", "talk": "speech", "talked": "speech", "talking": "speech",
+    "mention": "speech", "mentioned": "speech", "shout": "speech", "shouted": "speech",
+    "shouting": "speech", "sign": "text", "lettering": "text",
+    "plate": "text", "written": "text", "reads": "text", "sounds": "sound", "noise": "sound",
+}  # fmt: skip
+"""Other names of classes. No class of an event from outside may have one of them."""
+TEXT_AND_AUDIO_CLASSES = frozenset({SPEECH, TEXT, SOUND})
+"""Classes of OCR text, transcripts and sounds."""
+_SPELL_CHECKED = [
+    word
+    for word in (*CLASS_GROUPS, CYCLIST, *_SYNONYMS)
+    if _SYNONYMS.get(word, word) != UNKNOWN and _SYNONYMS.get(word) not in TEXT_AND_AUDIO_CLASSES
+]
+"""Words whose misspellings are recognised; "spraying" is not "saying"."""
+_NOT_CLASSES = ("beard", "coat")
+"""These are not misspellings of "bear" and "cat"."""
 
 
 def _forms(verbs: str) -> dict[str, str]:
@@ -57,7 +98,7 @@ VISIBLE_KINDS = {word: kind for kind, words in _KINDS.items() for word in words.
 BODY_STYLES = word_set("van minivan sedan saloon hatchback suv coupe taxi")
 """Kinds of cars. Only a picture tells which; no text is searched for them."""
 UNKNOWN_PEOPLE = word_set("intruder stranger burglar thief prowler trespasser shoplifter")
-_SYNONYMS = {
+_FURTHER_NOUNS = {
     **dict.fromkeys(BODY_STYLES | {"auto"}, "car"),
     **dict.fromkeys(UNKNOWN_PEOPLE, "person"),
     **dict.fromkeys(word_set("""
@@ -158,7 +199,7 @@ _IRREGULAR = {
     "wolves": "wolf", "passersby": "passerby", "passers-by": "passer-by",
 }  # fmt: skip
 _NOUNS = (GARMENTS | THINGS | {CYCLIST}).union(
-    VISIBLE_KINDS, _SYNONYMS, CLASS_GROUPS, ("man", "guy", "bike", "scooter", "motorbike")
+    VISIBLE_KINDS, _FURTHER_NOUNS, CLASS_GROUPS, ("man", "guy", "bike", "scooter", "motorbike")
 )
 
 
@@ -172,12 +213,39 @@ def singular(word: str) -> str:
     return _IRREGULAR.get(word, found)
 
 
+@lru_cache(maxsize=4096)
+def class_of(word: str) -> str | None:
+    """Return the class that a word names: by name, plural, synonym or a small misspelling."""
+    for form in (word, word.removesuffix("s"), word.removesuffix("es"), re.sub("ies$", "y", word)):
+        known = _SYNONYMS.get(form, form)
+        if form == UNKNOWN:
+            return None
+        if known in CLASS_GROUPS or known == CYCLIST:
+            return known
+    if len(word) < 5 or word in STOP_WORDS:
+        return None
+    singular = word.removesuffix("s")
+    if singular in _NOT_CLASSES:
+        return None
+    near = difflib.get_close_matches(singular, _SPELL_CHECKED, n=1, cutoff=0.85) or [
+        each
+        for each in _SPELL_CHECKED
+        if each[0] == singular[0] and sorted(each) == sorted(singular)
+    ]  # swapped letters: "bycicle", "costumer"
+    return _SYNONYMS.get(near[0], near[0]) if near else None
+
+
 def kind_of(word: str) -> str | None:
     """Return the class or group to which a noun belongs."""
     one = singular(word)
-    if kind := VISIBLE_KINDS.get(one) or _SYNONYMS.get(one):
+    if kind := VISIBLE_KINDS.get(one) or _FURTHER_NOUNS.get(one):
         return kind
     return None if one in _KNOWN or "'" in word or not word.isascii() else class_of(word)
+
+
+def is_visible_kind(word: str) -> bool:
+    """Whether a noun says more than its class, as "courier" does."""
+    return singular(word) in VISIBLE_KINDS and not class_of(word)
 
 
 def labels_of(word: str) -> tuple[str, ...]:
