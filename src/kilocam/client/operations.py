@@ -4,6 +4,7 @@
 from typing import Any, Literal
 
 from kilocam.client.schemas import (
+    Absence,
     ActiveCameraList,
     ActiveHours,
     AdjacentEventOut,
@@ -126,26 +127,6 @@ from kilocam.client.transport import operation
 
 
 class ClientOperations:
-    @operation("GET", "/v1/https")
-    def get_https(self) -> HttpsOut:
-        """Get the address at which phones reach the web UI."""
-
-    @operation("PUT", "/v1/https")
-    def set_https(self, *, listen: str) -> HttpsOut:
-        """Open or close the HTTPS port; it applies at once."""
-
-    @operation("GET", "/v1/https/kilocam.crt")
-    def get_certificate(self) -> bytes:
-        """Get the self-signed certificate for a device."""
-
-    @operation("POST", "/v1/session/links")
-    def create_link(self) -> LinkOut:
-        """Create a link that signs a browser in, once."""
-
-    @operation("GET", "/v1/sites")
-    def list_sites(self) -> SiteList:
-        """List the sites and regions whose cameras you see."""
-
     @operation("GET", "/v1/account")
     def get_account(self) -> UserOut:
         """Get your own user."""
@@ -176,21 +157,203 @@ class ClientOperations:
     def remove_passkey(self, *, id: str) -> UserOut:
         """Remove a passkey."""
 
-    @operation("GET", "/v1/analysis")
-    def show_analysis(self, *, camera: str = ..., from_: str | None = ...) -> AnalysisOut:
-        """Show how much was analysed, skipped or missed."""
+    @operation("GET", "/v1/https")
+    def get_https(self) -> HttpsOut:
+        """Get the address at which phones reach the web UI."""
 
-    @operation("GET", "/v1/api-servers")
-    def list_api_servers(self) -> ApiServerList:
-        """List the running API servers."""
+    @operation("PUT", "/v1/https")
+    def set_https(self, *, listen: str) -> HttpsOut:
+        """Open or close the HTTPS port; it applies at once."""
 
-    @operation("PUT", "/v1/api-servers/{name}/drain")
-    def drain_api_server(self, *, name: str) -> None:
-        """Take an API server out of the load balancer."""
+    @operation("GET", "/v1/https/kilocam.crt")
+    def get_certificate(self) -> bytes:
+        """Get the self-signed certificate for a device."""
 
-    @operation("DELETE", "/v1/api-servers/{name}/drain")
-    def resume_api_server(self, *, name: str) -> None:
-        """Put an API server back into the load balancer."""
+    @operation("POST", "/v1/session/links")
+    def create_link(self) -> LinkOut:
+        """Create a link that signs a browser in, once."""
+
+    @operation("GET", "/v1/sites")
+    def list_sites(self) -> SiteList:
+        """List the sites and regions whose cameras you see."""
+
+    @operation("POST", "/v1/tokens")
+    def create_token(
+        self,
+        *,
+        role: Literal["admin", "operator", "viewer", "service", "site"],
+        name: str = ...,
+        expires_in: str | None = ...,
+    ) -> NewTokenOut:
+        """Create an API token; the answer alone shows it."""
+
+    @operation("GET", "/v1/tokens")
+    def list_tokens(self, *, cursor: str | None = ..., limit: int = ...) -> TokenList:
+        """List the API tokens of a tenant, also revoked ones."""
+
+    @operation("DELETE", "/v1/tokens/{id}")
+    def revoke_token(self, *, id: str) -> None:
+        """Revoke an API token."""
+
+    @operation("GET", "/v1/users")
+    def list_users(self) -> UserList:
+        """List the users."""
+
+    @operation("POST", "/v1/users")
+    def invite_user(
+        self,
+        *,
+        role: Literal["admin", "operator", "viewer"] | None = ...,
+        grants: list[Grant] = ...,
+        name: str,
+        kind: Literal["person", "screen"] = ...,
+    ) -> InvitationOut:
+        """Add a user or a wall screen, and get the invitation."""
+
+    @operation("POST", "/v1/users/{id}/invitation")
+    def renew_invitation(self, *, id: str) -> InvitationOut:
+        """Invite a user again, also to reset a password."""
+
+    @operation("PATCH", "/v1/users/{id}")
+    def change_user(
+        self,
+        *,
+        id: str,
+        role: Literal["admin", "operator", "viewer"] | None = ...,
+        grants: list[Grant] = ...,
+        enabled: bool = ...,
+    ) -> UserOut:
+        """Change the permissions of a user, or disable the user."""
+
+    @operation("DELETE", "/v1/users/{id}")
+    def remove_user(self, *, id: str) -> None:
+        """Remove a user with private layouts, rules and links."""
+
+    @operation("POST", "/v1/alerts")
+    def create_alert(
+        self, *, timezone: str = ..., name: str, plan: Plan, user: str = ...
+    ) -> CreatedAlert:
+        """Confirm an alert that ask has proposed, and be notified."""
+
+    @operation("GET", "/v1/alerts")
+    def list_alerts(self, *, after: int | None = ..., limit: int = ...) -> AlertList:
+        """List the alerts of saved searches."""
+
+    @operation("GET", "/v1/notifications")
+    def list_notifications(self, *, cursor: str | None = ..., limit: int = ...) -> NotificationList:
+        """List your notifications."""
+
+    @operation("POST", "/v1/notifications/acknowledge")
+    def acknowledge_notifications(self, *, ids: list[int]) -> None:
+        """Mark notifications as seen."""
+
+    @operation("GET", "/v1/push")
+    def get_push_key(self) -> PushKeyOut:
+        """Get the key for web push."""
+
+    @operation("POST", "/v1/push")
+    def add_push_device(self, *, endpoint: str, p256dh: str, auth: str) -> None:
+        """Get your notifications on a device by web push."""
+
+    @operation("POST", "/v1/reviewed")
+    def mark_reviewed(self, *, events: list[str], reviewed: bool = ...) -> None:
+        """Mark events as reviewed, for yourself."""
+
+    @operation("GET", "/v1/reviewed")
+    def list_reviewed(self, *, events: str) -> ReviewedOut:
+        """Find out which of some events you have reviewed."""
+
+    @operation("GET", "/v1/muted-cameras")
+    def list_muted_cameras(self) -> MutedCameraList:
+        """List the cameras whose notifications are off."""
+
+    @operation("PUT", "/v1/muted-cameras/{id}")
+    def mute_camera(self, *, id: str) -> None:
+        """Switch a camera's notifications off, for all users."""
+
+    @operation("DELETE", "/v1/muted-cameras/{id}")
+    def unmute_camera(self, *, id: str) -> None:
+        """Switch a camera's notifications on again."""
+
+    @operation("GET", "/v1/notification-rules")
+    def list_notification_rules(self) -> NotificationRuleList:
+        """List notification rules, and get the mode."""
+
+    @operation("PUT", "/v1/notification-rules/{id}")
+    def put_notification_rule(
+        self,
+        *,
+        id: str,
+        cameras: list[str] = ...,
+        groups: list[str] = ...,
+        zones: list[str] = ...,
+        classes: list[str] = ...,
+        any_event: bool = ...,
+        excluded_classes: list[str] = ...,
+        with_classes: list[str] = ...,
+        min_count: int = ...,
+        colours: list[str] = ...,
+        words: list[str] = ...,
+        phrases: list[str] = ...,
+        plate: str = ...,
+        plates: Literal["", "listed", "unlisted"] = ...,
+        plate_lists: list[str] = ...,
+        hours: ActiveHours = ...,
+        timezone: str = ...,
+        min_seconds: int = ...,
+        description: str = ...,
+        rules: list[str] = ...,
+        direction: Literal["", "left_to_right", "right_to_left"] = ...,
+        absence: Absence | None = ...,
+        problems: list[str] = ...,
+        name: str,
+        trigger: Literal["event", "search", "health"] = ...,
+        search: str = ...,
+        faults: list[Literal["offline", "disk", "no_analysis"]] = ...,
+        mode: Literal["always", "home", "away"] = ...,
+        quiet_s: int = ...,
+        per_camera: bool = ...,
+        webhook: str | None = ...,
+        turn: PresetTurn | None = ...,
+        user: str = ...,
+        paused_until: str | None = ...,
+        services: list[str] | None = ...,
+        language: str = ...,
+        other_language: str = ...,
+    ) -> NotificationRuleOut:
+        """Save or pause a notification rule."""
+
+    @operation("DELETE", "/v1/notification-rules/{id}")
+    def remove_notification_rule(self, *, id: str) -> None:
+        """Remove a notification rule."""
+
+    @operation("POST", "/v1/notification-rules/{id}/test")
+    def send_test_notification(self, *, id: str) -> DeliveryOut:
+        """Test the receivers and actions of a rule."""
+
+    @operation("POST", "/v1/notification-previews")
+    def preview_notification_rule(self, *, rule: RuleConditions) -> RulePreviewOut:
+        """Count a rule's messages for the last week."""
+
+    @operation("GET", "/v1/zones")
+    def list_zones(self) -> ZoneList:
+        """List the zones that notification rules can name."""
+
+    @operation("PUT", "/v1/mode")
+    def set_mode(self, *, mode: Literal["home", "away"]) -> PresenceMode:
+        """Switch between home and away."""
+
+    @operation("GET", "/v1/searches")
+    def list_searches(self) -> SavedList:
+        """List saved searches."""
+
+    @operation("POST", "/v1/searches")
+    def save_search(self, *, name: str, query: str) -> SavedOut:
+        """Save a search; each new event that matches is an alert."""
+
+    @operation("DELETE", "/v1/searches/{name}")
+    def remove_search(self, *, name: str) -> None:
+        """Remove a saved search and its alerts."""
 
     @operation("POST", "/v1/ask")
     def ask(
@@ -226,34 +389,65 @@ class ClientOperations:
     ) -> bytes:
         """Get the audit log as a CSV file."""
 
-    @operation("POST", "/v1/operations/plan")
-    def plan_operation(
+    @operation("GET", "/v1/cameras.csv")
+    def export_cameras(self) -> bytes:
+        """Get all cameras as CSV, without passwords."""
+
+    @operation("POST", "/v1/cameras.csv", {"idempotency_key": "Idempotency-Key"})
+    def import_cameras(
+        self, *, dry_run: bool = ..., idempotency_key: str | None = ..., body: bytes
+    ) -> ImportOut:
+        """Add and change cameras from a CSV file."""
+
+    @operation("POST", "/v1/cameras.csv", {"idempotency_key": "Idempotency-Key"}, is_async=True)
+    def start_import_cameras(
+        self, *, dry_run: bool = ..., idempotency_key: str | None = ..., body: bytes
+    ) -> OperationStatus:
+        """Begin `import_cameras` as an operation."""
+
+    @operation("POST", "/v1/cameras/discover")
+    def discover_cameras(self, *, network: str = ..., site: str = ...) -> DiscoveryOut:
+        """Find the ONVIF cameras of a network; not for further tenants."""
+
+    @operation("GET", "/v1/brands")
+    def list_brands(self) -> BrandList:
+        """List the brands of cameras with known addresses."""
+
+    @operation("POST", "/v1/probe")
+    def probe_camera(
         self,
         *,
-        kind: Literal["look_again"] = ...,
-        classes: list[str],
-        cameras: list[str] = ...,
-        from_: str,
-        to: str,
-    ) -> PlanOut:
-        """Estimate a back-fill, which analyses stored footage for other classes."""
+        url: str,
+        brand: str = ...,
+        sub_stream: bool = ...,
+        user: str = ...,
+        password: str = ...,
+        site: str = ...,
+    ) -> ProbeOut:
+        """Test an address: get a picture, codecs and advice."""
 
-    @operation("POST", "/v1/operations", {"idempotency_key": "Idempotency-Key"})
-    def begin_operation(
+    @operation("POST", "/v1/cameras/probe")
+    def find_streams(
         self,
         *,
-        idempotency_key: str | None = ...,
-        kind: Literal["look_again"] = ...,
-        classes: list[str],
-        cameras: list[str] = ...,
-        from_: str,
-        to: str,
-    ) -> OperationOut:
-        """Start a back-fill; Location names its state."""
+        url: str,
+        onvif: bool = ...,
+        brand: str = ...,
+        user: str = ...,
+        password: str = ...,
+        site: str = ...,
+    ) -> FoundStreamsOut:
+        """Find and test the streams of a camera, by its host or its ONVIF address."""
 
-    @operation("GET", "/v1/operations")
-    def list_operations(self, *, kind: str = ...) -> OperationList | OperationStatusList:
-        """List long operations with their state."""
+    @operation("POST", "/v1/cameras/{id}/sub-stream")
+    def find_sub_stream(
+        self, *, id: str, use: Literal["never", "without_advice", "always"] = ...
+    ) -> SubStreamOut:
+        """Find a camera's sub stream, check that it shows the same scene, and use it."""
+
+    @operation("GET", "/v1/storage")
+    def get_storage(self) -> StorageOut:
+        """Get the default retention and the space for footage."""
 
     @operation("GET", "/v1/cameras/{id}/card")
     def get_card(self, *, id: str) -> CardOut:
@@ -299,69 +493,9 @@ class ClientOperations:
     def remove_preset(self, *, id: str, preset: str) -> PresetOut:
         """Remove a stored position from a camera."""
 
-    @operation("GET", "/v1/cameras.csv")
-    def export_cameras(self) -> bytes:
-        """Get all cameras as CSV, without passwords."""
-
-    @operation("POST", "/v1/cameras.csv", {"idempotency_key": "Idempotency-Key"})
-    def import_cameras(
-        self, *, dry_run: bool = ..., idempotency_key: str | None = ..., body: bytes
-    ) -> ImportOut:
-        """Add and change cameras from a CSV file."""
-
-    @operation("POST", "/v1/cameras.csv", {"idempotency_key": "Idempotency-Key"}, is_async=True)
-    def start_import_cameras(
-        self, *, dry_run: bool = ..., idempotency_key: str | None = ..., body: bytes
-    ) -> OperationStatus:
-        """Begin `import_cameras` as an operation."""
-
     @operation("GET", "/v1/cameras/{id}/device")
     def get_device(self, *, id: str) -> DeviceOut:
         """Get a camera's ONVIF device: model, clock and detections."""
-
-    @operation("POST", "/v1/cameras/discover")
-    def discover_cameras(self, *, network: str = ..., site: str = ...) -> DiscoveryOut:
-        """Find the ONVIF cameras of a network; not for further tenants."""
-
-    @operation("GET", "/v1/brands")
-    def list_brands(self) -> BrandList:
-        """List the brands of cameras with known addresses."""
-
-    @operation("POST", "/v1/probe")
-    def probe_camera(
-        self,
-        *,
-        url: str,
-        brand: str = ...,
-        sub_stream: bool = ...,
-        user: str = ...,
-        password: str = ...,
-        site: str = ...,
-    ) -> ProbeOut:
-        """Test an address: get a picture, codecs and advice."""
-
-    @operation("POST", "/v1/cameras/probe")
-    def find_streams(
-        self,
-        *,
-        url: str,
-        onvif: bool = ...,
-        brand: str = ...,
-        user: str = ...,
-        password: str = ...,
-        site: str = ...,
-    ) -> FoundStreamsOut:
-        """Find and test the streams of a camera, by its host or its ONVIF address."""
-
-    @operation("POST", "/v1/cameras/{id}/sub-stream")
-    def find_sub_stream(
-        self, *, id: str, use: Literal["never", "without_advice", "always"] = ...
-    ) -> SubStreamOut:
-        """Find a camera's sub stream, check that it shows the same scene, and use it."""
-
-    @operation("GET", "/v1/storage")
-    def get_storage(self) -> StorageOut:
-        """Get the default retention and the space for footage."""
 
     @operation("GET", "/v1/cameras")
     def list_cameras(self, *, cursor: str | None = ..., limit: int = ...) -> CameraList:
@@ -447,6 +581,38 @@ class ClientOperations:
     def restore_camera(self, *, id: str, version: int, site: str = ...) -> CameraOut:
         """Undo a change or the removal of a camera; name, groups and classes stay."""
 
+    @operation("GET", "/v1/layouts")
+    def list_layouts(self) -> LayoutList:
+        """List shared layouts and your own."""
+
+    @operation("PUT", "/v1/layouts/{id}")
+    def put_layout(
+        self,
+        *,
+        id: str,
+        name: str,
+        cameras: list[str],
+        shared: bool = ...,
+        positions: dict[str, list[float]] = ...,
+    ) -> LayoutOut:
+        """Save a layout."""
+
+    @operation("DELETE", "/v1/layouts/{id}")
+    def remove_layout(self, *, id: str) -> None:
+        """Remove a layout and its site plan."""
+
+    @operation("PUT", "/v1/layouts/{id}/plan")
+    def put_plan(self, *, id: str, body: bytes) -> None:
+        """Set the site plan of a layout (PNG or JPEG, up to 2 MiB)."""
+
+    @operation("GET", "/v1/layouts/{id}/plan")
+    def get_plan(self, *, id: str) -> bytes:
+        """Get the site plan of a layout."""
+
+    @operation("GET", "/v1/cameras/{id}/streams")
+    def get_streams(self, *, id: str) -> CameraStreamsOut:
+        """List the main and the sub stream of a camera with their size and cost."""
+
     @operation("POST", "/v1/cases", {"idempotency_key": "Idempotency-Key"})
     def keep_footage(
         self,
@@ -523,54 +689,17 @@ class ClientOperations:
     def revoke_share_link(self, *, id: str, link: str) -> CaseOut:
         """End a link to a case now."""
 
-    @operation("GET", "/v1/charts/hours")
-    def count_by_hour(
+    @operation("POST", "/v1/events")
+    def add_event(
         self,
         *,
-        timezone: str = ...,
-        day: str | None = ...,
-        class_: str = ...,
-        zone: str = ...,
-        line: str = ...,
-        camera: str = ...,
-        group: str = ...,
-        usual: bool = ...,
-        region: str = ...,
-    ) -> HourlyCountsOut:
-        """Count a day's events by hour, beside a usual day."""
-
-    @operation("GET", "/v1/charts/hours.csv")
-    def export_counts(
-        self,
-        *,
-        timezone: str = ...,
-        day: str | None = ...,
-        class_: str = ...,
-        zone: str = ...,
-        line: str = ...,
-        camera: str = ...,
-        group: str = ...,
-        usual: bool = ...,
-        region: str = ...,
-    ) -> bytes:
-        """Get a day's counts by hour as CSV."""
-
-    @operation("GET", "/v1/cameras/{id}/heat-map")
-    def get_heat_map(
-        self,
-        *,
-        id: str,
-        timezone: str = ...,
-        day: str | None = ...,
-        class_: str = ...,
-        zone: str = ...,
-        line: str = ...,
-    ) -> HeatMapOut:
-        """Count a day's tracks in each part of a camera's picture."""
-
-    @operation("GET", "/v1/digest")
-    def show_digest(self, *, day: str | None = ...) -> DigestOut:
-        """Get the digest of a day: what was unusual, totals, gaps."""
+        camera: str,
+        class_: str,
+        start: str | None = ...,
+        end: str | None = ...,
+        text: str | None = ...,
+    ) -> EventOut:
+        """Add an event of another system, such as a doorbell or a till."""
 
     @operation("GET", "/v1/events")
     def list_events(
@@ -590,33 +719,59 @@ class ClientOperations:
     ) -> EventList:
         """List events, newest first."""
 
-    @operation("POST", "/v1/events")
-    def add_event(
+    @operation("POST", "/v1/analysis/skipped", {"idempotency_key": "Idempotency-Key"})
+    def analyse_windows(
+        self, *, idempotency_key: str | None = ..., cameras: list[str] = ..., from_: str, to: str
+    ) -> OperationStatus:
+        """Analyse stored footage that was skipped under overload or in an outage."""
+
+    @operation(
+        "POST", "/v1/cameras/{id}/rules/{name}/evaluate", {"idempotency_key": "Idempotency-Key"}
+    )
+    def evaluate_rule(
+        self, *, id: str, name: str, idempotency_key: str | None = ..., from_: str, to: str
+    ) -> EvaluatedOut:
+        """Apply a rule to earlier events."""
+
+    @operation(
+        "POST",
+        "/v1/cameras/{id}/rules/{name}/evaluate",
+        {"idempotency_key": "Idempotency-Key"},
+        is_async=True,
+    )
+    def start_evaluate_rule(
+        self, *, id: str, name: str, idempotency_key: str | None = ..., from_: str, to: str
+    ) -> OperationStatus:
+        """Begin `evaluate_rule` as an operation."""
+
+    @operation("POST", "/v1/operations/plan")
+    def plan_operation(
         self,
         *,
-        camera: str,
-        class_: str,
-        start: str | None = ...,
-        end: str | None = ...,
-        text: str | None = ...,
-    ) -> EventOut:
-        """Add an event of another system, such as a doorbell or a till."""
+        kind: Literal["look_again"] = ...,
+        classes: list[str],
+        cameras: list[str] = ...,
+        from_: str,
+        to: str,
+    ) -> PlanOut:
+        """Estimate a back-fill, which analyses stored footage for other classes."""
 
-    @operation("GET", "/v1/events/poll")
-    def poll_events(
+    @operation("POST", "/v1/operations", {"idempotency_key": "Idempotency-Key"})
+    def begin_operation(
         self,
         *,
-        camera: str = ...,
-        class_: str = ...,
-        after: str = ...,
-        wait: float = ...,
-        region: str = ...,
-    ) -> Changes:
-        """Get events that changed since a cursor; waits for new ones (long polling)."""
+        idempotency_key: str | None = ...,
+        kind: Literal["look_again"] = ...,
+        classes: list[str],
+        cameras: list[str] = ...,
+        from_: str,
+        to: str,
+    ) -> OperationOut:
+        """Start a back-fill; Location names its state."""
 
-    @operation("GET", "/v1/events/{id}")
-    def get_event(self, *, id: str) -> OneEventOut:
-        """Get an event with the track of its object."""
+    @operation("GET", "/v1/operations")
+    def list_operations(self, *, kind: str = ...) -> OperationList | OperationStatusList:
+        """List long operations with their state."""
 
     @operation("GET", "/v1/event-addresses")
     def list_event_addresses(self) -> EventAddressList:
@@ -636,9 +791,128 @@ class ClientOperations:
     def list_event_classes(self) -> EventClassList:
         """List the classes of events from outside."""
 
+    @operation("GET", "/v1/events/poll")
+    def poll_events(
+        self,
+        *,
+        camera: str = ...,
+        class_: str = ...,
+        after: str = ...,
+        wait: float = ...,
+        region: str = ...,
+    ) -> Changes:
+        """Get events that changed since a cursor; waits for new ones (long polling)."""
+
+    @operation("GET", "/v1/events/{id}")
+    def get_event(self, *, id: str) -> OneEventOut:
+        """Get an event with the track of its object."""
+
+    @operation("GET", "/v1/plate-lists")
+    def list_plate_lists(self) -> PlateLists:
+        """List the lists of known number plates."""
+
+    @operation("GET", "/v1/plate-lists/{id}")
+    def get_plate_list(self, *, id: str) -> PlateListDetails:
+        """Get the plates and names of a list."""
+
+    @operation("PUT", "/v1/plate-lists/{id}")
+    def put_plate_list(
+        self, *, id: str, name: str, entries: list[ListedPlate] | None = ...
+    ) -> PlateListDetails:
+        """Save a list of known number plates."""
+
+    @operation("DELETE", "/v1/plate-lists/{id}")
+    def remove_plate_list(self, *, id: str) -> None:
+        """Remove a list of known number plates."""
+
+    @operation("POST", "/v1/plate-lists/{id}/import")
+    def import_plates(
+        self,
+        *,
+        id: str,
+        name: str = ...,
+        replace: bool = ...,
+        dry_run: bool = ...,
+        columns: str = ...,
+        take: Literal["allowed", "blocked"] = ...,
+        date_order: Literal["dmy", "mdy", "ymd"] | None = ...,
+        body: bytes,
+    ) -> PlateImport:
+        """Add the plates of a CSV file or a text to a list."""
+
+    @operation("GET", "/v1/cameras/{id}/rules")
+    def list_rules(self, *, id: str) -> RuleList:
+        """List the lines, zones, masks and other rules of a camera."""
+
+    @operation("GET", "/v1/cameras/{id}/rules/{name}")
+    def get_rule(self, *, id: str, name: str) -> RuleOut:
+        """Get a rule of a camera."""
+
+    @operation("PUT", "/v1/cameras/{id}/rules/{name}")
+    def put_rule(
+        self,
+        *,
+        id: str,
+        name: str,
+        kind: Literal["zone", "line", "loitering", "left_object", "crowd", "speed", "mask", "blur"],
+        polygon: list[list[float]] | None = ...,
+        hides: list[Literal["heads", "people", "plates", "vehicles"]] | None = ...,
+        line: list[list[float]] | None = ...,
+        zone: str | None = ...,
+        seconds: float | None = ...,
+        reach: float | None = ...,
+        count: int | None = ...,
+        image: list[list[float]] | None = ...,
+        ground: list[list[float]] | None = ...,
+        above_kmh: float | None = ...,
+        classes: list[str] = ...,
+        schedule: Schedule | None = ...,
+        title: str = ...,
+    ) -> RuleOut:
+        """Create or change a rule; it applies to new footage."""
+
+    @operation("DELETE", "/v1/cameras/{id}/rules/{name}")
+    def remove_rule(self, *, id: str, name: str) -> None:
+        """Remove a rule; its earlier results stay."""
+
+    @operation("GET", "/v1/cameras/{id}/hits")
+    def list_hits(
+        self,
+        *,
+        id: str,
+        rule: str = ...,
+        from_: str | None = ...,
+        to: str | None = ...,
+        limit: int = ...,
+        cursor: str | None = ...,
+    ) -> HitList:
+        """List the results of a camera's rules, newest first."""
+
+    @operation("GET", "/v1/cameras/{id}/counts")
+    def count_hits(self, *, id: str, from_: str, to: str, rule: str = ...) -> CountList:
+        """Count the results of a camera's rules by direction and class."""
+
     @operation("GET", "/v1/operations/{id}/file")
     def get_export(self, *, id: str) -> bytes:
         """Get the file that an export has made."""
+
+    @operation("POST", "/v1/cameras/{id}/fetch", {"idempotency_key": "Idempotency-Key"})
+    def fetch_footage(
+        self, *, id: str, idempotency_key: str | None = ..., from_: str, to: str
+    ) -> FetchOut:
+        """Fetch footage of a camera from its site."""
+
+    @operation(
+        "POST", "/v1/cameras/{id}/fetch", {"idempotency_key": "Idempotency-Key"}, is_async=True
+    )
+    def start_fetch_footage(
+        self, *, id: str, idempotency_key: str | None = ..., from_: str, to: str
+    ) -> OperationStatus:
+        """Begin `fetch_footage` as an operation."""
+
+    @operation("GET", "/v1/fetches/{id}")
+    def get_fetch(self, *, id: str) -> FetchOut:
+        """Get the progress of a fetch of footage from a site."""
 
     @operation("GET", "/v1/cameras/{id}/footage")
     def get_footage(self, *, id: str, from_: str, to: str) -> FootageOut:
@@ -747,203 +1021,51 @@ class ClientOperations:
     def list_active_cameras(self, *, region: str = ...) -> ActiveCameraList:
         """List the cameras in which an object moves now."""
 
-    @operation("GET", "/v1/notifications")
-    def list_notifications(self, *, cursor: str | None = ..., limit: int = ...) -> NotificationList:
-        """List your notifications."""
+    @operation("GET", "/v1/outputs")
+    def list_outputs(self) -> OutputList:
+        """List outputs with their settings and their state."""
 
-    @operation("POST", "/v1/notifications/acknowledge")
-    def acknowledge_notifications(self, *, ids: list[int]) -> None:
-        """Mark notifications as seen."""
-
-    @operation("GET", "/v1/push")
-    def get_push_key(self) -> PushKeyOut:
-        """Get the key for web push."""
-
-    @operation("POST", "/v1/push")
-    def add_push_device(self, *, endpoint: str, p256dh: str, auth: str) -> None:
-        """Get your notifications on a device by web push."""
-
-    @operation("POST", "/v1/reviewed")
-    def mark_reviewed(self, *, events: list[str], reviewed: bool = ...) -> None:
-        """Mark events as reviewed, for yourself."""
-
-    @operation("GET", "/v1/reviewed")
-    def list_reviewed(self, *, events: str) -> ReviewedOut:
-        """Find out which of some events you have reviewed."""
-
-    @operation("GET", "/v1/layouts")
-    def list_layouts(self) -> LayoutList:
-        """List shared layouts and your own."""
-
-    @operation("PUT", "/v1/layouts/{id}")
-    def put_layout(
+    @operation("POST", "/v1/outputs")
+    def add_output(
         self,
         *,
-        id: str,
         name: str,
-        cameras: list[str],
-        shared: bool = ...,
-        positions: dict[str, list[float]] = ...,
-    ) -> LayoutOut:
-        """Save a layout."""
-
-    @operation("DELETE", "/v1/layouts/{id}")
-    def remove_layout(self, *, id: str) -> None:
-        """Remove a layout and its site plan."""
-
-    @operation("PUT", "/v1/layouts/{id}/plan")
-    def put_plan(self, *, id: str, body: bytes) -> None:
-        """Set the site plan of a layout (PNG or JPEG, up to 2 MiB)."""
-
-    @operation("GET", "/v1/layouts/{id}/plan")
-    def get_plan(self, *, id: str) -> bytes:
-        """Get the site plan of a layout."""
-
-    @operation("POST", "/v1/analysis/skipped", {"idempotency_key": "Idempotency-Key"})
-    def analyse_windows(
-        self, *, idempotency_key: str | None = ..., cameras: list[str] = ..., from_: str, to: str
-    ) -> OperationStatus:
-        """Analyse stored footage that was skipped under overload or in an outage."""
-
-    @operation(
-        "POST", "/v1/cameras/{id}/rules/{name}/evaluate", {"idempotency_key": "Idempotency-Key"}
-    )
-    def evaluate_rule(
-        self, *, id: str, name: str, idempotency_key: str | None = ..., from_: str, to: str
-    ) -> EvaluatedOut:
-        """Apply a rule to earlier events."""
-
-    @operation(
-        "POST",
-        "/v1/cameras/{id}/rules/{name}/evaluate",
-        {"idempotency_key": "Idempotency-Key"},
-        is_async=True,
-    )
-    def start_evaluate_rule(
-        self, *, id: str, name: str, idempotency_key: str | None = ..., from_: str, to: str
-    ) -> OperationStatus:
-        """Begin `evaluate_rule` as an operation."""
-
-    @operation("POST", "/v1/cameras/{id}/fetch", {"idempotency_key": "Idempotency-Key"})
-    def fetch_footage(
-        self, *, id: str, idempotency_key: str | None = ..., from_: str, to: str
-    ) -> FetchOut:
-        """Fetch footage of a camera from its site."""
-
-    @operation(
-        "POST", "/v1/cameras/{id}/fetch", {"idempotency_key": "Idempotency-Key"}, is_async=True
-    )
-    def start_fetch_footage(
-        self, *, id: str, idempotency_key: str | None = ..., from_: str, to: str
-    ) -> OperationStatus:
-        """Begin `fetch_footage` as an operation."""
-
-    @operation("GET", "/v1/fetches/{id}")
-    def get_fetch(self, *, id: str) -> FetchOut:
-        """Get the progress of a fetch of footage from a site."""
-
-    @operation("GET", "/v1/operations/{id}")
-    def get_operation(self, *, id: str) -> OperationOut | OperationStatus:
-        """Get the state of an operation."""
-
-    @operation("DELETE", "/v1/operations/{id}")
-    def cancel_operation(self, *, id: str) -> OperationOut | OperationStatus:
-        """Cancel an operation; its files are deleted, and events that it found stay."""
-
-    @operation("GET", "/v1/operations/{id}/stream")
-    def follow_operation(self, *, id: str) -> OperationOut | OperationStatus:
-        """Follow the state of an operation until it ends (server-sent events)."""
-
-    @operation("GET", "/v1/machines")
-    def list_machines(self) -> MachineList:
-        """List the machines with their load and their problems."""
-
-    @operation("POST", "/v1/machines/{name}/drain")
-    def drain_machine(self, *, name: str) -> None:
-        """Move the cameras of a machine to the others."""
-
-    @operation("POST", "/v1/machines/{name}/resume")
-    def resume_machine(self, *, name: str) -> None:
-        """Give a drained machine cameras again."""
-
-    @operation("DELETE", "/v1/machines/{name}")
-    def remove_machine(self, *, name: str, force: bool = ...) -> None:
-        """Forget a stopped machine, and the footage on it."""
-
-    @operation("GET", "/v1/model-catalogue")
-    def list_model_catalogue(self) -> CatalogueModelList:
-        """List the models that can be added, with state."""
-
-    @operation("PUT", "/v1/model-catalogue/{name}", {"idempotency_key": "Idempotency-Key"})
-    def add_model(self, *, name: str, idempotency_key: str | None = ...) -> CatalogueModelOut:
-        """Begin to download and install a model on all machines."""
-
-    @operation(
-        "PUT", "/v1/model-catalogue/{name}", {"idempotency_key": "Idempotency-Key"}, is_async=True
-    )
-    def start_add_model(self, *, name: str, idempotency_key: str | None = ...) -> OperationStatus:
-        """Begin `add_model` as an operation."""
-
-    @operation("DELETE", "/v1/model-catalogue/{name}")
-    def remove_model(self, *, name: str) -> None:
-        """Remove a model from all machines, or stop adding it."""
-
-    @operation("GET", "/v1/models")
-    def list_models(self) -> ModelList:
-        """List the models, and the canary with its results."""
-
-    @operation("GET", "/v1/notification-rules")
-    def list_notification_rules(self) -> NotificationRuleList:
-        """List notification rules, and get the mode."""
-
-    @operation("PUT", "/v1/notification-rules/{id}")
-    def put_notification_rule(
-        self,
-        *,
-        id: str,
-        name: str,
-        trigger: Literal["event", "search", "health"] = ...,
-        classes: list[str] = ...,
-        zones: list[str] = ...,
-        plates: Literal["", "listed", "unlisted"] = ...,
-        plate_lists: list[str] = ...,
-        search: str = ...,
-        faults: list[Literal["offline", "disk", "no_analysis"]] = ...,
-        cameras: list[str] = ...,
-        groups: list[str] = ...,
-        hours: ActiveHours = ...,
-        mode: Literal["always", "home", "away"] = ...,
-        quiet_s: int = ...,
-        per_camera: bool = ...,
-        webhook: str | None = ...,
-        turn: PresetTurn | None = ...,
+        kind: Literal["webhook", "mqtt", "kafka", "parquet"],
+        url: str = ...,
         user: str = ...,
-        paused_until: str | None = ...,
-        services: list[str] | None = ...,
-        language: str = ...,
-        other_language: str = ...,
-    ) -> NotificationRuleOut:
-        """Save or pause a notification rule."""
+        secret: str = ...,
+        sasl_mechanism: Literal["", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] = ...,
+        classes: list[str] = ...,
+        alerts: bool = ...,
+        pictures: bool = ...,
+        switches: bool = ...,
+        since: Literal["", "all", "now"] = ...,
+        every: str | None = ...,
+    ) -> None:
+        """Add an output; it begins within seconds."""
 
-    @operation("DELETE", "/v1/notification-rules/{id}")
-    def remove_notification_rule(self, *, id: str) -> None:
-        """Remove a notification rule."""
+    @operation("PUT", "/v1/outputs/{name}")
+    def change_output(
+        self,
+        *,
+        name: str,
+        kind: Literal["webhook", "mqtt", "kafka", "parquet"],
+        url: str = ...,
+        user: str = ...,
+        secret: str = ...,
+        sasl_mechanism: Literal["", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] = ...,
+        classes: list[str] = ...,
+        alerts: bool = ...,
+        pictures: bool = ...,
+        switches: bool = ...,
+        since: Literal["", "all", "now"] = ...,
+        every: str | None = ...,
+    ) -> None:
+        """Change an output; it continues where it was."""
 
-    @operation("POST", "/v1/notification-rules/{id}/test")
-    def send_test_notification(self, *, id: str) -> DeliveryOut:
-        """Test the receivers and actions of a rule."""
-
-    @operation("POST", "/v1/notification-previews")
-    def preview_notification_rule(self, *, rule: RuleConditions) -> RulePreviewOut:
-        """Count a rule's messages for the last week."""
-
-    @operation("GET", "/v1/zones")
-    def list_zones(self) -> ZoneList:
-        """List the zones that notification rules can name."""
-
-    @operation("PUT", "/v1/mode")
-    def set_mode(self, *, mode: Literal["home", "away"]) -> PresenceMode:
-        """Switch between home and away."""
+    @operation("DELETE", "/v1/outputs/{name}")
+    def remove_output(self, *, name: str) -> None:
+        """Remove an output with its dead letters."""
 
     @operation("GET", "/v1/streams")
     def list_streams(self) -> StreamList:
@@ -958,39 +1080,6 @@ class ClientOperations:
         self, *, name: str, idempotency_key: str | None = ...
     ) -> OperationStatus:
         """Send the refused events of an output again."""
-
-    @operation("GET", "/v1/plate-lists")
-    def list_plate_lists(self) -> PlateLists:
-        """List the lists of known number plates."""
-
-    @operation("GET", "/v1/plate-lists/{id}")
-    def get_plate_list(self, *, id: str) -> PlateListDetails:
-        """Get the plates and names of a list."""
-
-    @operation("PUT", "/v1/plate-lists/{id}")
-    def put_plate_list(
-        self, *, id: str, name: str, entries: list[ListedPlate] | None = ...
-    ) -> PlateListDetails:
-        """Save a list of known number plates."""
-
-    @operation("DELETE", "/v1/plate-lists/{id}")
-    def remove_plate_list(self, *, id: str) -> None:
-        """Remove a list of known number plates."""
-
-    @operation("POST", "/v1/plate-lists/{id}/import")
-    def import_plates(
-        self,
-        *,
-        id: str,
-        name: str = ...,
-        replace: bool = ...,
-        dry_run: bool = ...,
-        columns: str = ...,
-        take: Literal["allowed", "blocked"] = ...,
-        date_order: Literal["dmy", "mdy", "ymd"] | None = ...,
-        body: bytes,
-    ) -> PlateImport:
-        """Add the plates of a CSV file or a text to a list."""
 
     @operation("GET", "/v1/cameras/{id}/analysis")
     def get_analysis_details(
@@ -1021,39 +1110,54 @@ class ClientOperations:
     ) -> AreaSearchOut:
         """List the objects that passed a part of the picture."""
 
-    @operation("GET", "/v1/privacy")
-    def get_privacy(self) -> PrivacyOut:
-        """Get whether plates are read and people can be followed."""
-
-    @operation("PUT", "/v1/privacy")
-    def set_privacy(self, *, plates: bool | None = ..., routes: bool | None = ...) -> PrivacyOut:
-        """Switch number plates or routes on or off."""
-
-    @operation("GET", "/v1/retention")
-    def get_retention(self) -> RetentionOut:
-        """Get how many days of footage fit, and warnings; works without the database."""
-
-    @operation("GET", "/v1/retention/rules")
-    def list_retention_rules(self) -> RetentionRuleList:
-        """List the retention rules of groups and cameras."""
-
-    @operation("PATCH", "/v1/retention/rules")
-    def change_retention_rule(
+    @operation("GET", "/v1/charts/hours")
+    def count_by_hour(
         self,
         *,
-        keep: str | None = ...,
-        keep_events: str | None = ...,
-        keep_key_frames: str | None = ...,
-        before_event: str | None = ...,
-        after_event: str | None = ...,
+        timezone: str = ...,
+        day: str | None = ...,
+        class_: str = ...,
+        zone: str = ...,
+        line: str = ...,
         camera: str = ...,
         group: str = ...,
-    ) -> RetentionRuleOut:
-        """Change the retention of a camera or a group, also for stored footage."""
+        usual: bool = ...,
+        region: str = ...,
+    ) -> HourlyCountsOut:
+        """Count a day's events by hour, beside a usual day."""
 
-    @operation("POST", "/v1/retention/preview")
-    def preview_retention(self, *, changes: list[PlannedChange]) -> FootageLossOut:
-        """Get how much stored footage changes of retention would delete."""
+    @operation("GET", "/v1/charts/hours.csv")
+    def export_counts(
+        self,
+        *,
+        timezone: str = ...,
+        day: str | None = ...,
+        class_: str = ...,
+        zone: str = ...,
+        line: str = ...,
+        camera: str = ...,
+        group: str = ...,
+        usual: bool = ...,
+        region: str = ...,
+    ) -> bytes:
+        """Get a day's counts by hour as CSV."""
+
+    @operation("GET", "/v1/cameras/{id}/heat-map")
+    def get_heat_map(
+        self,
+        *,
+        id: str,
+        timezone: str = ...,
+        day: str | None = ...,
+        class_: str = ...,
+        zone: str = ...,
+        line: str = ...,
+    ) -> HeatMapOut:
+        """Count a day's tracks in each part of a camera's picture."""
+
+    @operation("GET", "/v1/digest")
+    def show_digest(self, *, day: str | None = ...) -> DigestOut:
+        """Get the digest of a day: what was unusual, totals, gaps."""
 
     @operation("PUT", "/v1/cameras/{id}/corrections/{event_id}")
     def correct_event(
@@ -1220,68 +1324,6 @@ class ClientOperations:
     def list_seen_events(self, *, events: str) -> SeenEvents:
         """Find out which of some events the team has seen."""
 
-    @operation("GET", "/v1/cameras/{id}/rules")
-    def list_rules(self, *, id: str) -> RuleList:
-        """List the lines, zones, masks and other rules of a camera."""
-
-    @operation("GET", "/v1/cameras/{id}/rules/{name}")
-    def get_rule(self, *, id: str, name: str) -> RuleOut:
-        """Get a rule of a camera."""
-
-    @operation("PUT", "/v1/cameras/{id}/rules/{name}")
-    def put_rule(
-        self,
-        *,
-        id: str,
-        name: str,
-        kind: Literal["zone", "line", "loitering", "left_object", "crowd", "speed", "mask", "blur"],
-        polygon: list[list[float]] | None = ...,
-        hides: list[Literal["heads", "people", "plates", "vehicles"]] | None = ...,
-        line: list[list[float]] | None = ...,
-        zone: str | None = ...,
-        seconds: float | None = ...,
-        reach: float | None = ...,
-        count: int | None = ...,
-        image: list[list[float]] | None = ...,
-        ground: list[list[float]] | None = ...,
-        above_kmh: float | None = ...,
-        classes: list[str] = ...,
-        schedule: Schedule | None = ...,
-        title: str = ...,
-    ) -> RuleOut:
-        """Create or change a rule; it applies to new footage."""
-
-    @operation("DELETE", "/v1/cameras/{id}/rules/{name}")
-    def remove_rule(self, *, id: str, name: str) -> None:
-        """Remove a rule; its earlier results stay."""
-
-    @operation("GET", "/v1/cameras/{id}/hits")
-    def list_hits(
-        self,
-        *,
-        id: str,
-        rule: str = ...,
-        from_: str | None = ...,
-        to: str | None = ...,
-        limit: int = ...,
-        cursor: str | None = ...,
-    ) -> HitList:
-        """List the results of a camera's rules, newest first."""
-
-    @operation("GET", "/v1/cameras/{id}/counts")
-    def count_hits(self, *, id: str, from_: str, to: str, rule: str = ...) -> CountList:
-        """Count the results of a camera's rules by direction and class."""
-
-    @operation("POST", "/v1/alerts")
-    def create_alert(
-        self, *, timezone: str = ..., name: str, plan: Plan, user: str = ...
-    ) -> CreatedAlert:
-        """Confirm an alert that ask has proposed, and be notified."""
-
-    @operation("GET", "/v1/alerts")
-    def list_alerts(self, *, after: int | None = ..., limit: int = ...) -> AlertList:
-        """List the alerts of saved searches."""
-
     @operation("POST", "/v1/search")
     def search(
         self,
@@ -1300,18 +1342,6 @@ class ClientOperations:
         wait: float = ...,
     ) -> ResultList:
         """Search events with a question in plain English."""
-
-    @operation("GET", "/v1/searches")
-    def list_searches(self) -> SavedList:
-        """List saved searches."""
-
-    @operation("POST", "/v1/searches")
-    def save_search(self, *, name: str, query: str) -> SavedOut:
-        """Save a search; each new event that matches is an alert."""
-
-    @operation("DELETE", "/v1/searches/{name}")
-    def remove_search(self, *, name: str) -> None:
-        """Remove a saved search and its alerts."""
 
     @operation("GET", "/v1/events/{id}/similar")
     def list_similar_events(
@@ -1396,67 +1426,105 @@ class ClientOperations:
     ) -> DefaultLossOut:
         """Get how much stored footage another default or size limit would delete."""
 
-    @operation("GET", "/v1/muted-cameras")
-    def list_muted_cameras(self) -> MutedCameraList:
-        """List the cameras whose notifications are off."""
+    @operation("GET", "/v1/retention")
+    def get_retention(self) -> RetentionOut:
+        """Get how many days of footage fit, and warnings; works without the database."""
 
-    @operation("PUT", "/v1/muted-cameras/{id}")
-    def mute_camera(self, *, id: str) -> None:
-        """Switch a camera's notifications off, for all users."""
+    @operation("GET", "/v1/retention/rules")
+    def list_retention_rules(self) -> RetentionRuleList:
+        """List the retention rules of groups and cameras."""
 
-    @operation("DELETE", "/v1/muted-cameras/{id}")
-    def unmute_camera(self, *, id: str) -> None:
-        """Switch a camera's notifications on again."""
-
-    @operation("GET", "/v1/outputs")
-    def list_outputs(self) -> OutputList:
-        """List outputs with their settings and their state."""
-
-    @operation("POST", "/v1/outputs")
-    def add_output(
+    @operation("PATCH", "/v1/retention/rules")
+    def change_retention_rule(
         self,
         *,
-        name: str,
-        kind: Literal["webhook", "mqtt", "kafka", "parquet"],
-        url: str = ...,
-        user: str = ...,
-        secret: str = ...,
-        sasl_mechanism: Literal["", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] = ...,
-        classes: list[str] = ...,
-        alerts: bool = ...,
-        pictures: bool = ...,
-        switches: bool = ...,
-        since: Literal["", "all", "now"] = ...,
-        every: str | None = ...,
-    ) -> None:
-        """Add an output; it begins within seconds."""
+        keep: str | None = ...,
+        keep_events: str | None = ...,
+        keep_key_frames: str | None = ...,
+        before_event: str | None = ...,
+        after_event: str | None = ...,
+        camera: str = ...,
+        group: str = ...,
+    ) -> RetentionRuleOut:
+        """Change the retention of a camera or a group, also for stored footage."""
 
-    @operation("PUT", "/v1/outputs/{name}")
-    def change_output(
-        self,
-        *,
-        name: str,
-        kind: Literal["webhook", "mqtt", "kafka", "parquet"],
-        url: str = ...,
-        user: str = ...,
-        secret: str = ...,
-        sasl_mechanism: Literal["", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] = ...,
-        classes: list[str] = ...,
-        alerts: bool = ...,
-        pictures: bool = ...,
-        switches: bool = ...,
-        since: Literal["", "all", "now"] = ...,
-        every: str | None = ...,
-    ) -> None:
-        """Change an output; it continues where it was."""
+    @operation("POST", "/v1/retention/preview")
+    def preview_retention(self, *, changes: list[PlannedChange]) -> FootageLossOut:
+        """Get how much stored footage changes of retention would delete."""
 
-    @operation("DELETE", "/v1/outputs/{name}")
-    def remove_output(self, *, name: str) -> None:
-        """Remove an output with its dead letters."""
+    @operation("GET", "/v1/analysis")
+    def show_analysis(self, *, camera: str = ..., from_: str | None = ...) -> AnalysisOut:
+        """Show how much was analysed, skipped or missed."""
 
-    @operation("GET", "/v1/cameras/{id}/streams")
-    def get_streams(self, *, id: str) -> CameraStreamsOut:
-        """List the main and the sub stream of a camera with their size and cost."""
+    @operation("GET", "/v1/api-servers")
+    def list_api_servers(self) -> ApiServerList:
+        """List the running API servers."""
+
+    @operation("PUT", "/v1/api-servers/{name}/drain")
+    def drain_api_server(self, *, name: str) -> None:
+        """Take an API server out of the load balancer."""
+
+    @operation("DELETE", "/v1/api-servers/{name}/drain")
+    def resume_api_server(self, *, name: str) -> None:
+        """Put an API server back into the load balancer."""
+
+    @operation("GET", "/v1/machines")
+    def list_machines(self) -> MachineList:
+        """List the machines with their load and their problems."""
+
+    @operation("POST", "/v1/machines/{name}/drain")
+    def drain_machine(self, *, name: str) -> None:
+        """Move the cameras of a machine to the others."""
+
+    @operation("POST", "/v1/machines/{name}/resume")
+    def resume_machine(self, *, name: str) -> None:
+        """Give a drained machine cameras again."""
+
+    @operation("DELETE", "/v1/machines/{name}")
+    def remove_machine(self, *, name: str, force: bool = ...) -> None:
+        """Forget a stopped machine, and the footage on it."""
+
+    @operation("GET", "/v1/model-catalogue")
+    def list_model_catalogue(self) -> CatalogueModelList:
+        """List the models that can be added, with state."""
+
+    @operation("PUT", "/v1/model-catalogue/{name}", {"idempotency_key": "Idempotency-Key"})
+    def add_model(self, *, name: str, idempotency_key: str | None = ...) -> CatalogueModelOut:
+        """Begin to download and install a model on all machines."""
+
+    @operation(
+        "PUT", "/v1/model-catalogue/{name}", {"idempotency_key": "Idempotency-Key"}, is_async=True
+    )
+    def start_add_model(self, *, name: str, idempotency_key: str | None = ...) -> OperationStatus:
+        """Begin `add_model` as an operation."""
+
+    @operation("DELETE", "/v1/model-catalogue/{name}")
+    def remove_model(self, *, name: str) -> None:
+        """Remove a model from all machines, or stop adding it."""
+
+    @operation("GET", "/v1/models")
+    def list_models(self) -> ModelList:
+        """List the models, and the canary with its results."""
+
+    @operation("GET", "/v1/operations/{id}")
+    def get_operation(self, *, id: str) -> OperationOut | OperationStatus:
+        """Get the state of an operation."""
+
+    @operation("DELETE", "/v1/operations/{id}")
+    def cancel_operation(self, *, id: str) -> OperationOut | OperationStatus:
+        """Cancel an operation; its files are deleted, and events that it found stay."""
+
+    @operation("GET", "/v1/operations/{id}/stream")
+    def follow_operation(self, *, id: str) -> OperationOut | OperationStatus:
+        """Follow the state of an operation until it ends (server-sent events)."""
+
+    @operation("GET", "/v1/privacy")
+    def get_privacy(self) -> PrivacyOut:
+        """Get whether plates are read and people can be followed."""
+
+    @operation("PUT", "/v1/privacy")
+    def set_privacy(self, *, plates: bool | None = ..., routes: bool | None = ...) -> PrivacyOut:
+        """Switch number plates or routes on or off."""
 
     @operation("GET", "/v1/timezone")
     def get_timezone(self) -> TimeZoneOut:
@@ -1465,55 +1533,3 @@ class ClientOperations:
     @operation("PUT", "/v1/timezone")
     def set_timezone(self, *, timezone: str) -> TimeZoneOut:
         """Choose the time zone of the cameras; it applies at once."""
-
-    @operation("POST", "/v1/tokens")
-    def create_token(
-        self,
-        *,
-        role: Literal["admin", "operator", "viewer", "service", "site"],
-        name: str = ...,
-        expires_in: str | None = ...,
-    ) -> NewTokenOut:
-        """Create an API token; the answer alone shows it."""
-
-    @operation("GET", "/v1/tokens")
-    def list_tokens(self, *, cursor: str | None = ..., limit: int = ...) -> TokenList:
-        """List the API tokens of a tenant, also revoked ones."""
-
-    @operation("DELETE", "/v1/tokens/{id}")
-    def revoke_token(self, *, id: str) -> None:
-        """Revoke an API token."""
-
-    @operation("GET", "/v1/users")
-    def list_users(self) -> UserList:
-        """List the users."""
-
-    @operation("POST", "/v1/users")
-    def invite_user(
-        self,
-        *,
-        role: Literal["admin", "operator", "viewer"] | None = ...,
-        grants: list[Grant] = ...,
-        name: str,
-        kind: Literal["person", "screen"] = ...,
-    ) -> InvitationOut:
-        """Add a user or a wall screen, and get the invitation."""
-
-    @operation("POST", "/v1/users/{id}/invitation")
-    def renew_invitation(self, *, id: str) -> InvitationOut:
-        """Invite a user again, also to reset a password."""
-
-    @operation("PATCH", "/v1/users/{id}")
-    def change_user(
-        self,
-        *,
-        id: str,
-        role: Literal["admin", "operator", "viewer"] | None = ...,
-        grants: list[Grant] = ...,
-        enabled: bool = ...,
-    ) -> UserOut:
-        """Change the permissions of a user, or disable the user."""
-
-    @operation("DELETE", "/v1/users/{id}")
-    def remove_user(self, *, id: str) -> None:
-        """Remove a user with private layouts, rules and links."""

@@ -4,33 +4,6 @@
 from typing import Any, Literal, NotRequired, TypedDict
 
 
-class HttpsOut(TypedDict):
-    url: str
-    fingerprint: str
-    authority_fingerprint: str
-    listen: str
-    problem: str
-    may_change: bool
-    is_in_settings: bool
-
-
-class LinkOut(TypedDict):
-    link: str
-    expires: str
-
-
-class SiteOut(TypedDict):
-    name: str
-    allow: str
-    events: str
-    connected: bool
-    cameras: list[str]
-
-
-class SiteList(TypedDict):
-    items: list[SiteOut]
-
-
 class Grant(TypedDict):
     role: NotRequired[Literal["operator", "viewer"]]
     groups: NotRequired[list[str]]
@@ -63,64 +36,75 @@ class PasskeyHandleOut(TypedDict):
     user_handle: str
 
 
-class StageOut(TypedDict):
+class HttpsOut(TypedDict):
+    url: str
+    fingerprint: str
+    authority_fingerprint: str
+    listen: str
+    problem: str
+    may_change: bool
+    is_in_settings: bool
+
+
+class LinkOut(TypedDict):
+    link: str
+    expires: str
+
+
+class SiteOut(TypedDict):
     name: str
-    seen: int
-    passed: int
-    share: float | None
-    cost_ms: float | None
+    allow: str
+    events: str
+    connected: bool
+    cameras: list[str]
 
 
-class MissedOut(TypedDict):
-    audited: int
-    moving: int
-    low: float
-    high: float
+class SiteList(TypedDict):
+    items: list[SiteOut]
 
 
-class CascadeOut(TypedDict):
-    stages: list[StageOut]
-    missed: MissedOut
-
-
-NotSoughtOut = TypedDict("NotSoughtOut", {"class": str, "from": str, "to": str})
-
-
-class SpanOut(TypedDict):
-    start: str
-    end: str
-
-
-class CameraAnalysis(TypedDict):
-    camera: str
-    offered: int
-    looked: int
-    skipped: dict[str, int]
-    last_look: str | None
-    cascade: CascadeOut | None
-    not_sought: list[NotSoughtOut]
-    not_heard: list[SpanOut]
-
-
-class AnalysisOut(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    offered: int
-    looked: int
-    skipped: dict[str, int]
-    cascade: CascadeOut
-    cameras: list[CameraAnalysis]
-
-
-class ApiServerOut(TypedDict):
+class NewTokenOut(TypedDict):
+    id: str
+    tenant: str
+    role: str
     name: str
-    version: str
-    draining: bool
-    streams: int
+    created: str
+    expires: str | None
+    revoked: str | None
+    token: str
 
 
-class ApiServerList(TypedDict):
-    items: list[ApiServerOut]
+class TokenOut(TypedDict):
+    id: str
+    tenant: str
+    role: str
+    name: str
+    created: str
+    expires: str | None
+    revoked: str | None
+
+
+class TokenList(TypedDict):
+    items: list[TokenOut]
+    next_cursor: str | None
+
+
+class UserList(TypedDict):
+    items: list[UserOut]
     next_cursor: NotRequired[None]
+
+
+class InvitationOut(TypedDict):
+    id: str
+    name: str
+    kind: str
+    role: Literal["admin", "operator", "viewer"] | None
+    grants: list[Grant]
+    enabled: bool
+    uses_codes: bool
+    passkeys: list[PasskeyOut]
+    invited_until: str | None
+    link: str
 
 
 class ActiveHours(TypedDict):
@@ -199,6 +183,246 @@ Plan = TypedDict(
         "language": NotRequired[str],
     },
 )
+
+
+class CreatedAlert(TypedDict):
+    name: str
+    query: str
+    classes: list[str]
+    cameras: list[str]
+    words: list[str]
+    zones: list[str]
+    hours: ActiveHours | None
+    timezone: str
+    min_seconds: int
+    description: str
+    created: str
+    note: NotRequired[str]
+    rule: str | None
+
+
+class KnownPlateOut(TypedDict):
+    plate: str
+    name: str
+    list_id: str
+    list_name: str
+    near: bool
+
+
+EventOut = TypedDict(
+    "EventOut",
+    {
+        "plate": NotRequired[str],
+        "known_plates": NotRequired[list[KnownPlateOut]],
+        "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "id": str,
+        "camera": str,
+        "class": str,
+        "colours": list[str],
+        "title": str,
+        "score": float,
+        "start": str,
+        "end": str,
+        "box": list[float],
+        "zones": list[str],
+        "text": list[str],
+        "description": str,
+        "described_by": str,
+        "still": bool,
+        "source": NotRequired[str],
+        "best": str,
+        "snapshot_url": str,
+        "clip_url": str,
+    },
+)
+
+
+class AlertOut(TypedDict):
+    id: int
+    search: str
+    at: str
+    event: EventOut
+    not_checked: bool
+
+
+class AlertList(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    items: list[AlertOut]
+    after: int
+
+
+class NotificationOut(TypedDict):
+    id: int
+    rule_name: str
+    kind: str
+    camera: str
+    label: str
+    event_id: str
+    at: str
+    count: int
+    acknowledged: bool
+    problem: str
+    not_checked: bool
+
+
+class NotificationList(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    items: list[NotificationOut]
+    next_cursor: str | None
+
+
+class PushKeyOut(TypedDict):
+    key: str
+
+
+class ReviewedOut(TypedDict):
+    events: list[str]
+
+
+class MutedCameraList(TypedDict):
+    items: list[str]
+    next_cursor: NotRequired[None]
+
+
+class Absence(TypedDict):
+    by: NotRequired[str | None]
+    since: NotRequired[str]
+    for_s: NotRequired[int | None]
+
+
+class PresetTurn(TypedDict):
+    camera: str
+    preset: str
+    name: NotRequired[str]
+
+
+class NotificationRuleOut(TypedDict):
+    id: str
+    cameras: NotRequired[list[str]]
+    groups: NotRequired[list[str]]
+    zones: NotRequired[list[str]]
+    classes: NotRequired[list[str]]
+    any_event: NotRequired[bool]
+    excluded_classes: NotRequired[list[str]]
+    with_classes: NotRequired[list[str]]
+    min_count: NotRequired[int]
+    colours: NotRequired[list[str]]
+    words: NotRequired[list[str]]
+    phrases: NotRequired[list[str]]
+    plate: NotRequired[str]
+    plates: NotRequired[Literal["", "listed", "unlisted"]]
+    plate_lists: NotRequired[list[str]]
+    hours: NotRequired[ActiveHours]
+    timezone: NotRequired[str]
+    min_seconds: NotRequired[int]
+    description: NotRequired[str]
+    rules: NotRequired[list[str]]
+    direction: NotRequired[Literal["", "left_to_right", "right_to_left"]]
+    absence: NotRequired[Absence | None]
+    problems: NotRequired[list[str]]
+    name: str
+    trigger: NotRequired[Literal["event", "search", "health"]]
+    search: NotRequired[str]
+    faults: NotRequired[list[Literal["offline", "disk", "no_analysis"]]]
+    mode: NotRequired[Literal["always", "home", "away"]]
+    quiet_s: NotRequired[int]
+    per_camera: NotRequired[bool]
+    language: NotRequired[Literal["en", "de"]]
+    other_language: NotRequired[str]
+    user: str
+    paused_until: str | None
+    service_names: list[str]
+    webhook_host: NotRequired[str]
+    turn: NotRequired[PresetTurn | None]
+    last_fired: str | None
+    obstacle: Literal["no_camera", "no_zone", "other_objects", "no_search"] | None
+
+
+class NotificationRuleList(TypedDict):
+    mode: Literal["home", "away"]
+    items: list[NotificationRuleOut]
+    next_cursor: NotRequired[None]
+
+
+class DeliveryOut(TypedDict):
+    reached: int
+    problem: str
+
+
+class RuleConditions(TypedDict):
+    cameras: NotRequired[list[str]]
+    groups: NotRequired[list[str]]
+    zones: NotRequired[list[str]]
+    classes: NotRequired[list[str]]
+    any_event: NotRequired[bool]
+    excluded_classes: NotRequired[list[str]]
+    with_classes: NotRequired[list[str]]
+    min_count: NotRequired[int]
+    colours: NotRequired[list[str]]
+    words: NotRequired[list[str]]
+    phrases: NotRequired[list[str]]
+    plate: NotRequired[str]
+    plates: NotRequired[Literal["", "listed", "unlisted"]]
+    plate_lists: NotRequired[list[str]]
+    hours: NotRequired[ActiveHours]
+    timezone: NotRequired[str]
+    min_seconds: NotRequired[int]
+    description: NotRequired[str]
+    rules: NotRequired[list[str]]
+    direction: NotRequired[Literal["", "left_to_right", "right_to_left"]]
+    absence: NotRequired[Absence | None]
+    problems: NotRequired[list[str]]
+    name: str
+    trigger: NotRequired[Literal["event", "search", "health"]]
+    search: NotRequired[str]
+    faults: NotRequired[list[Literal["offline", "disk", "no_analysis"]]]
+    mode: NotRequired[Literal["always", "home", "away"]]
+    quiet_s: NotRequired[int]
+    per_camera: NotRequired[bool]
+
+
+class RulePreviewOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    messages: int
+    since: str | None
+
+
+class ZoneOut(TypedDict):
+    camera: str
+    name: str
+    title: str
+    rules: list[str]
+    other_rules: int
+
+
+class ZoneList(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    items: list[ZoneOut]
+    next_cursor: NotRequired[None]
+
+
+class PresenceMode(TypedDict):
+    mode: Literal["home", "away"]
+
+
+class SavedOut(TypedDict):
+    name: str
+    query: str
+    classes: list[str]
+    cameras: list[str]
+    words: list[str]
+    zones: list[str]
+    hours: ActiveHours | None
+    timezone: str
+    min_seconds: int
+    description: str
+    created: str
+    note: NotRequired[str]
+
+
+class SavedList(TypedDict):
+    items: list[SavedOut]
+    next_cursor: NotRequired[None]
 
 
 class CitationOut(TypedDict):
@@ -281,47 +505,30 @@ class AuditList(TypedDict):
     next_cursor: str | None
 
 
-class PlanOut(TypedDict):
-    stretches: int
-    windows: int
-    looks: int
-    core_seconds: float
-    wall_seconds: float
-    basis: str
+class ImportedRow(TypedDict):
+    line: int
+    id: str
+    result: Literal["added", "changed", "unchanged", "refused"]
+    problem: str
+    name: NotRequired[str]
+    keep: NotRequired[str]
+    loss: NotRequired[str]
 
 
-class Came(TypedDict):
-    events: int
-    looked: int
-    unreadable: int
-    core_seconds: float
+class FootageLossOut(TypedDict):
+    cameras: int
+    deleted_s: float
+    thinned_s: float
+    about_bytes: int
+    is_upper_bound: bool
+    text: str
 
 
-OperationOut = TypedDict(
-    "OperationOut",
-    {
-        "id": str,
-        "kind": Literal["look_again"],
-        "state": str,
-        "progress": float,
-        "remaining_seconds": float | None,
-        "classes": list[str],
-        "cameras": list[str],
-        "from": str,
-        "to": str,
-        "plan": PlanOut,
-        "result": Came,
-        "error": NotRequired[None],
-        "problem": dict[str, Any] | None,
-        "created": str,
-        "updated": str,
-    },
-)
-
-
-class OperationList(TypedDict):
-    items: list[OperationOut]
-    next_cursor: NotRequired[None]
+class ImportOut(TypedDict):
+    rows: list[ImportedRow]
+    ignored_columns: list[str]
+    loss: FootageLossOut
+    notes: list[str]
 
 
 class OperationStatus(TypedDict):
@@ -349,109 +556,6 @@ class OperationStatus(TypedDict):
     problem: dict[str, Any] | None
     created: str
     updated: str
-
-
-class OperationStatusList(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    items: list[OperationStatus]
-    next_cursor: NotRequired[None]
-
-
-class CardFillOut(TypedDict):
-    start: str
-    end: str
-    cause: Literal[
-        "not_connected",
-        "refused",
-        "timed_out",
-        "unauthorized",
-        "not_found",
-        "protocol_error",
-        "ended_by_camera",
-        "silent",
-        "stalled",
-        "recorder_stopped",
-        "recorder_died",
-        "recorder_frozen",
-        "disk_full",
-        "disk_failed",
-        "disk_slow",
-        "damaged",
-        "camera_removed",
-        "at_site",
-        "away",
-        "expired",
-        "unknown",
-    ]
-    state: Literal["open", "waiting", "filled", "partly", "failed"]
-    seconds: float
-    filled_seconds: float
-    by_clock: bool
-    problem: str
-
-
-class CardOut(TypedDict):
-    state: Literal["off", "on", "unavailable"]
-    problem: NotRequired[str]
-    waiting: NotRequired[int]
-    fills: NotRequired[list[CardFillOut]]
-
-
-class ControlsOut(TypedDict):
-    pan_tilt: bool
-    zoom: bool
-    home: bool
-    presets: bool
-    talk: bool
-
-
-class PresetOut(TypedDict):
-    preset: str
-    name: str
-
-
-class PresetList(TypedDict):
-    items: list[PresetOut]
-    next_cursor: NotRequired[None]
-
-
-class ImportedRow(TypedDict):
-    line: int
-    id: str
-    result: Literal["added", "changed", "unchanged", "refused"]
-    problem: str
-    name: NotRequired[str]
-    keep: NotRequired[str]
-    loss: NotRequired[str]
-
-
-class FootageLossOut(TypedDict):
-    cameras: int
-    deleted_s: float
-    thinned_s: float
-    about_bytes: int
-    is_upper_bound: bool
-    text: str
-
-
-class ImportOut(TypedDict):
-    rows: list[ImportedRow]
-    ignored_columns: list[str]
-    loss: FootageLossOut
-    notes: list[str]
-
-
-class DeviceOut(TypedDict):
-    state: Literal["off", "connecting", "connected", "failed"]
-    problem: NotRequired[str]
-    manufacturer: NotRequired[str]
-    model: NotRequired[str]
-    firmware: NotRequired[str]
-    serial_number: NotRequired[str]
-    features: NotRequired[list[str]]
-    clock_offset_s: NotRequired[float | None]
-    subscribed: NotRequired[bool]
-    analysis: NotRequired[Literal["usual", "fallback", "triggered", "replaced"]]
 
 
 class DiscoveredCameraOut(TypedDict):
@@ -530,6 +634,77 @@ class StorageOut(TypedDict):
     free_bytes: int
 
 
+class CardFillOut(TypedDict):
+    start: str
+    end: str
+    cause: Literal[
+        "not_connected",
+        "refused",
+        "timed_out",
+        "unauthorized",
+        "not_found",
+        "protocol_error",
+        "ended_by_camera",
+        "silent",
+        "stalled",
+        "recorder_stopped",
+        "recorder_died",
+        "recorder_frozen",
+        "disk_full",
+        "disk_failed",
+        "disk_slow",
+        "damaged",
+        "camera_removed",
+        "at_site",
+        "away",
+        "expired",
+        "unknown",
+    ]
+    state: Literal["open", "waiting", "filled", "partly", "failed"]
+    seconds: float
+    filled_seconds: float
+    by_clock: bool
+    problem: str
+
+
+class CardOut(TypedDict):
+    state: Literal["off", "on", "unavailable"]
+    problem: NotRequired[str]
+    waiting: NotRequired[int]
+    fills: NotRequired[list[CardFillOut]]
+
+
+class ControlsOut(TypedDict):
+    pan_tilt: bool
+    zoom: bool
+    home: bool
+    presets: bool
+    talk: bool
+
+
+class PresetOut(TypedDict):
+    preset: str
+    name: str
+
+
+class PresetList(TypedDict):
+    items: list[PresetOut]
+    next_cursor: NotRequired[None]
+
+
+class DeviceOut(TypedDict):
+    state: Literal["off", "connecting", "connected", "failed"]
+    problem: NotRequired[str]
+    manufacturer: NotRequired[str]
+    model: NotRequired[str]
+    firmware: NotRequired[str]
+    serial_number: NotRequired[str]
+    features: NotRequired[list[str]]
+    clock_offset_s: NotRequired[float | None]
+    subscribed: NotRequired[bool]
+    analysis: NotRequired[Literal["usual", "fallback", "triggered", "replaced"]]
+
+
 CameraFaultOut = TypedDict(
     "CameraFaultOut", {"class": str, "text": str, "start": str, "event_id": str}
 )
@@ -599,6 +774,42 @@ class PipelineOut(TypedDict):
     graph: str
 
 
+class LayoutOut(TypedDict):
+    id: str
+    name: str
+    cameras: list[str]
+    shared: NotRequired[bool]
+    positions: NotRequired[dict[str, list[float]]]
+    has_plan: bool
+
+
+class LayoutList(TypedDict):
+    items: list[LayoutOut]
+    next_cursor: NotRequired[None]
+
+
+class CameraStreamOut(TypedDict):
+    name: Literal["main", "sub"]
+    state: str
+    reason: str
+    recorded: bool
+    analysed: bool
+    codec: str
+    width: int
+    height: int
+    has_audio: bool
+    fps: float
+    bitrate_bps: int
+    bytes_per_day: int
+
+
+class CameraStreamsOut(TypedDict):
+    items: list[CameraStreamOut]
+    fit: Literal["same", "squeezed", "cropped", "letterboxed"] | None
+    area: list[float] | None
+    restream_urls: NotRequired[list[str]]
+
+
 class KeptClipOut(TypedDict):
     id: str
     camera: str
@@ -661,128 +872,94 @@ class NewShareLinkOut(TypedDict):
     expires: str
 
 
-class ChartHourOut(TypedDict):
-    start: str
-    end: str
-    state: Literal["complete", "partial", "running", "not_analysed", "no_data", "no_rule", "future"]
-    count: int | None
-    parts: dict[str, int]
-    analysed: float
-    usual: float | None
-
-
-class HourlyCountsOut(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    day: str
-    hours: list[ChartHourOut]
-
-
-class HeatMapOut(TypedDict):
-    cells: list[list[int]]
-    tracks: int
-    drawn: int
-    picture_at: str | None
-
-
-class KnownPlateOut(TypedDict):
-    plate: str
-    name: str
-    list_id: str
-    list_name: str
-    near: bool
-
-
-EventOut = TypedDict(
-    "EventOut",
-    {
-        "plate": NotRequired[str],
-        "known_plates": NotRequired[list[KnownPlateOut]],
-        "plate_match": NotRequired[Literal["", "exact", "near"]],
-        "id": str,
-        "camera": str,
-        "class": str,
-        "colours": list[str],
-        "title": str,
-        "score": float,
-        "start": str,
-        "end": str,
-        "box": list[float],
-        "zones": list[str],
-        "text": list[str],
-        "description": str,
-        "described_by": str,
-        "still": bool,
-        "source": NotRequired[str],
-        "best": str,
-        "snapshot_url": str,
-        "clip_url": str,
-    },
-)
-UnusualOut = TypedDict(
-    "UnusualOut",
-    {
-        "what": str,
-        "kind": str,
-        "camera": str,
-        "class": str,
-        "part": str,
-        "events": int,
-        "usual": float,
-        "event": EventOut | None,
-    },
-)
-ClassCount = TypedDict("ClassCount", {"class": str, "events": int})
-
-
-class CameraCount(TypedDict):
-    camera: str
-    events: int
-
-
-class DarkSpan(TypedDict):
-    start: str
-    end: str
-
-
-class MissingOut(TypedDict):
-    camera: str
-    dark: list[DarkSpan]
-    looked: int
-    missed: int
-
-
-class CoverageOut(TypedDict):
-    cameras: int
-    looked: int
-    skipped: dict[str, int]
-    missing: list[MissingOut]
-    missing_cameras: int
-
-
-DigestOut = TypedDict(
-    "DigestOut",
-    {
-        "silent_regions": NotRequired[list[str]],
-        "day": str,
-        "from": str,
-        "to": str,
-        "whole": bool,
-        "unusual": list[UnusualOut],
-        "unusual_more": int,
-        "compared": int,
-        "events": int,
-        "classes": list[ClassCount],
-        "cameras": list[CameraCount],
-        "coverage": CoverageOut,
-        "note": NotRequired[str],
-    },
-)
-
-
 class EventList(TypedDict):
     silent_regions: NotRequired[list[str]]
     items: list[EventOut]
     next_cursor: str | None
+
+
+EvaluatedOut = TypedDict(
+    "EvaluatedOut", {"rule": str, "from": str, "to": str, "events": int, "hits": int}
+)
+
+
+class PlanOut(TypedDict):
+    stretches: int
+    windows: int
+    looks: int
+    core_seconds: float
+    wall_seconds: float
+    basis: str
+
+
+class Came(TypedDict):
+    events: int
+    looked: int
+    unreadable: int
+    core_seconds: float
+
+
+OperationOut = TypedDict(
+    "OperationOut",
+    {
+        "id": str,
+        "kind": Literal["look_again"],
+        "state": str,
+        "progress": float,
+        "remaining_seconds": float | None,
+        "classes": list[str],
+        "cameras": list[str],
+        "from": str,
+        "to": str,
+        "plan": PlanOut,
+        "result": Came,
+        "error": NotRequired[None],
+        "problem": dict[str, Any] | None,
+        "created": str,
+        "updated": str,
+    },
+)
+
+
+class OperationList(TypedDict):
+    items: list[OperationOut]
+    next_cursor: NotRequired[None]
+
+
+class OperationStatusList(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    items: list[OperationStatus]
+    next_cursor: NotRequired[None]
+
+
+EventAddressOut = TypedDict(
+    "EventAddressOut", {"id": str, "name": str, "camera": str, "class": str, "created": str}
+)
+
+
+class EventAddressList(TypedDict):
+    items: list[EventAddressOut]
+    next_cursor: NotRequired[None]
+
+
+NewEventAddressOut = TypedDict(
+    "NewEventAddressOut",
+    {
+        "id": str,
+        "name": str,
+        "camera": str,
+        "class": str,
+        "created": str,
+        "link": str,
+        "secret": str,
+    },
+)
+
+
+class EventClassList(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    items: list[str]
+    next_cursor: NotRequired[None]
 
 
 class Changes(TypedDict):
@@ -824,34 +1001,148 @@ OneEventOut = TypedDict(
         "sights": list[SightOut],
     },
 )
-EventAddressOut = TypedDict(
-    "EventAddressOut", {"id": str, "name": str, "camera": str, "class": str, "created": str}
-)
 
 
-class EventAddressList(TypedDict):
-    items: list[EventAddressOut]
+class PlateListOut(TypedDict):
+    id: str
+    name: str
+    count: int
+
+
+class PlateLists(TypedDict):
+    items: list[PlateListOut]
     next_cursor: NotRequired[None]
+    enabled: bool
 
 
-NewEventAddressOut = TypedDict(
-    "NewEventAddressOut",
+class ListedPlate(TypedDict):
+    plate: str
+    name: NotRequired[str]
+    valid_from: NotRequired[str]
+    valid_until: NotRequired[str]
+
+
+class PlateListDetails(TypedDict):
+    id: str
+    name: str
+    count: int
+    entries: list[ListedPlate]
+    inactive_entries: NotRequired[list[ListedPlate]]
+
+
+class PlateColumn(TypedDict):
+    title: str
+    role: Literal[
+        "plate", "name", "allowed", "blocked", "from", "until", "period", "ignore", "unclear"
+    ]
+    examples: list[str]
+
+
+class LeftOutPlate(TypedDict):
+    line: int
+    plate: str
+    reason: Literal["allowed", "blocked", "expired", "no_plate"]
+
+
+class PlateImport(TypedDict):
+    id: str
+    name: str
+    count: int
+    entries: list[ListedPlate]
+    inactive_entries: NotRequired[list[ListedPlate]]
+    columns: NotRequired[list[PlateColumn]]
+    left_out: NotRequired[list[LeftOutPlate]]
+    problem: NotRequired[str]
+
+
+Hours = TypedDict(
+    "Hours",
     {
-        "id": str,
-        "name": str,
-        "camera": str,
-        "class": str,
-        "created": str,
-        "link": str,
-        "secret": str,
+        "days": list[Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]],
+        "from": str,
+        "to": str,
     },
 )
 
 
-class EventClassList(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    items: list[str]
+class Schedule(TypedDict):
+    time_zone: NotRequired[str]
+    hours: NotRequired[list[Hours]]
+
+
+class RuleOut(TypedDict):
+    kind: Literal["zone", "line", "loitering", "left_object", "crowd", "speed", "mask", "blur"]
+    polygon: NotRequired[list[list[float]] | None]
+    hides: NotRequired[list[Literal["heads", "people", "plates", "vehicles"]] | None]
+    line: NotRequired[list[list[float]] | None]
+    zone: NotRequired[str | None]
+    seconds: NotRequired[float | None]
+    reach: NotRequired[float | None]
+    count: NotRequired[int | None]
+    image: NotRequired[list[list[float]] | None]
+    ground: NotRequired[list[list[float]] | None]
+    above_kmh: NotRequired[float | None]
+    classes: NotRequired[list[str]]
+    schedule: NotRequired[Schedule | None]
+    name: str
+    title: str
+    version: int
+    updated: str
+
+
+class RuleList(TypedDict):
+    items: list[RuleOut]
     next_cursor: NotRequired[None]
+
+
+HitOut = TypedDict(
+    "HitOut",
+    {
+        "rule": str,
+        "kind": str,
+        "version": int,
+        "camera": str,
+        "at": str,
+        "event_id": str | None,
+        "class": str,
+        "direction": str | None,
+        "value": float | None,
+        "uncertainty": float | None,
+        "snapshot_url": str,
+        "clip_url": str,
+    },
+)
+
+
+class HitList(TypedDict):
+    items: list[HitOut]
+    next_cursor: str | None
+
+
+CountOut = TypedDict(
+    "CountOut", {"rule": str, "kind": str, "direction": str | None, "class": str, "hits": int}
+)
+
+
+class CountList(TypedDict):
+    items: list[CountOut]
+    next_cursor: NotRequired[None]
+
+
+class FetchOut(TypedDict):
+    id: str
+    camera: str
+    start: str
+    end: str
+    state: str
+    come: int
+    size: int
+    problem: str
+
+
+class SpanOut(TypedDict):
+    start: str
+    end: str
 
 
 class GapOut(TypedDict):
@@ -920,62 +1211,615 @@ class ActiveCameraList(TypedDict):
     next_cursor: NotRequired[None]
 
 
-class NotificationOut(TypedDict):
-    id: int
-    rule_name: str
-    kind: str
-    camera: str
-    label: str
-    event_id: str
-    at: str
-    count: int
-    acknowledged: bool
-    problem: str
-    not_checked: bool
-
-
-class NotificationList(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    items: list[NotificationOut]
-    next_cursor: str | None
-
-
-class PushKeyOut(TypedDict):
-    key: str
-
-
-class ReviewedOut(TypedDict):
-    events: list[str]
-
-
-class LayoutOut(TypedDict):
-    id: str
+class StreamOut(TypedDict):
     name: str
-    cameras: list[str]
-    shared: NotRequired[bool]
-    positions: NotRequired[dict[str, list[float]]]
-    has_plan: bool
+    delivered: int
+    dead_letters: int
+    stored_dead_letters: int
+    updated: str
+    state: Literal["ok", "idle", "failing", "stopped"]
+    last_delivered: str | None
+    last_error: str
+    last_error_at: str | None
 
 
-class LayoutList(TypedDict):
-    items: list[LayoutOut]
+class OutputOut(TypedDict):
+    name: str
+    in_settings: bool
+    status: StreamOut | None
+    kind: NotRequired[Literal["webhook", "mqtt", "kafka", "parquet"] | None]
+    target: NotRequired[str]
+    user: NotRequired[str]
+    sasl_mechanism: NotRequired[Literal["", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]]
+    classes: NotRequired[list[str]]
+    alerts: NotRequired[bool]
+    pictures: NotRequired[bool]
+    switches: NotRequired[bool]
+    every: NotRequired[str | None]
+
+
+class OutputList(TypedDict):
+    items: list[OutputOut]
+    next_cursor: NotRequired[None]
+    kinds: list[str]
+
+
+class StreamList(TypedDict):
+    items: list[StreamOut]
     next_cursor: NotRequired[None]
 
 
-EvaluatedOut = TypedDict(
-    "EvaluatedOut", {"rule": str, "from": str, "to": str, "events": int, "hits": int}
+class LetterOut(TypedDict):
+    event_id: str
+    camera: str
+    at: str
+    why: str
+    body: dict[str, Any]
+
+
+class LetterList(TypedDict):
+    items: list[LetterOut]
+    next_cursor: NotRequired[None]
+
+
+ObjectTrackOut = TypedDict(
+    "ObjectTrackOut", {"event_id": str, "class": str, "sights": list[SightOut]}
+)
+JudgedBoxOut = TypedDict(
+    "JudgedBoxOut",
+    {"class": str, "score": float, "box": list[float], "verdict": str, "event_id": str},
 )
 
 
-class FetchOut(TypedDict):
+class AnalysedPictureOut(TypedDict):
+    at: str
+    motion: list[list[float]]
+    detector_ran: bool
+    boxes: list[JudgedBoxOut]
+
+
+class AnalysedWindowOut(TypedDict):
+    start: str
+    end: str
+    outcome: str
+    pictures: list[AnalysedPictureOut] | None
+
+
+class AnalysisDetailsOut(TypedDict):
+    tracks: list[ObjectTrackOut]
+    windows: list[AnalysedWindowOut]
+    masked: bool
+
+
+TimelineMarkOut = TypedDict(
+    "TimelineMarkOut", {"camera": str, "class": str, "start": str, "end": str, "events": int}
+)
+
+
+class TimelineOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    items: list[TimelineMarkOut]
+
+
+class AdjacentEventOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    event: EventOut | None
+
+
+AreaPassageOut = TypedDict(
+    "AreaPassageOut",
+    {
+        "plate": NotRequired[str],
+        "known_plates": NotRequired[list[KnownPlateOut]],
+        "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "id": str,
+        "camera": str,
+        "class": str,
+        "colours": list[str],
+        "title": str,
+        "score": float,
+        "start": str,
+        "end": str,
+        "box": list[float],
+        "zones": list[str],
+        "text": list[str],
+        "description": str,
+        "described_by": str,
+        "still": bool,
+        "source": NotRequired[str],
+        "best": str,
+        "snapshot_url": str,
+        "clip_url": str,
+        "at": str,
+    },
+)
+
+
+class AreaSearchOut(TypedDict):
+    items: list[AreaPassageOut]
+    more_before: str | None
+
+
+class ChartHourOut(TypedDict):
+    start: str
+    end: str
+    state: Literal["complete", "partial", "running", "not_analysed", "no_data", "no_rule", "future"]
+    count: int | None
+    parts: dict[str, int]
+    analysed: float
+    usual: float | None
+
+
+class HourlyCountsOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    day: str
+    hours: list[ChartHourOut]
+
+
+class HeatMapOut(TypedDict):
+    cells: list[list[int]]
+    tracks: int
+    drawn: int
+    picture_at: str | None
+
+
+UnusualOut = TypedDict(
+    "UnusualOut",
+    {
+        "what": str,
+        "kind": str,
+        "camera": str,
+        "class": str,
+        "part": str,
+        "events": int,
+        "usual": float,
+        "event": EventOut | None,
+    },
+)
+ClassCount = TypedDict("ClassCount", {"class": str, "events": int})
+
+
+class CameraCount(TypedDict):
+    camera: str
+    events: int
+
+
+class DarkSpan(TypedDict):
+    start: str
+    end: str
+
+
+class MissingOut(TypedDict):
+    camera: str
+    dark: list[DarkSpan]
+    looked: int
+    missed: int
+
+
+class CoverageOut(TypedDict):
+    cameras: int
+    looked: int
+    skipped: dict[str, int]
+    missing: list[MissingOut]
+    missing_cameras: int
+
+
+DigestOut = TypedDict(
+    "DigestOut",
+    {
+        "silent_regions": NotRequired[list[str]],
+        "day": str,
+        "from": str,
+        "to": str,
+        "whole": bool,
+        "unusual": list[UnusualOut],
+        "unusual_more": int,
+        "compared": int,
+        "events": int,
+        "classes": list[ClassCount],
+        "cameras": list[CameraCount],
+        "coverage": CoverageOut,
+        "note": NotRequired[str],
+    },
+)
+CorrectionOut = TypedDict(
+    "CorrectionOut",
+    {
+        "event_id": str,
+        "camera": str,
+        "detected": str,
+        "class": str | None,
+        "is_remembered": bool,
+        "start": str,
+        "best": str,
+        "box": list[float],
+        "by": str,
+        "at": str,
+    },
+)
+
+
+class CorrectionList(TypedDict):
+    items: list[CorrectionOut]
+    next_cursor: str | None
+
+
+class IgnoredAreaOut(TypedDict):
+    polygon: list[list[float]]
+    classes: NotRequired[list[str]]
+    schedule: NotRequired[Schedule | None]
+    name: str
+    title: str
+
+
+class IgnoredAreaList(TypedDict):
+    items: list[IgnoredAreaOut]
+    next_cursor: NotRequired[None]
+
+
+ClassTallyOut = TypedDict("ClassTallyOut", {"class": str, "events": int, "at_once": int})
+
+
+class IncidentCardOut(TypedDict):
     id: str
+    start: str
+    end: str
+    cameras: list[str]
+    classes: list[ClassTallyOut]
+    zones: list[str]
+    pictures: list[EventOut]
+    seen: bool
+    seen_by: str
+    unusual: str
+
+
+class IncidentList(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    items: list[IncidentCardOut]
+    next_cursor: str | None
+    as_of: str
+    day: str
+
+
+class IncidentCount(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    count: int
+    more: bool
+
+
+class IncidentDays(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    days: list[str]
+
+
+class QuietTimeOut(TypedDict):
+    start: str
+    what: str
+
+
+class BlindTimeOut(TypedDict):
     camera: str
     start: str
     end: str
-    state: str
-    come: int
-    size: int
-    problem: str
+    cause: str
+    share: NotRequired[float]
+
+
+class ReviewNotes(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    unusual: list[IncidentCardOut]
+    quieter: list[QuietTimeOut]
+    missing: list[BlindTimeOut]
+    missing_cameras: int
+    analysed: bool
+
+
+class SeenMark(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    id: str
+
+
+class SeenEvents(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    events: list[str]
+    seen_by: list[str]
+
+
+ResultOut = TypedDict(
+    "ResultOut",
+    {
+        "plate": NotRequired[str],
+        "known_plates": NotRequired[list[KnownPlateOut]],
+        "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "score": float,
+        "kind": str,
+        "class": str,
+        "colours": list[str],
+        "camera": str,
+        "start": str,
+        "end": str,
+        "title": str,
+        "text": list[str],
+        "description": str,
+        "described_by": str,
+        "box": list[float],
+        "event_id": str,
+        "snapshot_url": str,
+        "clip_url": str,
+        "source": NotRequired[str],
+        "by_picture": NotRequired[bool],
+    },
+)
+
+
+class IncidentOut(TypedDict):
+    camera: str
+    start: str
+    end: str
+    title: str
+    event_ids: list[str]
+    best_event_id: str
+    snapshot_url: str
+    clip_url: str
+
+
+class FacetOut(TypedDict):
+    value: str
+    events: int
+
+
+class FacetsOut(TypedDict):
+    events: int
+    whole: bool
+    classes: list[FacetOut]
+    cameras: list[FacetOut]
+    colours: list[FacetOut]
+    hours: list[FacetOut]
+
+
+PicturesOut = TypedDict(
+    "PicturesOut",
+    {
+        "unchecked": int,
+        "whole": bool,
+        "without_picture": int,
+        "model": str,
+        "from": str,
+        "closest": list[ResultOut],
+        "problem": str,
+    },
+)
+ResultList = TypedDict(
+    "ResultList",
+    {
+        "silent_regions": NotRequired[list[str]],
+        "items": list[ResultOut],
+        "next_cursor": NotRequired[None],
+        "more": NotRequired[str | None],
+        "unmatched": list[str],
+        "note": str,
+        "from": str | None,
+        "to": str | None,
+        "incidents": list[IncidentOut],
+        "facets": NotRequired[FacetsOut | None],
+        "pictures": NotRequired[PicturesOut | None],
+    },
+)
+SimilarOut = TypedDict(
+    "SimilarOut",
+    {
+        "plate": NotRequired[str],
+        "known_plates": NotRequired[list[KnownPlateOut]],
+        "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "id": str,
+        "camera": str,
+        "class": str,
+        "colours": list[str],
+        "title": str,
+        "score": float,
+        "start": str,
+        "end": str,
+        "box": list[float],
+        "zones": list[str],
+        "text": list[str],
+        "description": str,
+        "described_by": str,
+        "still": bool,
+        "source": NotRequired[str],
+        "best": str,
+        "snapshot_url": str,
+        "clip_url": str,
+        "likeness": float,
+    },
+)
+
+
+class ProgressOut(TypedDict):
+    unchecked: int
+    whole: bool
+    without_picture: int
+
+
+class SimilarList(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    items: list[SimilarOut]
+    next_cursor: NotRequired[None]
+    progress: NotRequired[ProgressOut | None]
+    problem: NotRequired[str]
+
+
+SightingOut = TypedDict(
+    "SightingOut",
+    {
+        "plate": NotRequired[str],
+        "known_plates": NotRequired[list[KnownPlateOut]],
+        "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "id": str,
+        "camera": str,
+        "class": str,
+        "colours": list[str],
+        "title": str,
+        "score": float,
+        "start": str,
+        "end": str,
+        "box": list[float],
+        "zones": list[str],
+        "text": list[str],
+        "description": str,
+        "described_by": str,
+        "still": bool,
+        "source": NotRequired[str],
+        "best": str,
+        "snapshot_url": str,
+        "clip_url": str,
+        "reason": Literal["start", "plate", "appearance"],
+        "likeness": float | None,
+    },
+)
+RouteOut = TypedDict(
+    "RouteOut",
+    {
+        "silent_regions": NotRequired[list[str]],
+        "items": list[SightingOut],
+        "next_cursor": NotRequired[None],
+        "from": str,
+        "to": str,
+        "progress": ProgressOut,
+        "problem": NotRequired[str],
+    },
+)
+
+
+class RetentionDurations(TypedDict):
+    keep: NotRequired[str | None]
+    keep_events: NotRequired[str | None]
+    keep_key_frames: NotRequired[str | None]
+    before_event: NotRequired[str | None]
+    after_event: NotRequired[str | None]
+
+
+class DefaultRetentionOut(TypedDict):
+    rule: RetentionDurations
+    max_bytes: int
+    in_settings: list[str]
+    machines_with_limit: list[str]
+    may_change: bool
+
+
+class MachineForecastOut(TypedDict):
+    used_bytes: int
+    capacity_bytes: int
+    bytes_per_day: int
+    needed_bytes: int
+    promised_days: float
+    days_that_fit: float | None
+    warnings: list[str]
+    problems: list[str]
+    machine: str
+
+
+class RetentionOut(TypedDict):
+    used_bytes: int
+    capacity_bytes: int
+    bytes_per_day: int
+    needed_bytes: int
+    promised_days: float
+    days_that_fit: float | None
+    warnings: list[str]
+    problems: list[str]
+    machines: list[MachineForecastOut]
+    has_object_store: bool
+    object_store: str
+    object_store_problems: list[str]
+
+
+class DefaultLossOut(TypedDict):
+    cameras: int
+    deleted_s: float
+    thinned_s: float
+    about_bytes: int
+    is_upper_bound: bool
+    text: str
+    over_limit_bytes: int
+
+
+class RetentionRuleOut(TypedDict):
+    camera: str
+    group: str
+    own: RetentionDurations
+    rule: RetentionDurations
+
+
+class RetentionRuleList(TypedDict):
+    default: RetentionDurations
+    items: list[RetentionRuleOut]
+    next_cursor: NotRequired[None]
+
+
+class PlannedChange(TypedDict):
+    keep: NotRequired[str | None]
+    keep_events: NotRequired[str | None]
+    keep_key_frames: NotRequired[str | None]
+    before_event: NotRequired[str | None]
+    after_event: NotRequired[str | None]
+    camera: NotRequired[str]
+    group: NotRequired[str]
+    groups: NotRequired[list[str] | None]
+
+
+class StageOut(TypedDict):
+    name: str
+    seen: int
+    passed: int
+    share: float | None
+    cost_ms: float | None
+
+
+class MissedOut(TypedDict):
+    audited: int
+    moving: int
+    low: float
+    high: float
+
+
+class CascadeOut(TypedDict):
+    stages: list[StageOut]
+    missed: MissedOut
+
+
+NotSoughtOut = TypedDict("NotSoughtOut", {"class": str, "from": str, "to": str})
+
+
+class CameraAnalysis(TypedDict):
+    camera: str
+    offered: int
+    looked: int
+    skipped: dict[str, int]
+    last_look: str | None
+    cascade: CascadeOut | None
+    not_sought: list[NotSoughtOut]
+    not_heard: list[SpanOut]
+
+
+class AnalysisOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    offered: int
+    looked: int
+    skipped: dict[str, int]
+    cascade: CascadeOut
+    cameras: list[CameraAnalysis]
+
+
+class ApiServerOut(TypedDict):
+    name: str
+    version: str
+    draining: bool
+    streams: int
+
+
+class ApiServerList(TypedDict):
+    items: list[ApiServerOut]
+    next_cursor: NotRequired[None]
 
 
 class MachineOut(TypedDict):
@@ -1079,773 +1923,9 @@ class ModelList(TypedDict):
     likeness_problem: NotRequired[str]
 
 
-class PresetTurn(TypedDict):
-    camera: str
-    preset: str
-    name: NotRequired[str]
-
-
-class NotificationRuleOut(TypedDict):
-    id: str
-    name: str
-    trigger: NotRequired[Literal["event", "search", "health"]]
-    classes: NotRequired[list[str]]
-    zones: NotRequired[list[str]]
-    plates: NotRequired[Literal["", "listed", "unlisted"]]
-    plate_lists: NotRequired[list[str]]
-    search: NotRequired[str]
-    faults: NotRequired[list[Literal["offline", "disk", "no_analysis"]]]
-    cameras: NotRequired[list[str]]
-    groups: NotRequired[list[str]]
-    hours: NotRequired[ActiveHours]
-    mode: NotRequired[Literal["always", "home", "away"]]
-    quiet_s: NotRequired[int]
-    per_camera: NotRequired[bool]
-    language: NotRequired[Literal["en", "de"]]
-    other_language: NotRequired[str]
-    user: str
-    paused_until: str | None
-    service_names: list[str]
-    webhook_host: NotRequired[str]
-    turn: NotRequired[PresetTurn | None]
-    last_fired: str | None
-    obstacle: Literal["no_camera", "no_zone", "other_objects", "no_search"] | None
-
-
-class NotificationRuleList(TypedDict):
-    mode: Literal["home", "away"]
-    items: list[NotificationRuleOut]
-    next_cursor: NotRequired[None]
-
-
-class DeliveryOut(TypedDict):
-    reached: int
-    problem: str
-
-
-class RuleConditions(TypedDict):
-    name: str
-    trigger: NotRequired[Literal["event", "search", "health"]]
-    classes: NotRequired[list[str]]
-    zones: NotRequired[list[str]]
-    plates: NotRequired[Literal["", "listed", "unlisted"]]
-    plate_lists: NotRequired[list[str]]
-    search: NotRequired[str]
-    faults: NotRequired[list[Literal["offline", "disk", "no_analysis"]]]
-    cameras: NotRequired[list[str]]
-    groups: NotRequired[list[str]]
-    hours: NotRequired[ActiveHours]
-    mode: NotRequired[Literal["always", "home", "away"]]
-    quiet_s: NotRequired[int]
-    per_camera: NotRequired[bool]
-
-
-class RulePreviewOut(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    messages: int
-    since: str | None
-
-
-class ZoneOut(TypedDict):
-    camera: str
-    name: str
-    title: str
-    rules: list[str]
-    other_rules: int
-
-
-class ZoneList(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    items: list[ZoneOut]
-    next_cursor: NotRequired[None]
-
-
-class PresenceMode(TypedDict):
-    mode: Literal["home", "away"]
-
-
-class StreamOut(TypedDict):
-    name: str
-    delivered: int
-    dead_letters: int
-    stored_dead_letters: int
-    updated: str
-    state: Literal["ok", "idle", "failing", "stopped"]
-    last_delivered: str | None
-    last_error: str
-    last_error_at: str | None
-
-
-class StreamList(TypedDict):
-    items: list[StreamOut]
-    next_cursor: NotRequired[None]
-
-
-class LetterOut(TypedDict):
-    event_id: str
-    camera: str
-    at: str
-    why: str
-    body: dict[str, Any]
-
-
-class LetterList(TypedDict):
-    items: list[LetterOut]
-    next_cursor: NotRequired[None]
-
-
-class PlateListOut(TypedDict):
-    id: str
-    name: str
-    count: int
-
-
-class PlateLists(TypedDict):
-    items: list[PlateListOut]
-    next_cursor: NotRequired[None]
-    enabled: bool
-
-
-class ListedPlate(TypedDict):
-    plate: str
-    name: NotRequired[str]
-    valid_from: NotRequired[str]
-    valid_until: NotRequired[str]
-
-
-class PlateListDetails(TypedDict):
-    id: str
-    name: str
-    count: int
-    entries: list[ListedPlate]
-    inactive_entries: NotRequired[list[ListedPlate]]
-
-
-class PlateColumn(TypedDict):
-    title: str
-    role: Literal[
-        "plate", "name", "allowed", "blocked", "from", "until", "period", "ignore", "unclear"
-    ]
-    examples: list[str]
-
-
-class LeftOutPlate(TypedDict):
-    line: int
-    plate: str
-    reason: Literal["allowed", "blocked", "expired", "no_plate"]
-
-
-class PlateImport(TypedDict):
-    id: str
-    name: str
-    count: int
-    entries: list[ListedPlate]
-    inactive_entries: NotRequired[list[ListedPlate]]
-    columns: NotRequired[list[PlateColumn]]
-    left_out: NotRequired[list[LeftOutPlate]]
-    problem: NotRequired[str]
-
-
-ObjectTrackOut = TypedDict(
-    "ObjectTrackOut", {"event_id": str, "class": str, "sights": list[SightOut]}
-)
-JudgedBoxOut = TypedDict(
-    "JudgedBoxOut",
-    {"class": str, "score": float, "box": list[float], "verdict": str, "event_id": str},
-)
-
-
-class AnalysedPictureOut(TypedDict):
-    at: str
-    motion: list[list[float]]
-    detector_ran: bool
-    boxes: list[JudgedBoxOut]
-
-
-class AnalysedWindowOut(TypedDict):
-    start: str
-    end: str
-    outcome: str
-    pictures: list[AnalysedPictureOut] | None
-
-
-class AnalysisDetailsOut(TypedDict):
-    tracks: list[ObjectTrackOut]
-    windows: list[AnalysedWindowOut]
-    masked: bool
-
-
-TimelineMarkOut = TypedDict(
-    "TimelineMarkOut", {"camera": str, "class": str, "start": str, "end": str, "events": int}
-)
-
-
-class TimelineOut(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    items: list[TimelineMarkOut]
-
-
-class AdjacentEventOut(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    event: EventOut | None
-
-
-AreaPassageOut = TypedDict(
-    "AreaPassageOut",
-    {
-        "plate": NotRequired[str],
-        "known_plates": NotRequired[list[KnownPlateOut]],
-        "plate_match": NotRequired[Literal["", "exact", "near"]],
-        "id": str,
-        "camera": str,
-        "class": str,
-        "colours": list[str],
-        "title": str,
-        "score": float,
-        "start": str,
-        "end": str,
-        "box": list[float],
-        "zones": list[str],
-        "text": list[str],
-        "description": str,
-        "described_by": str,
-        "still": bool,
-        "source": NotRequired[str],
-        "best": str,
-        "snapshot_url": str,
-        "clip_url": str,
-        "at": str,
-    },
-)
-
-
-class AreaSearchOut(TypedDict):
-    items: list[AreaPassageOut]
-    more_before: str | None
-
-
 class PrivacyOut(TypedDict):
     plates: bool
     routes: bool
-
-
-class MachineForecastOut(TypedDict):
-    used_bytes: int
-    capacity_bytes: int
-    bytes_per_day: int
-    needed_bytes: int
-    promised_days: float
-    days_that_fit: float | None
-    warnings: list[str]
-    problems: list[str]
-    machine: str
-
-
-class RetentionOut(TypedDict):
-    used_bytes: int
-    capacity_bytes: int
-    bytes_per_day: int
-    needed_bytes: int
-    promised_days: float
-    days_that_fit: float | None
-    warnings: list[str]
-    problems: list[str]
-    machines: list[MachineForecastOut]
-    has_object_store: bool
-    object_store: str
-    object_store_problems: list[str]
-
-
-class RetentionDurations(TypedDict):
-    keep: NotRequired[str | None]
-    keep_events: NotRequired[str | None]
-    keep_key_frames: NotRequired[str | None]
-    before_event: NotRequired[str | None]
-    after_event: NotRequired[str | None]
-
-
-class RetentionRuleOut(TypedDict):
-    camera: str
-    group: str
-    own: RetentionDurations
-    rule: RetentionDurations
-
-
-class RetentionRuleList(TypedDict):
-    default: RetentionDurations
-    items: list[RetentionRuleOut]
-    next_cursor: NotRequired[None]
-
-
-class PlannedChange(TypedDict):
-    keep: NotRequired[str | None]
-    keep_events: NotRequired[str | None]
-    keep_key_frames: NotRequired[str | None]
-    before_event: NotRequired[str | None]
-    after_event: NotRequired[str | None]
-    camera: NotRequired[str]
-    group: NotRequired[str]
-    groups: NotRequired[list[str] | None]
-
-
-CorrectionOut = TypedDict(
-    "CorrectionOut",
-    {
-        "event_id": str,
-        "camera": str,
-        "detected": str,
-        "class": str | None,
-        "is_remembered": bool,
-        "start": str,
-        "best": str,
-        "box": list[float],
-        "by": str,
-        "at": str,
-    },
-)
-
-
-class CorrectionList(TypedDict):
-    items: list[CorrectionOut]
-    next_cursor: str | None
-
-
-Hours = TypedDict(
-    "Hours",
-    {
-        "days": list[Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]],
-        "from": str,
-        "to": str,
-    },
-)
-
-
-class Schedule(TypedDict):
-    time_zone: NotRequired[str]
-    hours: NotRequired[list[Hours]]
-
-
-class IgnoredAreaOut(TypedDict):
-    polygon: list[list[float]]
-    classes: NotRequired[list[str]]
-    schedule: NotRequired[Schedule | None]
-    name: str
-    title: str
-
-
-class IgnoredAreaList(TypedDict):
-    items: list[IgnoredAreaOut]
-    next_cursor: NotRequired[None]
-
-
-ClassTallyOut = TypedDict("ClassTallyOut", {"class": str, "events": int, "at_once": int})
-
-
-class IncidentCardOut(TypedDict):
-    id: str
-    start: str
-    end: str
-    cameras: list[str]
-    classes: list[ClassTallyOut]
-    zones: list[str]
-    pictures: list[EventOut]
-    seen: bool
-    seen_by: str
-    unusual: str
-
-
-class IncidentList(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    items: list[IncidentCardOut]
-    next_cursor: str | None
-    as_of: str
-    day: str
-
-
-class IncidentCount(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    count: int
-    more: bool
-
-
-class IncidentDays(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    days: list[str]
-
-
-class QuietTimeOut(TypedDict):
-    start: str
-    what: str
-
-
-class BlindTimeOut(TypedDict):
-    camera: str
-    start: str
-    end: str
-    cause: str
-    share: NotRequired[float]
-
-
-class ReviewNotes(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    unusual: list[IncidentCardOut]
-    quieter: list[QuietTimeOut]
-    missing: list[BlindTimeOut]
-    missing_cameras: int
-    analysed: bool
-
-
-class SeenMark(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    id: str
-
-
-class SeenEvents(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    events: list[str]
-    seen_by: list[str]
-
-
-class RuleOut(TypedDict):
-    kind: Literal["zone", "line", "loitering", "left_object", "crowd", "speed", "mask", "blur"]
-    polygon: NotRequired[list[list[float]] | None]
-    hides: NotRequired[list[Literal["heads", "people", "plates", "vehicles"]] | None]
-    line: NotRequired[list[list[float]] | None]
-    zone: NotRequired[str | None]
-    seconds: NotRequired[float | None]
-    reach: NotRequired[float | None]
-    count: NotRequired[int | None]
-    image: NotRequired[list[list[float]] | None]
-    ground: NotRequired[list[list[float]] | None]
-    above_kmh: NotRequired[float | None]
-    classes: NotRequired[list[str]]
-    schedule: NotRequired[Schedule | None]
-    name: str
-    title: str
-    version: int
-    updated: str
-
-
-class RuleList(TypedDict):
-    items: list[RuleOut]
-    next_cursor: NotRequired[None]
-
-
-HitOut = TypedDict(
-    "HitOut",
-    {
-        "rule": str,
-        "kind": str,
-        "version": int,
-        "camera": str,
-        "at": str,
-        "event_id": str | None,
-        "class": str,
-        "direction": str | None,
-        "value": float | None,
-        "uncertainty": float | None,
-        "snapshot_url": str,
-        "clip_url": str,
-    },
-)
-
-
-class HitList(TypedDict):
-    items: list[HitOut]
-    next_cursor: str | None
-
-
-CountOut = TypedDict(
-    "CountOut", {"rule": str, "kind": str, "direction": str | None, "class": str, "hits": int}
-)
-
-
-class CountList(TypedDict):
-    items: list[CountOut]
-    next_cursor: NotRequired[None]
-
-
-class CreatedAlert(TypedDict):
-    name: str
-    query: str
-    classes: list[str]
-    cameras: list[str]
-    words: list[str]
-    zones: list[str]
-    hours: ActiveHours | None
-    timezone: str
-    min_seconds: int
-    description: str
-    created: str
-    note: NotRequired[str]
-    rule: str | None
-
-
-class AlertOut(TypedDict):
-    id: int
-    search: str
-    at: str
-    event: EventOut
-    not_checked: bool
-
-
-class AlertList(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    items: list[AlertOut]
-    after: int
-
-
-ResultOut = TypedDict(
-    "ResultOut",
-    {
-        "plate": NotRequired[str],
-        "known_plates": NotRequired[list[KnownPlateOut]],
-        "plate_match": NotRequired[Literal["", "exact", "near"]],
-        "score": float,
-        "kind": str,
-        "class": str,
-        "colours": list[str],
-        "camera": str,
-        "start": str,
-        "end": str,
-        "title": str,
-        "text": list[str],
-        "description": str,
-        "described_by": str,
-        "box": list[float],
-        "event_id": str,
-        "snapshot_url": str,
-        "clip_url": str,
-        "source": NotRequired[str],
-        "by_picture": NotRequired[bool],
-    },
-)
-
-
-class IncidentOut(TypedDict):
-    camera: str
-    start: str
-    end: str
-    title: str
-    event_ids: list[str]
-    best_event_id: str
-    snapshot_url: str
-    clip_url: str
-
-
-class FacetOut(TypedDict):
-    value: str
-    events: int
-
-
-class FacetsOut(TypedDict):
-    events: int
-    whole: bool
-    classes: list[FacetOut]
-    cameras: list[FacetOut]
-    colours: list[FacetOut]
-    hours: list[FacetOut]
-
-
-PicturesOut = TypedDict(
-    "PicturesOut",
-    {
-        "unchecked": int,
-        "whole": bool,
-        "without_picture": int,
-        "model": str,
-        "from": str,
-        "closest": list[ResultOut],
-        "problem": str,
-    },
-)
-ResultList = TypedDict(
-    "ResultList",
-    {
-        "silent_regions": NotRequired[list[str]],
-        "items": list[ResultOut],
-        "next_cursor": NotRequired[None],
-        "more": NotRequired[str | None],
-        "unmatched": list[str],
-        "note": str,
-        "from": str | None,
-        "to": str | None,
-        "incidents": list[IncidentOut],
-        "facets": NotRequired[FacetsOut | None],
-        "pictures": NotRequired[PicturesOut | None],
-    },
-)
-
-
-class SavedOut(TypedDict):
-    name: str
-    query: str
-    classes: list[str]
-    cameras: list[str]
-    words: list[str]
-    zones: list[str]
-    hours: ActiveHours | None
-    timezone: str
-    min_seconds: int
-    description: str
-    created: str
-    note: NotRequired[str]
-
-
-class SavedList(TypedDict):
-    items: list[SavedOut]
-    next_cursor: NotRequired[None]
-
-
-SimilarOut = TypedDict(
-    "SimilarOut",
-    {
-        "plate": NotRequired[str],
-        "known_plates": NotRequired[list[KnownPlateOut]],
-        "plate_match": NotRequired[Literal["", "exact", "near"]],
-        "id": str,
-        "camera": str,
-        "class": str,
-        "colours": list[str],
-        "title": str,
-        "score": float,
-        "start": str,
-        "end": str,
-        "box": list[float],
-        "zones": list[str],
-        "text": list[str],
-        "description": str,
-        "described_by": str,
-        "still": bool,
-        "source": NotRequired[str],
-        "best": str,
-        "snapshot_url": str,
-        "clip_url": str,
-        "likeness": float,
-    },
-)
-
-
-class ProgressOut(TypedDict):
-    unchecked: int
-    whole: bool
-    without_picture: int
-
-
-class SimilarList(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    items: list[SimilarOut]
-    next_cursor: NotRequired[None]
-    progress: NotRequired[ProgressOut | None]
-    problem: NotRequired[str]
-
-
-SightingOut = TypedDict(
-    "SightingOut",
-    {
-        "plate": NotRequired[str],
-        "known_plates": NotRequired[list[KnownPlateOut]],
-        "plate_match": NotRequired[Literal["", "exact", "near"]],
-        "id": str,
-        "camera": str,
-        "class": str,
-        "colours": list[str],
-        "title": str,
-        "score": float,
-        "start": str,
-        "end": str,
-        "box": list[float],
-        "zones": list[str],
-        "text": list[str],
-        "description": str,
-        "described_by": str,
-        "still": bool,
-        "source": NotRequired[str],
-        "best": str,
-        "snapshot_url": str,
-        "clip_url": str,
-        "reason": Literal["start", "plate", "appearance"],
-        "likeness": float | None,
-    },
-)
-RouteOut = TypedDict(
-    "RouteOut",
-    {
-        "silent_regions": NotRequired[list[str]],
-        "items": list[SightingOut],
-        "next_cursor": NotRequired[None],
-        "from": str,
-        "to": str,
-        "progress": ProgressOut,
-        "problem": NotRequired[str],
-    },
-)
-
-
-class DefaultRetentionOut(TypedDict):
-    rule: RetentionDurations
-    max_bytes: int
-    in_settings: list[str]
-    machines_with_limit: list[str]
-    may_change: bool
-
-
-class DefaultLossOut(TypedDict):
-    cameras: int
-    deleted_s: float
-    thinned_s: float
-    about_bytes: int
-    is_upper_bound: bool
-    text: str
-    over_limit_bytes: int
-
-
-class MutedCameraList(TypedDict):
-    items: list[str]
-    next_cursor: NotRequired[None]
-
-
-class OutputOut(TypedDict):
-    name: str
-    in_settings: bool
-    status: StreamOut | None
-    kind: NotRequired[Literal["webhook", "mqtt", "kafka", "parquet"] | None]
-    target: NotRequired[str]
-    user: NotRequired[str]
-    sasl_mechanism: NotRequired[Literal["", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]]
-    classes: NotRequired[list[str]]
-    alerts: NotRequired[bool]
-    pictures: NotRequired[bool]
-    switches: NotRequired[bool]
-    every: NotRequired[str | None]
-
-
-class OutputList(TypedDict):
-    items: list[OutputOut]
-    next_cursor: NotRequired[None]
-    kinds: list[str]
-
-
-class CameraStreamOut(TypedDict):
-    name: Literal["main", "sub"]
-    state: str
-    reason: str
-    recorded: bool
-    analysed: bool
-    codec: str
-    width: int
-    height: int
-    has_audio: bool
-    fps: float
-    bitrate_bps: int
-    bytes_per_day: int
-
-
-class CameraStreamsOut(TypedDict):
-    items: list[CameraStreamOut]
-    fit: Literal["same", "squeezed", "cropped", "letterboxed"] | None
-    area: list[float] | None
-    restream_urls: NotRequired[list[str]]
 
 
 class TimeZoneOut(TypedDict):
@@ -1853,47 +1933,3 @@ class TimeZoneOut(TypedDict):
     source: Literal["chosen", "settings", "machine"]
     default: str
     is_default_set: bool
-
-
-class NewTokenOut(TypedDict):
-    id: str
-    tenant: str
-    role: str
-    name: str
-    created: str
-    expires: str | None
-    revoked: str | None
-    token: str
-
-
-class TokenOut(TypedDict):
-    id: str
-    tenant: str
-    role: str
-    name: str
-    created: str
-    expires: str | None
-    revoked: str | None
-
-
-class TokenList(TypedDict):
-    items: list[TokenOut]
-    next_cursor: str | None
-
-
-class UserList(TypedDict):
-    items: list[UserOut]
-    next_cursor: NotRequired[None]
-
-
-class InvitationOut(TypedDict):
-    id: str
-    name: str
-    kind: str
-    role: Literal["admin", "operator", "viewer"] | None
-    grants: list[Grant]
-    enabled: bool
-    uses_codes: bool
-    passkeys: list[PasskeyOut]
-    invited_until: str | None
-    link: str

@@ -5,19 +5,20 @@ from dataclasses import dataclass
 from datetime import tzinfo
 from typing import Annotated, Literal, Self
 
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, ConfigDict, Field
 
+from kilocam.alerts.condition import Condition, check_condition
 from kilocam.core import now_us
-from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.api_model import ApiModel, Ids
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.reported_events import FAULT_LABELS, SIGNAL_LABELS, EventSource, FaultLabel
 from kilocam.events import Event, EventFilter, matches_filter
-from kilocam.fleet import DisplayName, Document, OptionalName, Tags
+from kilocam.fleet import DisplayName, Document, InvalidField, OptionalName
 
 FaultKind = Literal["offline", "disk", "no_analysis"]
 _NAMED_AS = {"retention": "disk", "machine_away": "offline"}
 """Rules name these faults by another kind, because clients know only those of `FaultKind`."""
+_FIELDS_OF_ALL_TRIGGERS = ("cameras", "groups", "zones", "classes", "hours", "timezone")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -50,34 +51,15 @@ def is_parked(event: Event) -> bool:
     return event.still and event.label != "person" and not event.text and not event.is_fault
 
 
-class RuleConditions(BaseModel):
-    """The part of a rule that users write. Empty lists do not restrict."""
+class RuleConditions(Condition):
+    """The part of a rule that users write. Empty fields do not restrict."""
+
+    model_config = ConfigDict(extra="ignore")
 
     name: DisplayName
     trigger: Literal["event", "search", "health"] = "event"
-    classes: Annotated[
-        Tags,
-        Field(
-            description="For `event`. Default: all objects but `unknown`. For `health`: "
-            "faults that are events, such as `frozen`, in addition to `faults`."
-        ),
-    ] = ()
-    zones: Tags = ()
-    plates: Annotated[
-        Literal["", "listed", "unlisted"],
-        Field(
-            description="For `event`: only vehicles whose number plate was read, and is on a list "
-            "or not. A plate that differs in one character counts as listed."
-        ),
-    ] = ""
-    plate_lists: Annotated[
-        Tags, Field(description="For `plates`: ids of lists. Default: all.")
-    ] = ()
     search: Annotated[OptionalName, Field(description="For `search`: a saved search.")] = ""
     faults: Annotated[tuple[FaultKind, ...], Field(max_length=3, description="For `health`.")] = ()
-    cameras: Annotated[tuple[DisplayName, ...], Field(max_length=1000)] = ()
-    groups: Tags = ()
-    hours: ActiveHours = ActiveHours()
     mode: Literal["always", "home", "away"] = "always"
     quiet_s: Annotated[
         int, Field(ge=0, le=900, description="Occurrences with shorter pauses are one message.")
@@ -104,13 +86,16 @@ class RuleConditions(BaseModel):
             return False
         return not is_parked(event) and matches_filter(EventFilter(labels=self.classes), event)
 
-    def accepts_plate(self, event: Event) -> bool:
-        """Whether the plate of an event fits, as the rule's user sees it."""
-        if not self.plates or self.trigger != "event":
-            return True
-        lists = {each.list_id for each in event.known_plates}
-        is_listed = bool(lists.intersection(self.plate_lists or lists))
-        return bool(event.plate) and is_listed == (self.plates == "listed")
+    def check(self) -> None:
+        """Raise `InvalidField` if a new rule contradicts itself."""
+        if self.trigger == "event":
+            check_condition(self)
+            return
+        allowed = {*_FIELDS_OF_ALL_TRIGGERS, *(["problems"] if self.trigger == "health" else [])}
+        for field in self.filled_fields():
+            if field not in allowed:
+                raise InvalidField(field, "only rules with the trigger `event` can have it")
+        check_condition(Condition(timezone=self.timezone))
 
 
 class RuleLanguage(BaseModel):

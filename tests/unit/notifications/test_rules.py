@@ -5,7 +5,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from kilocam.core import parse_time
-from kilocam.notifications.rules import ActiveHours
+from kilocam.core.types.active_hours import ActiveHours
 
 SATURDAY_NIGHT = ActiveHours(start="22:00", end="06:00", days=(5,))
 OFFICE = ActiveHours(start="09:00", end="17:00", days=(0,))

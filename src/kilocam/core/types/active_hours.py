@@ -7,7 +7,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from kilocam.core.types.camera_rules import Hours, Schedule
 
-_Clock = Annotated[str, Field(pattern="^([01][0-9]|2[0-3]):[0-5][0-9]$")]
+ClockTime = Annotated[str, Field(pattern="^([01][0-9]|2[0-3]):[0-5][0-9]$")]
 
 
 class ActiveHours(BaseModel):
@@ -15,8 +15,8 @@ class ActiveHours(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    start: _Clock = "00:00"
-    end: _Clock = "00:00"
+    start: ClockTime = "00:00"
+    end: ClockTime = "00:00"
     days: Annotated[
         tuple[Annotated[int, Field(ge=0, le=6)], ...],
         Field(min_length=1, max_length=7, description="Days of `start`; 0 is Monday."),

@@ -19,8 +19,7 @@ from kilocam.api.sites.regions import Regions
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import ENGLISH, language_codes
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.plates import PLATE_LABELS
-from kilocam.events import RuleHitStore, stored_labels
+from kilocam.events import RuleHitStore
 from kilocam.fleet import InvalidField, Principal, Role, missing_document
 from kilocam.fleet.plates.lists import PlateList
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
@@ -354,6 +353,7 @@ class NotificationRuleOperations:
 
 
 def _check_conditions(caller: Caller, given: RuleConditions, searches: set[str]) -> None:
+    given.check()
     for camera in given.cameras:
         caller.for_camera(camera)
     if given.trigger == "search" and given.search not in searches:
@@ -361,12 +361,6 @@ def _check_conditions(caller: Caller, given: RuleConditions, searches: set[str])
 
 
 def _check_plates(given: RuleConditions, lists: set[str]) -> None:
-    if given.plate_lists and not given.plates:
-        raise InvalidField("plates", "say whether plates on these lists are wanted, or others")
-    if given.plates and given.trigger != "event":
-        raise InvalidField("plates", "only rules for events can name plates")
-    if given.plates and given.classes and PLATE_LABELS.isdisjoint(stored_labels(given.classes)):
-        raise InvalidField("classes", "only vehicles have plates: choose them")
     for id_ in sorted({*given.plate_lists} - lists):
         raise InvalidField("plate_lists", f"no list of plates has the id {id_!r}: add it first")
 

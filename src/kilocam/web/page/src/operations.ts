@@ -1,27 +1,45 @@
 // Inputs, outputs and routes of the API. `python -m tools.clients` writes this file.
 export type SessionOut = { tenant: string; role: string; subject: string; name: string; user: string; all_cameras: boolean; operated: Array<string>; live_only: boolean; timezone: string; version: string; };
 export type SignedIn = { signed_in: boolean; };
-export type HttpsOut = { url: string; fingerprint: string; authority_fingerprint: string; listen: string; problem: string; may_change: boolean; is_in_settings: boolean; };
-export type LinkOut = { link: string; expires: string; };
-export type SiteOut = { name: string; allow: string; events: string; connected: boolean; cameras: Array<string>; };
-export type SiteList = { items: Array<SiteOut>; };
 export type Grant = { role?: "operator" | "viewer"; groups?: Array<string>; cameras?: Array<string>; };
 export type PasskeyOut = { id: string; name: string; };
 export type UserOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; };
 export type CodeKeyOut = { key: string; uri: string; };
 export type PasskeyHandleOut = { user_handle: string; };
-export type StageOut = { name: string; seen: number; passed: number; share: number | null; cost_ms: number | null; };
-export type MissedOut = { audited: number; moving: number; low: number; high: number; };
-export type CascadeOut = { stages: Array<StageOut>; missed: MissedOut; };
-export type NotSoughtOut = { class: string; from: string; to: string; };
-export type SpanOut = { start: string; end: string; };
-export type CameraAnalysis = { camera: string; offered: number; looked: number; skipped: Record<string, number>; last_look: string | null; cascade: CascadeOut | null; not_sought: Array<NotSoughtOut>; not_heard: Array<SpanOut>; };
-export type AnalysisOut = { silent_regions?: Array<string>; offered: number; looked: number; skipped: Record<string, number>; cascade: CascadeOut; cameras: Array<CameraAnalysis>; };
-export type ApiServerOut = { name: string; version: string; draining: boolean; streams: number; };
-export type ApiServerList = { items: Array<ApiServerOut>; next_cursor?: null; };
+export type HttpsOut = { url: string; fingerprint: string; authority_fingerprint: string; listen: string; problem: string; may_change: boolean; is_in_settings: boolean; };
+export type LinkOut = { link: string; expires: string; };
+export type SiteOut = { name: string; allow: string; events: string; connected: boolean; cameras: Array<string>; };
+export type SiteList = { items: Array<SiteOut>; };
+export type NewTokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; token: string; };
+export type TokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; };
+export type TokenList = { items: Array<TokenOut>; next_cursor: string | null; };
+export type UserList = { items: Array<UserOut>; next_cursor?: null; };
+export type InvitationOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; link: string; };
 export type ActiveHours = { start?: string; end?: string; days?: Array<number>; };
 export type PlanPart = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; };
 export type Plan = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; intent: "count" | "most at once" | "find" | "any" | "first" | "last" | "when" | "how long" | "which camera" | "colour" | "quote" | "summary" | "coverage" | "cameras" | "event" | "similar" | "alert" | "busiest" | "compare" | "look now"; words?: Array<string>; zones?: Array<string>; hours?: ActiveHours | null; min_seconds?: number; versus?: PlanPart | null; unit?: "hour" | "day" | "camera"; route?: "" | "after" | "before"; plates?: string; options?: Array<"now" | "present" | "newest" | "newest_first" | "one" | "fewest" | "away" | "unusual" | "asks_who" | "is_name" | "is_foreign">; event?: string | null; cited?: string | null; language?: string; };
+export type CreatedAlert = { name: string; query: string; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; rule: string | null; };
+export type KnownPlateOut = { plate: string; name: string; list_id: string; list_name: string; near: boolean; };
+export type EventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
+export type AlertOut = { id: number; search: string; at: string; event: EventOut; not_checked: boolean; };
+export type AlertList = { silent_regions?: Array<string>; items: Array<AlertOut>; after: number; };
+export type NotificationOut = { id: number; rule_name: string; kind: string; camera: string; label: string; event_id: string; at: string; count: number; acknowledged: boolean; problem: string; not_checked: boolean; };
+export type NotificationList = { silent_regions?: Array<string>; items: Array<NotificationOut>; next_cursor: string | null; };
+export type PushKeyOut = { key: string; };
+export type ReviewedOut = { events: Array<string>; };
+export type MutedCameraList = { items: Array<string>; next_cursor?: null; };
+export type Absence = { by?: string | null; since?: string; for_s?: number | null; };
+export type PresetTurn = { camera: string; preset: string; name?: string; };
+export type NotificationRuleOut = { id: string; cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; other_language?: string; user: string; paused_until: string | null; service_names: Array<string>; webhook_host?: string; turn?: PresetTurn | null; last_fired: string | null; obstacle: "no_camera" | "no_zone" | "other_objects" | "no_search" | null; };
+export type NotificationRuleList = { mode: "home" | "away"; items: Array<NotificationRuleOut>; next_cursor?: null; };
+export type DeliveryOut = { reached: number; problem: string; };
+export type RuleConditions = { cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; };
+export type RulePreviewOut = { silent_regions?: Array<string>; messages: number; since: string | null; };
+export type ZoneOut = { camera: string; name: string; title: string; rules: Array<string>; other_rules: number; };
+export type ZoneList = { silent_regions?: Array<string>; items: Array<ZoneOut>; next_cursor?: null; };
+export type PresenceMode = { mode: "home" | "away"; };
+export type SavedOut = { name: string; query: string; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; };
+export type SavedList = { items: Array<SavedOut>; next_cursor?: null; };
 export type CitationOut = { camera: string; start: string; end: string; event_id: string; clip_url: string; snapshot_url?: string; };
 export type StepOut = { did: string; given: Record<string, unknown>; came: string; };
 export type DarkOut = { start: string; end: string; cause: string; };
@@ -31,21 +49,9 @@ export type CurrentPictureOut = { camera: string; at: string | null; snapshot_ur
 export type AskOut = { silent_regions?: Array<string>; answer: string; citations: Array<CitationOut>; coverage: string; steps: Array<StepOut>; cameras: Array<CoveredOut>; refused: boolean; answered_by: string; timezone: string; plan?: Plan | null; language?: string; unchecked?: number; missing_model?: string; sections?: Array<SectionOut>; pictures?: Array<CurrentPictureOut>; unknown_things?: Array<string>; };
 export type AuditEntryOut = { at: string; actor: string; actor_name: string; address: string; action: string; camera: string; detail: string; sentence: string; facts: Array<string>; };
 export type AuditList = { items: Array<AuditEntryOut>; next_cursor: string | null; };
-export type PlanOut = { stretches: number; windows: number; looks: number; core_seconds: number; wall_seconds: number; basis: string; };
-export type Came = { events: number; looked: number; unreadable: number; core_seconds: number; };
-export type OperationOut = { id: string; kind: "look_again"; state: string; progress: number; remaining_seconds: number | null; classes: Array<string>; cameras: Array<string>; from: string; to: string; plan: PlanOut; result: Came; error?: null; problem: Record<string, unknown> | null; created: string; updated: string; };
-export type OperationList = { items: Array<OperationOut>; next_cursor?: null; };
-export type OperationStatus = { id: string; kind: "look_again" | "keep_footage" | "export" | "fetch_footage" | "apply_rule" | "import_cameras" | "add_model" | "resend_dead_letters" | "analyse_windows" | "erase_tenant" | "move_tenant"; title: string; state: string; progress: number; cancellable: boolean; cameras: Array<string>; actor: string; result: Record<string, unknown>; problem: Record<string, unknown> | null; created: string; updated: string; };
-export type OperationStatusList = { silent_regions?: Array<string>; items: Array<OperationStatus>; next_cursor?: null; };
-export type CardFillOut = { start: string; end: string; cause: "not_connected" | "refused" | "timed_out" | "unauthorized" | "not_found" | "protocol_error" | "ended_by_camera" | "silent" | "stalled" | "recorder_stopped" | "recorder_died" | "recorder_frozen" | "disk_full" | "disk_failed" | "disk_slow" | "damaged" | "camera_removed" | "at_site" | "away" | "expired" | "unknown"; state: "open" | "waiting" | "filled" | "partly" | "failed"; seconds: number; filled_seconds: number; by_clock: boolean; problem: string; };
-export type CardOut = { state: "off" | "on" | "unavailable"; problem?: string; waiting?: number; fills?: Array<CardFillOut>; };
-export type ControlsOut = { pan_tilt: boolean; zoom: boolean; home: boolean; presets: boolean; talk: boolean; };
-export type PresetOut = { preset: string; name: string; };
-export type PresetList = { items: Array<PresetOut>; next_cursor?: null; };
 export type ImportedRow = { line: number; id: string; result: "added" | "changed" | "unchanged" | "refused"; problem: string; name?: string; keep?: string; loss?: string; };
 export type FootageLossOut = { cameras: number; deleted_s: number; thinned_s: number; about_bytes: number; is_upper_bound: boolean; text: string; };
 export type ImportOut = { rows: Array<ImportedRow>; ignored_columns: Array<string>; loss: FootageLossOut; notes: Array<string>; };
-export type DeviceOut = { state: "off" | "connecting" | "connected" | "failed"; problem?: string; manufacturer?: string; model?: string; firmware?: string; serial_number?: string; features?: Array<string>; clock_offset_s?: number | null; subscribed?: boolean; analysis?: "usual" | "fallback" | "triggered" | "replaced"; };
 export type DiscoveredCameraOut = { host: string; onvif_url: string; name: string; brand: string; model: string; added_as: Array<string>; };
 export type DiscoveryOut = { items: Array<DiscoveredCameraOut>; next_cursor?: null; networks: Array<string>; };
 export type BrandList = { items: Array<string>; next_cursor?: null; };
@@ -54,6 +60,12 @@ export type ProbeOut = { tracks: Array<TrackOut>; picture: string; same_as: Arra
 export type FoundStreamsOut = { tracks: Array<TrackOut>; picture: string; same_as: Array<string>; searched: boolean; url: string; detect_url: string; onvif_url: string; sub_tracks: Array<TrackOut>; transport: string; brand: string; model: string; firmware: string; clock_offset_s: number | null; features: Array<string>; advice: Array<string>; };
 export type SubStreamOut = { found: boolean; reason?: string; used?: boolean; detect_url?: string; source?: "brand" | "onvif" | null; codec?: string; width?: number; height?: number; fit?: "same" | "squeezed" | "cropped" | "letterboxed" | null; advice?: string; };
 export type StorageOut = { keep: string; max_bytes: number; free_bytes: number; };
+export type CardFillOut = { start: string; end: string; cause: "not_connected" | "refused" | "timed_out" | "unauthorized" | "not_found" | "protocol_error" | "ended_by_camera" | "silent" | "stalled" | "recorder_stopped" | "recorder_died" | "recorder_frozen" | "disk_full" | "disk_failed" | "disk_slow" | "damaged" | "camera_removed" | "at_site" | "away" | "expired" | "unknown"; state: "open" | "waiting" | "filled" | "partly" | "failed"; seconds: number; filled_seconds: number; by_clock: boolean; problem: string; };
+export type CardOut = { state: "off" | "on" | "unavailable"; problem?: string; waiting?: number; fills?: Array<CardFillOut>; };
+export type ControlsOut = { pan_tilt: boolean; zoom: boolean; home: boolean; presets: boolean; talk: boolean; };
+export type PresetOut = { preset: string; name: string; };
+export type PresetList = { items: Array<PresetOut>; next_cursor?: null; };
+export type DeviceOut = { state: "off" | "connecting" | "connected" | "failed"; problem?: string; manufacturer?: string; model?: string; firmware?: string; serial_number?: string; features?: Array<string>; clock_offset_s?: number | null; subscribed?: boolean; analysis?: "usual" | "fallback" | "triggered" | "replaced"; };
 export type CameraFaultOut = { class: string; text: string; start: string; event_id: string; };
 export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; faults?: Array<CameraFaultOut>; transport?: string; lost_packets?: number; pipeline?: string; sub_stream_problem?: string; cause?: string; };
 export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; site?: string; site_allows?: string; };
@@ -61,6 +73,10 @@ export type CameraList = { items: Array<CameraOut>; next_cursor: string | null; 
 export type CameraStateOut = { id: string; status: CameraStatusOut; };
 export type FleetStatusOut = { items: Array<CameraStateOut>; next_cursor: string | null; };
 export type PipelineOut = { launch: string; graph: string; };
+export type LayoutOut = { id: string; name: string; cameras: Array<string>; shared?: boolean; positions?: Record<string, Array<number>>; has_plan: boolean; };
+export type LayoutList = { items: Array<LayoutOut>; next_cursor?: null; };
+export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
+export type CameraStreamsOut = { items: Array<CameraStreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; restream_urls?: Array<string>; };
 export type KeptClipOut = { id: string; camera: string; camera_name: string; start: string; end: string; recorded: number; masked: boolean; left_out: string; file_name: string; size: number; sha256: string; };
 export type CaseEventOut = { id: string; camera: string; title: string; at: string; };
 export type CaseNoteOut = { text: string; author: string; at: string; };
@@ -68,26 +84,38 @@ export type ShareLinkOut = { id: string; name: string; expires: string; has_pass
 export type CaseOut = { id: string; name: string; author: string; created: string; clips: Array<KeptClipOut>; events: Array<CaseEventOut>; notes: Array<CaseNoteOut>; links: Array<ShareLinkOut>; };
 export type CaseList = { silent_regions?: Array<string>; items: Array<CaseOut>; fingerprints: Array<string>; region_fingerprints?: Record<string, Array<string>>; next_cursor?: null; };
 export type NewShareLinkOut = { id: string; case_name: string; link: string; expires: string; };
-export type ChartHourOut = { start: string; end: string; state: "complete" | "partial" | "running" | "not_analysed" | "no_data" | "no_rule" | "future"; count: number | null; parts: Record<string, number>; analysed: number; usual: number | null; };
-export type HourlyCountsOut = { silent_regions?: Array<string>; day: string; hours: Array<ChartHourOut>; };
-export type HeatMapOut = { cells: Array<Array<number>>; tracks: number; drawn: number; picture_at: string | null; };
-export type KnownPlateOut = { plate: string; name: string; list_id: string; list_name: string; near: boolean; };
-export type EventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
-export type UnusualOut = { what: string; kind: string; camera: string; class: string; part: string; events: number; usual: number; event: EventOut | null; };
-export type ClassCount = { class: string; events: number; };
-export type CameraCount = { camera: string; events: number; };
-export type DarkSpan = { start: string; end: string; };
-export type MissingOut = { camera: string; dark: Array<DarkSpan>; looked: number; missed: number; };
-export type CoverageOut = { cameras: number; looked: number; skipped: Record<string, number>; missing: Array<MissingOut>; missing_cameras: number; };
-export type DigestOut = { silent_regions?: Array<string>; day: string; from: string; to: string; whole: boolean; unusual: Array<UnusualOut>; unusual_more: number; compared: number; events: number; classes: Array<ClassCount>; cameras: Array<CameraCount>; coverage: CoverageOut; note?: string; };
 export type EventList = { silent_regions?: Array<string>; items: Array<EventOut>; next_cursor: string | null; };
-export type Changes = { silent_regions?: Array<string>; items: Array<EventOut>; after: string; };
-export type SightOut = { at: string; score: number; box: Array<number>; };
-export type OneEventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; sights: Array<SightOut>; };
+export type OperationStatus = { id: string; kind: "look_again" | "keep_footage" | "export" | "fetch_footage" | "apply_rule" | "import_cameras" | "add_model" | "resend_dead_letters" | "analyse_windows" | "erase_tenant" | "move_tenant"; title: string; state: string; progress: number; cancellable: boolean; cameras: Array<string>; actor: string; result: Record<string, unknown>; problem: Record<string, unknown> | null; created: string; updated: string; };
+export type EvaluatedOut = { rule: string; from: string; to: string; events: number; hits: number; };
+export type PlanOut = { stretches: number; windows: number; looks: number; core_seconds: number; wall_seconds: number; basis: string; };
+export type Came = { events: number; looked: number; unreadable: number; core_seconds: number; };
+export type OperationOut = { id: string; kind: "look_again"; state: string; progress: number; remaining_seconds: number | null; classes: Array<string>; cameras: Array<string>; from: string; to: string; plan: PlanOut; result: Came; error?: null; problem: Record<string, unknown> | null; created: string; updated: string; };
+export type OperationList = { items: Array<OperationOut>; next_cursor?: null; };
+export type OperationStatusList = { silent_regions?: Array<string>; items: Array<OperationStatus>; next_cursor?: null; };
 export type EventAddressOut = { id: string; name: string; camera: string; class: string; created: string; };
 export type EventAddressList = { items: Array<EventAddressOut>; next_cursor?: null; };
 export type NewEventAddressOut = { id: string; name: string; camera: string; class: string; created: string; link: string; secret: string; };
 export type EventClassList = { silent_regions?: Array<string>; items: Array<string>; next_cursor?: null; };
+export type Changes = { silent_regions?: Array<string>; items: Array<EventOut>; after: string; };
+export type SightOut = { at: string; score: number; box: Array<number>; };
+export type OneEventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; sights: Array<SightOut>; };
+export type PlateListOut = { id: string; name: string; count: number; };
+export type PlateLists = { items: Array<PlateListOut>; next_cursor?: null; enabled: boolean; };
+export type ListedPlate = { plate: string; name?: string; valid_from?: string; valid_until?: string; };
+export type PlateListDetails = { id: string; name: string; count: number; entries: Array<ListedPlate>; inactive_entries?: Array<ListedPlate>; };
+export type PlateColumn = { title: string; role: "plate" | "name" | "allowed" | "blocked" | "from" | "until" | "period" | "ignore" | "unclear"; examples: Array<string>; };
+export type LeftOutPlate = { line: number; plate: string; reason: "allowed" | "blocked" | "expired" | "no_plate"; };
+export type PlateImport = { id: string; name: string; count: number; entries: Array<ListedPlate>; inactive_entries?: Array<ListedPlate>; columns?: Array<PlateColumn>; left_out?: Array<LeftOutPlate>; problem?: string; };
+export type Hours = { days: Array<"mon" | "tue" | "wed" | "thu" | "fri" | "sat" | "sun">; from: string; to: string; };
+export type Schedule = { time_zone?: string; hours?: Array<Hours>; };
+export type RuleOut = { kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; name: string; title: string; version: number; updated: string; };
+export type RuleList = { items: Array<RuleOut>; next_cursor?: null; };
+export type HitOut = { rule: string; kind: string; version: number; camera: string; at: string; event_id: string | null; class: string; direction: string | null; value: number | null; uncertainty: number | null; snapshot_url: string; clip_url: string; };
+export type HitList = { items: Array<HitOut>; next_cursor: string | null; };
+export type CountOut = { rule: string; kind: string; direction: string | null; class: string; hits: number; };
+export type CountList = { items: Array<CountOut>; next_cursor?: null; };
+export type FetchOut = { id: string; camera: string; start: string; end: string; state: string; come: number; size: number; problem: string; };
+export type SpanOut = { start: string; end: string; };
 export type GapOut = { start: string; end: string; cause: string; detail: string; };
 export type AwayOut = { start: string; end: string; detail: string; };
 export type FootageOut = { ranges: Array<SpanOut>; gaps: Array<GapOut>; coverage: number; at_site: Array<SpanOut>; away: Array<AwayOut>; key_frames_only: Array<SpanOut>; };
@@ -97,43 +125,12 @@ export type CameraEffortOut = { effort: string; cause: string; text: string; cam
 export type HealthUsageOut = { cpu_share: number; used_bytes: number; capacity_bytes: number; };
 export type HealthOut = { state: "well" | "problems" | "unchecked"; count: number; areas: Array<HealthAreaOut>; problems: Array<HealthProblemOut>; effort: Array<CameraEffortOut>; version: string; usage: HealthUsageOut | null; };
 export type ActiveCameraList = { silent_regions?: Array<string>; items: Array<string>; next_cursor?: null; };
-export type NotificationOut = { id: number; rule_name: string; kind: string; camera: string; label: string; event_id: string; at: string; count: number; acknowledged: boolean; problem: string; not_checked: boolean; };
-export type NotificationList = { silent_regions?: Array<string>; items: Array<NotificationOut>; next_cursor: string | null; };
-export type PushKeyOut = { key: string; };
-export type ReviewedOut = { events: Array<string>; };
-export type LayoutOut = { id: string; name: string; cameras: Array<string>; shared?: boolean; positions?: Record<string, Array<number>>; has_plan: boolean; };
-export type LayoutList = { items: Array<LayoutOut>; next_cursor?: null; };
-export type EvaluatedOut = { rule: string; from: string; to: string; events: number; hits: number; };
-export type FetchOut = { id: string; camera: string; start: string; end: string; state: string; come: number; size: number; problem: string; };
-export type MachineOut = { name: string; state: "running" | "draining" | "drained" | "refused" | "away"; drain: boolean; roles: Array<string>; labels: Array<string>; address: string; version: string; recorders: number; cameras: number; recording: number; clock_offset_s: number; away_since: string | null; uncopied_bytes: number | null; uncopied: string; problems: Array<string>; };
-export type MachineList = { items: Array<MachineOut>; next_cursor?: null; problems: Array<string>; };
-export type MachineModelOut = { machine: string; state: "available" | "installing" | "installed" | "failed"; version: string; source: string; step: string; done_bytes: number; problem: string; };
-export type CatalogueModelOut = { name: string; purpose: string; licence: string; download_bytes: number; installed_bytes: number; state: "available" | "installing" | "installed" | "failed"; machines: Array<MachineModelOut>; };
-export type CatalogueModelList = { items: Array<CatalogueModelOut>; next_cursor?: null; may_change: boolean; read_only_machines: Array<string>; };
-export type AgreementOut = { known: number; missed: number; found: number; extra: number; };
-export type TrialOut = { beside: string; verdict: "undecided" | "promoted" | "rolled back"; why: string; begun: string; decided: string | null; looks: number; failed: number; kinds: Record<string, AgreementOut>; cost_us: number; candidate_cost_us: number; };
-export type ModelOut = { name: string; version: string; sha256: string; licence: string; source: string; runtime: string; input: Array<number>; classes: Array<string>; role: "current" | "canary" | "rolled back" | "promoted" | "replaced" | "reader" | "listener" | "likeness" | "idle"; trial: TrialOut | null; };
-export type ModelList = { items: Array<ModelOut>; next_cursor?: string | null; problem?: string; likeness_problem?: string; };
-export type PresetTurn = { camera: string; preset: string; name?: string; };
-export type NotificationRuleOut = { id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; other_language?: string; user: string; paused_until: string | null; service_names: Array<string>; webhook_host?: string; turn?: PresetTurn | null; last_fired: string | null; obstacle: "no_camera" | "no_zone" | "other_objects" | "no_search" | null; };
-export type NotificationRuleList = { mode: "home" | "away"; items: Array<NotificationRuleOut>; next_cursor?: null; };
-export type DeliveryOut = { reached: number; problem: string; };
-export type RuleConditions = { name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; };
-export type RulePreviewOut = { silent_regions?: Array<string>; messages: number; since: string | null; };
-export type ZoneOut = { camera: string; name: string; title: string; rules: Array<string>; other_rules: number; };
-export type ZoneList = { silent_regions?: Array<string>; items: Array<ZoneOut>; next_cursor?: null; };
-export type PresenceMode = { mode: "home" | "away"; };
 export type StreamOut = { name: string; delivered: number; dead_letters: number; stored_dead_letters: number; updated: string; state: "ok" | "idle" | "failing" | "stopped"; last_delivered: string | null; last_error: string; last_error_at: string | null; };
+export type OutputOut = { name: string; in_settings: boolean; status: StreamOut | null; kind?: "webhook" | "mqtt" | "kafka" | "parquet" | null; target?: string; user?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; every?: string | null; };
+export type OutputList = { items: Array<OutputOut>; next_cursor?: null; kinds: Array<string>; };
 export type StreamList = { items: Array<StreamOut>; next_cursor?: null; };
 export type LetterOut = { event_id: string; camera: string; at: string; why: string; body: Record<string, unknown>; };
 export type LetterList = { items: Array<LetterOut>; next_cursor?: null; };
-export type PlateListOut = { id: string; name: string; count: number; };
-export type PlateLists = { items: Array<PlateListOut>; next_cursor?: null; enabled: boolean; };
-export type ListedPlate = { plate: string; name?: string; valid_from?: string; valid_until?: string; };
-export type PlateListDetails = { id: string; name: string; count: number; entries: Array<ListedPlate>; inactive_entries?: Array<ListedPlate>; };
-export type PlateColumn = { title: string; role: "plate" | "name" | "allowed" | "blocked" | "from" | "until" | "period" | "ignore" | "unclear"; examples: Array<string>; };
-export type LeftOutPlate = { line: number; plate: string; reason: "allowed" | "blocked" | "expired" | "no_plate"; };
-export type PlateImport = { id: string; name: string; count: number; entries: Array<ListedPlate>; inactive_entries?: Array<ListedPlate>; columns?: Array<PlateColumn>; left_out?: Array<LeftOutPlate>; problem?: string; };
 export type ObjectTrackOut = { event_id: string; class: string; sights: Array<SightOut>; };
 export type JudgedBoxOut = { class: string; score: number; box: Array<number>; verdict: string; event_id: string; };
 export type AnalysedPictureOut = { at: string; motion: Array<Array<number>>; detector_ran: boolean; boxes: Array<JudgedBoxOut>; };
@@ -144,17 +141,18 @@ export type TimelineOut = { silent_regions?: Array<string>; items: Array<Timelin
 export type AdjacentEventOut = { silent_regions?: Array<string>; event: EventOut | null; };
 export type AreaPassageOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; at: string; };
 export type AreaSearchOut = { items: Array<AreaPassageOut>; more_before: string | null; };
-export type PrivacyOut = { plates: boolean; routes: boolean; };
-export type MachineForecastOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machine: string; };
-export type RetentionOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machines: Array<MachineForecastOut>; has_object_store: boolean; object_store: string; object_store_problems: Array<string>; };
-export type RetentionDurations = { keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; };
-export type RetentionRuleOut = { camera: string; group: string; own: RetentionDurations; rule: RetentionDurations; };
-export type RetentionRuleList = { default: RetentionDurations; items: Array<RetentionRuleOut>; next_cursor?: null; };
-export type PlannedChange = { keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; groups?: Array<string> | null; };
+export type ChartHourOut = { start: string; end: string; state: "complete" | "partial" | "running" | "not_analysed" | "no_data" | "no_rule" | "future"; count: number | null; parts: Record<string, number>; analysed: number; usual: number | null; };
+export type HourlyCountsOut = { silent_regions?: Array<string>; day: string; hours: Array<ChartHourOut>; };
+export type HeatMapOut = { cells: Array<Array<number>>; tracks: number; drawn: number; picture_at: string | null; };
+export type UnusualOut = { what: string; kind: string; camera: string; class: string; part: string; events: number; usual: number; event: EventOut | null; };
+export type ClassCount = { class: string; events: number; };
+export type CameraCount = { camera: string; events: number; };
+export type DarkSpan = { start: string; end: string; };
+export type MissingOut = { camera: string; dark: Array<DarkSpan>; looked: number; missed: number; };
+export type CoverageOut = { cameras: number; looked: number; skipped: Record<string, number>; missing: Array<MissingOut>; missing_cameras: number; };
+export type DigestOut = { silent_regions?: Array<string>; day: string; from: string; to: string; whole: boolean; unusual: Array<UnusualOut>; unusual_more: number; compared: number; events: number; classes: Array<ClassCount>; cameras: Array<CameraCount>; coverage: CoverageOut; note?: string; };
 export type CorrectionOut = { event_id: string; camera: string; detected: string; class: string | null; is_remembered: boolean; start: string; best: string; box: Array<number>; by: string; at: string; };
 export type CorrectionList = { items: Array<CorrectionOut>; next_cursor: string | null; };
-export type Hours = { days: Array<"mon" | "tue" | "wed" | "thu" | "fri" | "sat" | "sun">; from: string; to: string; };
-export type Schedule = { time_zone?: string; hours?: Array<Hours>; };
 export type IgnoredAreaOut = { polygon: Array<Array<number>>; classes?: Array<string>; schedule?: Schedule | null; name: string; title: string; };
 export type IgnoredAreaList = { items: Array<IgnoredAreaOut>; next_cursor?: null; };
 export type ClassTallyOut = { class: string; events: number; at_once: number; };
@@ -167,41 +165,44 @@ export type BlindTimeOut = { camera: string; start: string; end: string; cause: 
 export type ReviewNotes = { silent_regions?: Array<string>; unusual: Array<IncidentCardOut>; quieter: Array<QuietTimeOut>; missing: Array<BlindTimeOut>; missing_cameras: number; analysed: boolean; };
 export type SeenMark = { silent_regions?: Array<string>; id: string; };
 export type SeenEvents = { silent_regions?: Array<string>; events: Array<string>; seen_by: Array<string>; };
-export type RuleOut = { kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; name: string; title: string; version: number; updated: string; };
-export type RuleList = { items: Array<RuleOut>; next_cursor?: null; };
-export type HitOut = { rule: string; kind: string; version: number; camera: string; at: string; event_id: string | null; class: string; direction: string | null; value: number | null; uncertainty: number | null; snapshot_url: string; clip_url: string; };
-export type HitList = { items: Array<HitOut>; next_cursor: string | null; };
-export type CountOut = { rule: string; kind: string; direction: string | null; class: string; hits: number; };
-export type CountList = { items: Array<CountOut>; next_cursor?: null; };
-export type CreatedAlert = { name: string; query: string; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; rule: string | null; };
-export type AlertOut = { id: number; search: string; at: string; event: EventOut; not_checked: boolean; };
-export type AlertList = { silent_regions?: Array<string>; items: Array<AlertOut>; after: number; };
 export type ResultOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; score: number; kind: string; class: string; colours: Array<string>; camera: string; start: string; end: string; title: string; text: Array<string>; description: string; described_by: string; box: Array<number>; event_id: string; snapshot_url: string; clip_url: string; source?: string; by_picture?: boolean; };
 export type IncidentOut = { camera: string; start: string; end: string; title: string; event_ids: Array<string>; best_event_id: string; snapshot_url: string; clip_url: string; };
 export type FacetOut = { value: string; events: number; };
 export type FacetsOut = { events: number; whole: boolean; classes: Array<FacetOut>; cameras: Array<FacetOut>; colours: Array<FacetOut>; hours: Array<FacetOut>; };
 export type PicturesOut = { unchecked: number; whole: boolean; without_picture: number; model: string; from: string; closest: Array<ResultOut>; problem: string; };
 export type ResultList = { silent_regions?: Array<string>; items: Array<ResultOut>; next_cursor?: null; more?: string | null; unmatched: Array<string>; note: string; from: string | null; to: string | null; incidents: Array<IncidentOut>; facets?: FacetsOut | null; pictures?: PicturesOut | null; };
-export type SavedOut = { name: string; query: string; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; };
-export type SavedList = { items: Array<SavedOut>; next_cursor?: null; };
 export type SimilarOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; likeness: number; };
 export type ProgressOut = { unchecked: number; whole: boolean; without_picture: number; };
 export type SimilarList = { silent_regions?: Array<string>; items: Array<SimilarOut>; next_cursor?: null; progress?: ProgressOut | null; problem?: string; };
 export type SightingOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; id: string; camera: string; class: string; colours: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; reason: "start" | "plate" | "appearance"; likeness: number | null; };
 export type RouteOut = { silent_regions?: Array<string>; items: Array<SightingOut>; next_cursor?: null; from: string; to: string; progress: ProgressOut; problem?: string; };
+export type RetentionDurations = { keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; };
 export type DefaultRetentionOut = { rule: RetentionDurations; max_bytes: number; in_settings: Array<string>; machines_with_limit: Array<string>; may_change: boolean; };
+export type MachineForecastOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machine: string; };
+export type RetentionOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machines: Array<MachineForecastOut>; has_object_store: boolean; object_store: string; object_store_problems: Array<string>; };
 export type DefaultLossOut = { cameras: number; deleted_s: number; thinned_s: number; about_bytes: number; is_upper_bound: boolean; text: string; over_limit_bytes: number; };
-export type MutedCameraList = { items: Array<string>; next_cursor?: null; };
-export type OutputOut = { name: string; in_settings: boolean; status: StreamOut | null; kind?: "webhook" | "mqtt" | "kafka" | "parquet" | null; target?: string; user?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; every?: string | null; };
-export type OutputList = { items: Array<OutputOut>; next_cursor?: null; kinds: Array<string>; };
-export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
-export type CameraStreamsOut = { items: Array<CameraStreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; restream_urls?: Array<string>; };
+export type RetentionRuleOut = { camera: string; group: string; own: RetentionDurations; rule: RetentionDurations; };
+export type RetentionRuleList = { default: RetentionDurations; items: Array<RetentionRuleOut>; next_cursor?: null; };
+export type PlannedChange = { keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; groups?: Array<string> | null; };
+export type StageOut = { name: string; seen: number; passed: number; share: number | null; cost_ms: number | null; };
+export type MissedOut = { audited: number; moving: number; low: number; high: number; };
+export type CascadeOut = { stages: Array<StageOut>; missed: MissedOut; };
+export type NotSoughtOut = { class: string; from: string; to: string; };
+export type CameraAnalysis = { camera: string; offered: number; looked: number; skipped: Record<string, number>; last_look: string | null; cascade: CascadeOut | null; not_sought: Array<NotSoughtOut>; not_heard: Array<SpanOut>; };
+export type AnalysisOut = { silent_regions?: Array<string>; offered: number; looked: number; skipped: Record<string, number>; cascade: CascadeOut; cameras: Array<CameraAnalysis>; };
+export type ApiServerOut = { name: string; version: string; draining: boolean; streams: number; };
+export type ApiServerList = { items: Array<ApiServerOut>; next_cursor?: null; };
+export type MachineOut = { name: string; state: "running" | "draining" | "drained" | "refused" | "away"; drain: boolean; roles: Array<string>; labels: Array<string>; address: string; version: string; recorders: number; cameras: number; recording: number; clock_offset_s: number; away_since: string | null; uncopied_bytes: number | null; uncopied: string; problems: Array<string>; };
+export type MachineList = { items: Array<MachineOut>; next_cursor?: null; problems: Array<string>; };
+export type MachineModelOut = { machine: string; state: "available" | "installing" | "installed" | "failed"; version: string; source: string; step: string; done_bytes: number; problem: string; };
+export type CatalogueModelOut = { name: string; purpose: string; licence: string; download_bytes: number; installed_bytes: number; state: "available" | "installing" | "installed" | "failed"; machines: Array<MachineModelOut>; };
+export type CatalogueModelList = { items: Array<CatalogueModelOut>; next_cursor?: null; may_change: boolean; read_only_machines: Array<string>; };
+export type AgreementOut = { known: number; missed: number; found: number; extra: number; };
+export type TrialOut = { beside: string; verdict: "undecided" | "promoted" | "rolled back"; why: string; begun: string; decided: string | null; looks: number; failed: number; kinds: Record<string, AgreementOut>; cost_us: number; candidate_cost_us: number; };
+export type ModelOut = { name: string; version: string; sha256: string; licence: string; source: string; runtime: string; input: Array<number>; classes: Array<string>; role: "current" | "canary" | "rolled back" | "promoted" | "replaced" | "reader" | "listener" | "likeness" | "idle"; trial: TrialOut | null; };
+export type ModelList = { items: Array<ModelOut>; next_cursor?: string | null; problem?: string; likeness_problem?: string; };
+export type PrivacyOut = { plates: boolean; routes: boolean; };
 export type TimeZoneOut = { timezone: string; source: "chosen" | "settings" | "machine"; default: string; is_default_set: boolean; };
-export type NewTokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; token: string; };
-export type TokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; };
-export type TokenList = { items: Array<TokenOut>; next_cursor: string | null; };
-export type UserList = { items: Array<UserOut>; next_cursor?: null; };
-export type InvitationOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; link: string; };
 export type SignInOptions = { has_users: boolean; has_tenants: boolean; oidc: boolean; challenge: string; };
 export type InvitedOut = { tenant: string; name: string; kind: string; };
 export type SharedOut = { id: string; name: string; sender: string; sent: string | null; fingerprint: string; expires: string; timezone: string; clips: Array<KeptClipOut>; };
@@ -210,11 +211,6 @@ export type Operations = {
   who_am_i: [{ }, SessionOut];
   sign_in: [{ link?: string; token?: string; }, SignedIn];
   sign_out: [{ }, null];
-  get_https: [{ }, HttpsOut];
-  set_https: [{ listen: string; }, HttpsOut];
-  get_certificate: [{ }, Blob];
-  create_link: [{ }, LinkOut];
-  list_sites: [{ }, SiteList];
   get_account: [{ }, UserOut];
   change_password: [{ current_password: string; password: string; }, null];
   set_code_key: [{ current_password: string; key: string; code?: string; }, UserOut];
@@ -222,16 +218,51 @@ export type Operations = {
   prepare_passkey: [{ }, PasskeyHandleOut];
   add_passkey: [{ challenge: string; credential: Record<string, unknown>; current_password: string; name: string; }, UserOut];
   remove_passkey: [{ id: string; }, UserOut];
-  show_analysis: [{ camera?: string; from?: string | null; }, AnalysisOut];
-  list_api_servers: [{ }, ApiServerList];
-  drain_api_server: [{ name: string; }, null];
-  resume_api_server: [{ name: string; }, null];
+  get_https: [{ }, HttpsOut];
+  set_https: [{ listen: string; }, HttpsOut];
+  get_certificate: [{ }, Blob];
+  create_link: [{ }, LinkOut];
+  list_sites: [{ }, SiteList];
+  create_token: [{ role: "admin" | "operator" | "viewer" | "service" | "site"; name?: string; expires_in?: string | null; }, NewTokenOut];
+  list_tokens: [{ cursor?: string | null; limit?: number; }, TokenList];
+  revoke_token: [{ id: string; }, null];
+  list_users: [{ }, UserList];
+  invite_user: [{ role?: "admin" | "operator" | "viewer" | null; grants?: Array<Grant>; name: string; kind?: "person" | "screen"; }, InvitationOut];
+  renew_invitation: [{ id: string; }, InvitationOut];
+  change_user: [{ id: string; role?: "admin" | "operator" | "viewer" | null; grants?: Array<Grant>; enabled?: boolean; }, UserOut];
+  remove_user: [{ id: string; }, null];
+  create_alert: [{ timezone?: string; name: string; plan: Plan; user?: string; }, CreatedAlert];
+  list_alerts: [{ after?: number | null; limit?: number; }, AlertList];
+  list_notifications: [{ cursor?: string | null; limit?: number; }, NotificationList];
+  acknowledge_notifications: [{ ids: Array<number>; }, null];
+  get_push_key: [{ }, PushKeyOut];
+  add_push_device: [{ endpoint: string; p256dh: string; auth: string; }, null];
+  mark_reviewed: [{ events: Array<string>; reviewed?: boolean; }, null];
+  list_reviewed: [{ events: string; }, ReviewedOut];
+  list_muted_cameras: [{ }, MutedCameraList];
+  mute_camera: [{ id: string; }, null];
+  unmute_camera: [{ id: string; }, null];
+  list_notification_rules: [{ }, NotificationRuleList];
+  put_notification_rule: [{ id: string; cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; hours?: ActiveHours; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; webhook?: string | null; turn?: PresetTurn | null; user?: string; paused_until?: string | null; services?: Array<string> | null; language?: string; other_language?: string; }, NotificationRuleOut];
+  remove_notification_rule: [{ id: string; }, null];
+  send_test_notification: [{ id: string; }, DeliveryOut];
+  preview_notification_rule: [{ rule: RuleConditions; }, RulePreviewOut];
+  list_zones: [{ }, ZoneList];
+  set_mode: [{ mode: "home" | "away"; }, PresenceMode];
+  list_searches: [{ }, SavedList];
+  save_search: [{ name: string; query: string; }, SavedOut];
+  remove_search: [{ name: string; }, null];
   ask: [{ region?: string; timezone?: string; question?: string; plan?: Plan | null; previous?: Plan | null; language?: string; last_visit?: string | null; }, AskOut];
   list_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; merged?: boolean; cursor?: string | null; limit?: number; }, AuditList];
   export_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; }, Blob];
-  plan_operation: [{ kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, PlanOut];
-  begin_operation: [{ idempotency_key?: string | null; kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, OperationOut];
-  list_operations: [{ kind?: string; }, OperationList | OperationStatusList];
+  export_cameras: [{ }, Blob];
+  import_cameras: [{ dry_run?: boolean; idempotency_key?: string | null; body: Blob; }, ImportOut];
+  discover_cameras: [{ network?: string; site?: string; }, DiscoveryOut];
+  list_brands: [{ }, BrandList];
+  probe_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; site?: string; }, ProbeOut];
+  find_streams: [{ url: string; onvif?: boolean; brand?: string; user?: string; password?: string; site?: string; }, FoundStreamsOut];
+  find_sub_stream: [{ id: string; use?: "never" | "without_advice" | "always"; }, SubStreamOut];
+  get_storage: [{ }, StorageOut];
   get_card: [{ id: string; }, CardOut];
   get_controls: [{ id: string; }, ControlsOut];
   move_camera: [{ id: string; pan?: number; tilt?: number; zoom?: number; seconds?: number; }, null];
@@ -241,15 +272,7 @@ export type Operations = {
   save_preset: [{ id: string; name: string; }, PresetOut];
   go_to_preset: [{ id: string; preset: string; }, PresetOut];
   remove_preset: [{ id: string; preset: string; }, PresetOut];
-  export_cameras: [{ }, Blob];
-  import_cameras: [{ dry_run?: boolean; idempotency_key?: string | null; body: Blob; }, ImportOut];
   get_device: [{ id: string; }, DeviceOut];
-  discover_cameras: [{ network?: string; site?: string; }, DiscoveryOut];
-  list_brands: [{ }, BrandList];
-  probe_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; site?: string; }, ProbeOut];
-  find_streams: [{ url: string; onvif?: boolean; brand?: string; user?: string; password?: string; site?: string; }, FoundStreamsOut];
-  find_sub_stream: [{ id: string; use?: "never" | "without_advice" | "always"; }, SubStreamOut];
-  get_storage: [{ }, StorageOut];
   list_cameras: [{ cursor?: string | null; limit?: number; }, CameraList];
   add_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id?: string; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; site?: string; }, CameraOut];
   get_status: [{ cursor?: string | null; limit?: number; }, FleetStatusOut];
@@ -258,6 +281,12 @@ export type Operations = {
   remove_camera: [{ id: string; }, null];
   get_pipeline: [{ id: string; }, PipelineOut];
   restore_camera: [{ id: string; version: number; site?: string; }, CameraOut];
+  list_layouts: [{ }, LayoutList];
+  put_layout: [{ id: string; name: string; cameras: Array<string>; shared?: boolean; positions?: Record<string, Array<number>>; }, LayoutOut];
+  remove_layout: [{ id: string; }, null];
+  put_plan: [{ id: string; body: Blob; }, null];
+  get_plan: [{ id: string; }, Blob];
+  get_streams: [{ id: string; }, CameraStreamsOut];
   keep_footage: [{ idempotency_key?: string | null; cameras: Array<string>; from: string; to: string; name?: string; id?: string; note?: string; event?: string | null; masked?: boolean; }, CaseOut];
   list_cases: [{ }, CaseList];
   remove_case: [{ id: string; }, null];
@@ -267,19 +296,33 @@ export type Operations = {
   export_case: [{ id: string; language?: string; idempotency_key?: string | null; }, Blob];
   share_case: [{ id: string; name: string; expires_in?: string; password?: string; }, NewShareLinkOut];
   revoke_share_link: [{ id: string; link: string; }, CaseOut];
-  count_by_hour: [{ timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; camera?: string; group?: string; usual?: boolean; region?: string; }, HourlyCountsOut];
-  export_counts: [{ timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; camera?: string; group?: string; usual?: boolean; region?: string; }, Blob];
-  get_heat_map: [{ id: string; timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; }, HeatMapOut];
-  show_digest: [{ day?: string | null; }, DigestOut];
-  list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; plate?: string; plate_list?: string; limit?: number; cursor?: string | null; region?: string; }, EventList];
   add_event: [{ camera: string; class: string; start?: string | null; end?: string | null; text?: string | null; }, EventOut];
-  poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; region?: string; }, Changes];
-  get_event: [{ id: string; }, OneEventOut];
+  list_events: [{ camera?: string; class?: string; zone?: string; from?: string | null; to?: string | null; text?: string; plate?: string; plate_list?: string; limit?: number; cursor?: string | null; region?: string; }, EventList];
+  analyse_windows: [{ idempotency_key?: string | null; cameras?: Array<string>; from: string; to: string; }, OperationStatus];
+  evaluate_rule: [{ id: string; name: string; idempotency_key?: string | null; from: string; to: string; }, EvaluatedOut];
+  plan_operation: [{ kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, PlanOut];
+  begin_operation: [{ idempotency_key?: string | null; kind?: "look_again"; classes: Array<string>; cameras?: Array<string>; from: string; to: string; }, OperationOut];
+  list_operations: [{ kind?: string; }, OperationList | OperationStatusList];
   list_event_addresses: [{ }, EventAddressList];
   create_event_address: [{ camera: string; class: string; name?: string | null; }, NewEventAddressOut];
   revoke_event_address: [{ id: string; }, null];
   list_event_classes: [{ }, EventClassList];
+  poll_events: [{ camera?: string; class?: string; after?: string; wait?: number; region?: string; }, Changes];
+  get_event: [{ id: string; }, OneEventOut];
+  list_plate_lists: [{ }, PlateLists];
+  get_plate_list: [{ id: string; }, PlateListDetails];
+  put_plate_list: [{ id: string; name: string; entries?: Array<ListedPlate> | null; }, PlateListDetails];
+  remove_plate_list: [{ id: string; }, null];
+  import_plates: [{ id: string; name?: string; replace?: boolean; dry_run?: boolean; columns?: string; take?: "allowed" | "blocked"; date_order?: "dmy" | "mdy" | "ymd" | null; body: Blob; }, PlateImport];
+  list_rules: [{ id: string; }, RuleList];
+  get_rule: [{ id: string; name: string; }, RuleOut];
+  put_rule: [{ id: string; name: string; kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; title?: string; }, RuleOut];
+  remove_rule: [{ id: string; name: string; }, null];
+  list_hits: [{ id: string; rule?: string; from?: string | null; to?: string | null; limit?: number; cursor?: string | null; }, HitList];
+  count_hits: [{ id: string; from: string; to: string; rule?: string; }, CountList];
   get_export: [{ id: string; }, Blob];
+  fetch_footage: [{ id: string; idempotency_key?: string | null; from: string; to: string; }, FetchOut];
+  get_fetch: [{ id: string; }, FetchOut];
   get_footage: [{ id: string; from: string; to: string; }, FootageOut];
   get_playlist: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; from: string; to?: string | null; }, Blob];
   get_snapshot: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; at?: string | null; width?: number | null; part?: string; key_frame?: boolean; }, Blob];
@@ -288,57 +331,21 @@ export type Operations = {
   get_health: [{ brief?: boolean; }, HealthOut];
   get_still: [{ id: string; width?: number; }, Blob];
   list_active_cameras: [{ region?: string; }, ActiveCameraList];
-  list_notifications: [{ cursor?: string | null; limit?: number; }, NotificationList];
-  acknowledge_notifications: [{ ids: Array<number>; }, null];
-  get_push_key: [{ }, PushKeyOut];
-  add_push_device: [{ endpoint: string; p256dh: string; auth: string; }, null];
-  mark_reviewed: [{ events: Array<string>; reviewed?: boolean; }, null];
-  list_reviewed: [{ events: string; }, ReviewedOut];
-  list_layouts: [{ }, LayoutList];
-  put_layout: [{ id: string; name: string; cameras: Array<string>; shared?: boolean; positions?: Record<string, Array<number>>; }, LayoutOut];
-  remove_layout: [{ id: string; }, null];
-  put_plan: [{ id: string; body: Blob; }, null];
-  get_plan: [{ id: string; }, Blob];
-  analyse_windows: [{ idempotency_key?: string | null; cameras?: Array<string>; from: string; to: string; }, OperationStatus];
-  evaluate_rule: [{ id: string; name: string; idempotency_key?: string | null; from: string; to: string; }, EvaluatedOut];
-  fetch_footage: [{ id: string; idempotency_key?: string | null; from: string; to: string; }, FetchOut];
-  get_fetch: [{ id: string; }, FetchOut];
-  get_operation: [{ id: string; }, OperationOut | OperationStatus];
-  cancel_operation: [{ id: string; }, OperationOut | OperationStatus];
-  follow_operation: [{ id: string; }, OperationOut | OperationStatus];
-  list_machines: [{ }, MachineList];
-  drain_machine: [{ name: string; }, null];
-  resume_machine: [{ name: string; }, null];
-  remove_machine: [{ name: string; force?: boolean; }, null];
-  list_model_catalogue: [{ }, CatalogueModelList];
-  add_model: [{ name: string; idempotency_key?: string | null; }, CatalogueModelOut];
-  remove_model: [{ name: string; }, null];
-  list_models: [{ }, ModelList];
-  list_notification_rules: [{ }, NotificationRuleList];
-  put_notification_rule: [{ id: string; name: string; trigger?: "event" | "search" | "health"; classes?: Array<string>; zones?: Array<string>; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; cameras?: Array<string>; groups?: Array<string>; hours?: ActiveHours; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; webhook?: string | null; turn?: PresetTurn | null; user?: string; paused_until?: string | null; services?: Array<string> | null; language?: string; other_language?: string; }, NotificationRuleOut];
-  remove_notification_rule: [{ id: string; }, null];
-  send_test_notification: [{ id: string; }, DeliveryOut];
-  preview_notification_rule: [{ rule: RuleConditions; }, RulePreviewOut];
-  list_zones: [{ }, ZoneList];
-  set_mode: [{ mode: "home" | "away"; }, PresenceMode];
+  list_outputs: [{ }, OutputList];
+  add_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
+  change_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
+  remove_output: [{ name: string; }, null];
   list_streams: [{ }, StreamList];
   list_letters: [{ name: string; limit?: number; }, LetterList];
   resend_dead_letters: [{ name: string; idempotency_key?: string | null; }, OperationStatus];
-  list_plate_lists: [{ }, PlateLists];
-  get_plate_list: [{ id: string; }, PlateListDetails];
-  put_plate_list: [{ id: string; name: string; entries?: Array<ListedPlate> | null; }, PlateListDetails];
-  remove_plate_list: [{ id: string; }, null];
-  import_plates: [{ id: string; name?: string; replace?: boolean; dry_run?: boolean; columns?: string; take?: "allowed" | "blocked"; date_order?: "dmy" | "mdy" | "ymd" | null; body: Blob; }, PlateImport];
   get_analysis_details: [{ id: string; from: string; to: string; windows?: boolean; }, AnalysisDetailsOut];
   get_timeline: [{ camera: string; class?: string; from: string; to: string; steps?: number; }, TimelineOut];
   get_adjacent_event: [{ camera: string; class?: string; from: string; direction?: "next" | "previous"; }, AdjacentEventOut];
   search_area: [{ id: string; from: string; to: string; part: string; limit?: number; }, AreaSearchOut];
-  get_privacy: [{ }, PrivacyOut];
-  set_privacy: [{ plates?: boolean | null; routes?: boolean | null; }, PrivacyOut];
-  get_retention: [{ }, RetentionOut];
-  list_retention_rules: [{ }, RetentionRuleList];
-  change_retention_rule: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; }, RetentionRuleOut];
-  preview_retention: [{ changes: Array<PlannedChange>; }, FootageLossOut];
+  count_by_hour: [{ timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; camera?: string; group?: string; usual?: boolean; region?: string; }, HourlyCountsOut];
+  export_counts: [{ timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; camera?: string; group?: string; usual?: boolean; region?: string; }, Blob];
+  get_heat_map: [{ id: string; timezone?: string; day?: string | null; class?: string; zone?: string; line?: string; }, HeatMapOut];
+  show_digest: [{ day?: string | null; }, DigestOut];
   correct_event: [{ id: string; event_id: string; class?: string | null; dismissed?: boolean; }, CorrectionOut];
   undo_correction: [{ id: string; event_id: string; }, null];
   list_corrections: [{ id: string; limit?: number; cursor?: string | null; }, CorrectionList];
@@ -356,18 +363,7 @@ export type Operations = {
   undo_mark: [{ id: string; }, null];
   mark_events_seen: [{ events: Array<string>; seen?: boolean; }, SeenMark];
   list_seen_events: [{ events: string; }, SeenEvents];
-  list_rules: [{ id: string; }, RuleList];
-  get_rule: [{ id: string; name: string; }, RuleOut];
-  put_rule: [{ id: string; name: string; kind: "zone" | "line" | "loitering" | "left_object" | "crowd" | "speed" | "mask" | "blur"; polygon?: Array<Array<number>> | null; hides?: Array<"heads" | "people" | "plates" | "vehicles"> | null; line?: Array<Array<number>> | null; zone?: string | null; seconds?: number | null; reach?: number | null; count?: number | null; image?: Array<Array<number>> | null; ground?: Array<Array<number>> | null; above_kmh?: number | null; classes?: Array<string>; schedule?: Schedule | null; title?: string; }, RuleOut];
-  remove_rule: [{ id: string; name: string; }, null];
-  list_hits: [{ id: string; rule?: string; from?: string | null; to?: string | null; limit?: number; cursor?: string | null; }, HitList];
-  count_hits: [{ id: string; from: string; to: string; rule?: string; }, CountList];
-  create_alert: [{ timezone?: string; name: string; plan: Plan; user?: string; }, CreatedAlert];
-  list_alerts: [{ after?: number | null; limit?: number; }, AlertList];
   search: [{ region?: string; timezone?: string; query: string; from?: string | null; to?: string | null; cameras?: Array<string>; classes?: Array<string>; limit?: number; facets?: boolean; order?: "" | "best" | "time"; cursor?: string | null; wait?: number; }, ResultList];
-  list_searches: [{ }, SavedList];
-  save_search: [{ name: string; query: string; }, SavedOut];
-  remove_search: [{ name: string; }, null];
   list_similar_events: [{ id: string; camera?: string; from?: string | null; to?: string | null; limit?: number; wait?: number; }, SimilarList];
   get_route: [{ id: string; camera?: string; from?: string | null; to?: string | null; wait?: number; }, RouteOut];
   search_by_picture: [{ camera?: string; class?: string; from?: string | null; to?: string | null; box?: string; limit?: number; region?: string; body: Blob; }, SimilarList];
@@ -375,24 +371,29 @@ export type Operations = {
   change_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, DefaultRetentionOut];
   forecast_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, RetentionOut];
   preview_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, DefaultLossOut];
-  list_muted_cameras: [{ }, MutedCameraList];
-  mute_camera: [{ id: string; }, null];
-  unmute_camera: [{ id: string; }, null];
-  list_outputs: [{ }, OutputList];
-  add_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
-  change_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; since?: "" | "all" | "now"; every?: string | null; }, null];
-  remove_output: [{ name: string; }, null];
-  get_streams: [{ id: string; }, CameraStreamsOut];
+  get_retention: [{ }, RetentionOut];
+  list_retention_rules: [{ }, RetentionRuleList];
+  change_retention_rule: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; }, RetentionRuleOut];
+  preview_retention: [{ changes: Array<PlannedChange>; }, FootageLossOut];
+  show_analysis: [{ camera?: string; from?: string | null; }, AnalysisOut];
+  list_api_servers: [{ }, ApiServerList];
+  drain_api_server: [{ name: string; }, null];
+  resume_api_server: [{ name: string; }, null];
+  list_machines: [{ }, MachineList];
+  drain_machine: [{ name: string; }, null];
+  resume_machine: [{ name: string; }, null];
+  remove_machine: [{ name: string; force?: boolean; }, null];
+  list_model_catalogue: [{ }, CatalogueModelList];
+  add_model: [{ name: string; idempotency_key?: string | null; }, CatalogueModelOut];
+  remove_model: [{ name: string; }, null];
+  list_models: [{ }, ModelList];
+  get_operation: [{ id: string; }, OperationOut | OperationStatus];
+  cancel_operation: [{ id: string; }, OperationOut | OperationStatus];
+  follow_operation: [{ id: string; }, OperationOut | OperationStatus];
+  get_privacy: [{ }, PrivacyOut];
+  set_privacy: [{ plates?: boolean | null; routes?: boolean | null; }, PrivacyOut];
   get_timezone: [{ }, TimeZoneOut];
   set_timezone: [{ timezone: string; }, TimeZoneOut];
-  create_token: [{ role: "admin" | "operator" | "viewer" | "service" | "site"; name?: string; expires_in?: string | null; }, NewTokenOut];
-  list_tokens: [{ cursor?: string | null; limit?: number; }, TokenList];
-  revoke_token: [{ id: string; }, null];
-  list_users: [{ }, UserList];
-  invite_user: [{ role?: "admin" | "operator" | "viewer" | null; grants?: Array<Grant>; name: string; kind?: "person" | "screen"; }, InvitationOut];
-  renew_invitation: [{ id: string; }, InvitationOut];
-  change_user: [{ id: string; role?: "admin" | "operator" | "viewer" | null; grants?: Array<Grant>; enabled?: boolean; }, UserOut];
-  remove_user: [{ id: string; }, null];
   get_sign_in_options: [{ }, SignInOptions];
   sign_in_by_password: [{ name: string; password: string; code?: string; tenant?: string; }, SignedIn];
   sign_in_by_passkey: [{ challenge: string; credential: Record<string, unknown>; }, SignedIn];
@@ -407,11 +408,6 @@ export const ROUTES = {
   who_am_i: ["GET", "/v1/session"],
   sign_in: ["POST", "/v1/session"],
   sign_out: ["DELETE", "/v1/session"],
-  get_https: ["GET", "/v1/https"],
-  set_https: ["PUT", "/v1/https"],
-  get_certificate: ["GET", "/v1/https/kilocam.crt"],
-  create_link: ["POST", "/v1/session/links"],
-  list_sites: ["GET", "/v1/sites"],
   get_account: ["GET", "/v1/account"],
   change_password: ["PUT", "/v1/account/password"],
   set_code_key: ["PUT", "/v1/account/codes"],
@@ -419,16 +415,51 @@ export const ROUTES = {
   prepare_passkey: ["POST", "/v1/account/passkey-handle"],
   add_passkey: ["POST", "/v1/account/passkeys"],
   remove_passkey: ["DELETE", "/v1/account/passkeys/{id}"],
-  show_analysis: ["GET", "/v1/analysis"],
-  list_api_servers: ["GET", "/v1/api-servers"],
-  drain_api_server: ["PUT", "/v1/api-servers/{name}/drain"],
-  resume_api_server: ["DELETE", "/v1/api-servers/{name}/drain"],
+  get_https: ["GET", "/v1/https"],
+  set_https: ["PUT", "/v1/https"],
+  get_certificate: ["GET", "/v1/https/kilocam.crt"],
+  create_link: ["POST", "/v1/session/links"],
+  list_sites: ["GET", "/v1/sites"],
+  create_token: ["POST", "/v1/tokens"],
+  list_tokens: ["GET", "/v1/tokens"],
+  revoke_token: ["DELETE", "/v1/tokens/{id}"],
+  list_users: ["GET", "/v1/users"],
+  invite_user: ["POST", "/v1/users"],
+  renew_invitation: ["POST", "/v1/users/{id}/invitation"],
+  change_user: ["PATCH", "/v1/users/{id}"],
+  remove_user: ["DELETE", "/v1/users/{id}"],
+  create_alert: ["POST", "/v1/alerts"],
+  list_alerts: ["GET", "/v1/alerts"],
+  list_notifications: ["GET", "/v1/notifications"],
+  acknowledge_notifications: ["POST", "/v1/notifications/acknowledge"],
+  get_push_key: ["GET", "/v1/push"],
+  add_push_device: ["POST", "/v1/push"],
+  mark_reviewed: ["POST", "/v1/reviewed"],
+  list_reviewed: ["GET", "/v1/reviewed"],
+  list_muted_cameras: ["GET", "/v1/muted-cameras"],
+  mute_camera: ["PUT", "/v1/muted-cameras/{id}"],
+  unmute_camera: ["DELETE", "/v1/muted-cameras/{id}"],
+  list_notification_rules: ["GET", "/v1/notification-rules"],
+  put_notification_rule: ["PUT", "/v1/notification-rules/{id}"],
+  remove_notification_rule: ["DELETE", "/v1/notification-rules/{id}"],
+  send_test_notification: ["POST", "/v1/notification-rules/{id}/test"],
+  preview_notification_rule: ["POST", "/v1/notification-previews"],
+  list_zones: ["GET", "/v1/zones"],
+  set_mode: ["PUT", "/v1/mode"],
+  list_searches: ["GET", "/v1/searches"],
+  save_search: ["POST", "/v1/searches"],
+  remove_search: ["DELETE", "/v1/searches/{name}"],
   ask: ["POST", "/v1/ask"],
   list_audit_entries: ["GET", "/v1/audit"],
   export_audit_entries: ["GET", "/v1/audit.csv"],
-  plan_operation: ["POST", "/v1/operations/plan"],
-  begin_operation: ["POST", "/v1/operations"],
-  list_operations: ["GET", "/v1/operations"],
+  export_cameras: ["GET", "/v1/cameras.csv"],
+  import_cameras: ["POST", "/v1/cameras.csv"],
+  discover_cameras: ["POST", "/v1/cameras/discover"],
+  list_brands: ["GET", "/v1/brands"],
+  probe_camera: ["POST", "/v1/probe"],
+  find_streams: ["POST", "/v1/cameras/probe"],
+  find_sub_stream: ["POST", "/v1/cameras/{id}/sub-stream"],
+  get_storage: ["GET", "/v1/storage"],
   get_card: ["GET", "/v1/cameras/{id}/card"],
   get_controls: ["GET", "/v1/cameras/{id}/controls"],
   move_camera: ["POST", "/v1/cameras/{id}/ptz/move"],
@@ -438,15 +469,7 @@ export const ROUTES = {
   save_preset: ["POST", "/v1/cameras/{id}/presets"],
   go_to_preset: ["POST", "/v1/cameras/{id}/ptz/preset"],
   remove_preset: ["DELETE", "/v1/cameras/{id}/presets/{preset}"],
-  export_cameras: ["GET", "/v1/cameras.csv"],
-  import_cameras: ["POST", "/v1/cameras.csv"],
   get_device: ["GET", "/v1/cameras/{id}/device"],
-  discover_cameras: ["POST", "/v1/cameras/discover"],
-  list_brands: ["GET", "/v1/brands"],
-  probe_camera: ["POST", "/v1/probe"],
-  find_streams: ["POST", "/v1/cameras/probe"],
-  find_sub_stream: ["POST", "/v1/cameras/{id}/sub-stream"],
-  get_storage: ["GET", "/v1/storage"],
   list_cameras: ["GET", "/v1/cameras"],
   add_camera: ["POST", "/v1/cameras"],
   get_status: ["GET", "/v1/status"],
@@ -455,6 +478,12 @@ export const ROUTES = {
   remove_camera: ["DELETE", "/v1/cameras/{id}"],
   get_pipeline: ["GET", "/v1/cameras/{id}/pipeline"],
   restore_camera: ["POST", "/v1/cameras/{id}/restore"],
+  list_layouts: ["GET", "/v1/layouts"],
+  put_layout: ["PUT", "/v1/layouts/{id}"],
+  remove_layout: ["DELETE", "/v1/layouts/{id}"],
+  put_plan: ["PUT", "/v1/layouts/{id}/plan"],
+  get_plan: ["GET", "/v1/layouts/{id}/plan"],
+  get_streams: ["GET", "/v1/cameras/{id}/streams"],
   keep_footage: ["POST", "/v1/cases"],
   list_cases: ["GET", "/v1/cases"],
   remove_case: ["DELETE", "/v1/cases/{id}"],
@@ -464,19 +493,33 @@ export const ROUTES = {
   export_case: ["GET", "/v1/cases/{id}/export"],
   share_case: ["POST", "/v1/cases/{id}/links"],
   revoke_share_link: ["DELETE", "/v1/cases/{id}/links/{link}"],
-  count_by_hour: ["GET", "/v1/charts/hours"],
-  export_counts: ["GET", "/v1/charts/hours.csv"],
-  get_heat_map: ["GET", "/v1/cameras/{id}/heat-map"],
-  show_digest: ["GET", "/v1/digest"],
-  list_events: ["GET", "/v1/events"],
   add_event: ["POST", "/v1/events"],
-  poll_events: ["GET", "/v1/events/poll"],
-  get_event: ["GET", "/v1/events/{id}"],
+  list_events: ["GET", "/v1/events"],
+  analyse_windows: ["POST", "/v1/analysis/skipped"],
+  evaluate_rule: ["POST", "/v1/cameras/{id}/rules/{name}/evaluate"],
+  plan_operation: ["POST", "/v1/operations/plan"],
+  begin_operation: ["POST", "/v1/operations"],
+  list_operations: ["GET", "/v1/operations"],
   list_event_addresses: ["GET", "/v1/event-addresses"],
   create_event_address: ["POST", "/v1/event-addresses"],
   revoke_event_address: ["DELETE", "/v1/event-addresses/{id}"],
   list_event_classes: ["GET", "/v1/event-classes"],
+  poll_events: ["GET", "/v1/events/poll"],
+  get_event: ["GET", "/v1/events/{id}"],
+  list_plate_lists: ["GET", "/v1/plate-lists"],
+  get_plate_list: ["GET", "/v1/plate-lists/{id}"],
+  put_plate_list: ["PUT", "/v1/plate-lists/{id}"],
+  remove_plate_list: ["DELETE", "/v1/plate-lists/{id}"],
+  import_plates: ["POST", "/v1/plate-lists/{id}/import"],
+  list_rules: ["GET", "/v1/cameras/{id}/rules"],
+  get_rule: ["GET", "/v1/cameras/{id}/rules/{name}"],
+  put_rule: ["PUT", "/v1/cameras/{id}/rules/{name}"],
+  remove_rule: ["DELETE", "/v1/cameras/{id}/rules/{name}"],
+  list_hits: ["GET", "/v1/cameras/{id}/hits"],
+  count_hits: ["GET", "/v1/cameras/{id}/counts"],
   get_export: ["GET", "/v1/operations/{id}/file"],
+  fetch_footage: ["POST", "/v1/cameras/{id}/fetch"],
+  get_fetch: ["GET", "/v1/fetches/{id}"],
   get_footage: ["GET", "/v1/cameras/{id}/footage"],
   get_playlist: ["GET", "/v1/cameras/{id}/hls/index.m3u8"],
   get_snapshot: ["GET", "/v1/cameras/{id}/snapshot.jpg"],
@@ -485,57 +528,21 @@ export const ROUTES = {
   get_health: ["GET", "/v1/health"],
   get_still: ["GET", "/v1/cameras/{id}/still.jpg"],
   list_active_cameras: ["GET", "/v1/active-cameras"],
-  list_notifications: ["GET", "/v1/notifications"],
-  acknowledge_notifications: ["POST", "/v1/notifications/acknowledge"],
-  get_push_key: ["GET", "/v1/push"],
-  add_push_device: ["POST", "/v1/push"],
-  mark_reviewed: ["POST", "/v1/reviewed"],
-  list_reviewed: ["GET", "/v1/reviewed"],
-  list_layouts: ["GET", "/v1/layouts"],
-  put_layout: ["PUT", "/v1/layouts/{id}"],
-  remove_layout: ["DELETE", "/v1/layouts/{id}"],
-  put_plan: ["PUT", "/v1/layouts/{id}/plan"],
-  get_plan: ["GET", "/v1/layouts/{id}/plan"],
-  analyse_windows: ["POST", "/v1/analysis/skipped"],
-  evaluate_rule: ["POST", "/v1/cameras/{id}/rules/{name}/evaluate"],
-  fetch_footage: ["POST", "/v1/cameras/{id}/fetch"],
-  get_fetch: ["GET", "/v1/fetches/{id}"],
-  get_operation: ["GET", "/v1/operations/{id}"],
-  cancel_operation: ["DELETE", "/v1/operations/{id}"],
-  follow_operation: ["GET", "/v1/operations/{id}/stream"],
-  list_machines: ["GET", "/v1/machines"],
-  drain_machine: ["POST", "/v1/machines/{name}/drain"],
-  resume_machine: ["POST", "/v1/machines/{name}/resume"],
-  remove_machine: ["DELETE", "/v1/machines/{name}"],
-  list_model_catalogue: ["GET", "/v1/model-catalogue"],
-  add_model: ["PUT", "/v1/model-catalogue/{name}"],
-  remove_model: ["DELETE", "/v1/model-catalogue/{name}"],
-  list_models: ["GET", "/v1/models"],
-  list_notification_rules: ["GET", "/v1/notification-rules"],
-  put_notification_rule: ["PUT", "/v1/notification-rules/{id}"],
-  remove_notification_rule: ["DELETE", "/v1/notification-rules/{id}"],
-  send_test_notification: ["POST", "/v1/notification-rules/{id}/test"],
-  preview_notification_rule: ["POST", "/v1/notification-previews"],
-  list_zones: ["GET", "/v1/zones"],
-  set_mode: ["PUT", "/v1/mode"],
+  list_outputs: ["GET", "/v1/outputs"],
+  add_output: ["POST", "/v1/outputs"],
+  change_output: ["PUT", "/v1/outputs/{name}"],
+  remove_output: ["DELETE", "/v1/outputs/{name}"],
   list_streams: ["GET", "/v1/streams"],
   list_letters: ["GET", "/v1/streams/{name}/letters"],
   resend_dead_letters: ["POST", "/v1/streams/{name}/letters/resend"],
-  list_plate_lists: ["GET", "/v1/plate-lists"],
-  get_plate_list: ["GET", "/v1/plate-lists/{id}"],
-  put_plate_list: ["PUT", "/v1/plate-lists/{id}"],
-  remove_plate_list: ["DELETE", "/v1/plate-lists/{id}"],
-  import_plates: ["POST", "/v1/plate-lists/{id}/import"],
   get_analysis_details: ["GET", "/v1/cameras/{id}/analysis"],
   get_timeline: ["GET", "/v1/timeline"],
   get_adjacent_event: ["GET", "/v1/timeline/adjacent"],
   search_area: ["GET", "/v1/cameras/{id}/passages"],
-  get_privacy: ["GET", "/v1/privacy"],
-  set_privacy: ["PUT", "/v1/privacy"],
-  get_retention: ["GET", "/v1/retention"],
-  list_retention_rules: ["GET", "/v1/retention/rules"],
-  change_retention_rule: ["PATCH", "/v1/retention/rules"],
-  preview_retention: ["POST", "/v1/retention/preview"],
+  count_by_hour: ["GET", "/v1/charts/hours"],
+  export_counts: ["GET", "/v1/charts/hours.csv"],
+  get_heat_map: ["GET", "/v1/cameras/{id}/heat-map"],
+  show_digest: ["GET", "/v1/digest"],
   correct_event: ["PUT", "/v1/cameras/{id}/corrections/{event_id}"],
   undo_correction: ["DELETE", "/v1/cameras/{id}/corrections/{event_id}"],
   list_corrections: ["GET", "/v1/cameras/{id}/corrections"],
@@ -553,18 +560,7 @@ export const ROUTES = {
   undo_mark: ["DELETE", "/v1/incidents/marks/{id}"],
   mark_events_seen: ["POST", "/v1/seen"],
   list_seen_events: ["GET", "/v1/seen"],
-  list_rules: ["GET", "/v1/cameras/{id}/rules"],
-  get_rule: ["GET", "/v1/cameras/{id}/rules/{name}"],
-  put_rule: ["PUT", "/v1/cameras/{id}/rules/{name}"],
-  remove_rule: ["DELETE", "/v1/cameras/{id}/rules/{name}"],
-  list_hits: ["GET", "/v1/cameras/{id}/hits"],
-  count_hits: ["GET", "/v1/cameras/{id}/counts"],
-  create_alert: ["POST", "/v1/alerts"],
-  list_alerts: ["GET", "/v1/alerts"],
   search: ["POST", "/v1/search"],
-  list_searches: ["GET", "/v1/searches"],
-  save_search: ["POST", "/v1/searches"],
-  remove_search: ["DELETE", "/v1/searches/{name}"],
   list_similar_events: ["GET", "/v1/events/{id}/similar"],
   get_route: ["GET", "/v1/events/{id}/route"],
   search_by_picture: ["POST", "/v1/search/picture"],
@@ -572,24 +568,29 @@ export const ROUTES = {
   change_default_retention: ["PATCH", "/v1/retention/default"],
   forecast_default_retention: ["GET", "/v1/retention/default/forecast"],
   preview_default_retention: ["POST", "/v1/retention/default/preview"],
-  list_muted_cameras: ["GET", "/v1/muted-cameras"],
-  mute_camera: ["PUT", "/v1/muted-cameras/{id}"],
-  unmute_camera: ["DELETE", "/v1/muted-cameras/{id}"],
-  list_outputs: ["GET", "/v1/outputs"],
-  add_output: ["POST", "/v1/outputs"],
-  change_output: ["PUT", "/v1/outputs/{name}"],
-  remove_output: ["DELETE", "/v1/outputs/{name}"],
-  get_streams: ["GET", "/v1/cameras/{id}/streams"],
+  get_retention: ["GET", "/v1/retention"],
+  list_retention_rules: ["GET", "/v1/retention/rules"],
+  change_retention_rule: ["PATCH", "/v1/retention/rules"],
+  preview_retention: ["POST", "/v1/retention/preview"],
+  show_analysis: ["GET", "/v1/analysis"],
+  list_api_servers: ["GET", "/v1/api-servers"],
+  drain_api_server: ["PUT", "/v1/api-servers/{name}/drain"],
+  resume_api_server: ["DELETE", "/v1/api-servers/{name}/drain"],
+  list_machines: ["GET", "/v1/machines"],
+  drain_machine: ["POST", "/v1/machines/{name}/drain"],
+  resume_machine: ["POST", "/v1/machines/{name}/resume"],
+  remove_machine: ["DELETE", "/v1/machines/{name}"],
+  list_model_catalogue: ["GET", "/v1/model-catalogue"],
+  add_model: ["PUT", "/v1/model-catalogue/{name}"],
+  remove_model: ["DELETE", "/v1/model-catalogue/{name}"],
+  list_models: ["GET", "/v1/models"],
+  get_operation: ["GET", "/v1/operations/{id}"],
+  cancel_operation: ["DELETE", "/v1/operations/{id}"],
+  follow_operation: ["GET", "/v1/operations/{id}/stream"],
+  get_privacy: ["GET", "/v1/privacy"],
+  set_privacy: ["PUT", "/v1/privacy"],
   get_timezone: ["GET", "/v1/timezone"],
   set_timezone: ["PUT", "/v1/timezone"],
-  create_token: ["POST", "/v1/tokens"],
-  list_tokens: ["GET", "/v1/tokens"],
-  revoke_token: ["DELETE", "/v1/tokens/{id}"],
-  list_users: ["GET", "/v1/users"],
-  invite_user: ["POST", "/v1/users"],
-  renew_invitation: ["POST", "/v1/users/{id}/invitation"],
-  change_user: ["PATCH", "/v1/users/{id}"],
-  remove_user: ["DELETE", "/v1/users/{id}"],
   get_sign_in_options: ["GET", "/v1/session/options"],
   sign_in_by_password: ["POST", "/v1/session/password"],
   sign_in_by_passkey: ["POST", "/v1/session/passkey"],
@@ -599,4 +600,4 @@ export const ROUTES = {
   get_shared_clip: ["GET", "/v1/shared/{link}/clips/{clip}"],
   export_shared_case: ["GET", "/v1/shared/{link}/export"],
 } as const;
-export const REGION_PATHS = ["/v1/ask", "/v1/charts/hours", "/v1/charts/hours.csv", "/v1/events", "/v1/events/poll", "/v1/active-cameras", "/v1/incidents", "/v1/incidents/count", "/v1/incidents/days", "/v1/incidents/notes", "/v1/incidents/marks", "/v1/search", "/v1/search/picture"];
+export const REGION_PATHS = ["/v1/ask", "/v1/events", "/v1/events/poll", "/v1/active-cameras", "/v1/charts/hours", "/v1/charts/hours.csv", "/v1/incidents", "/v1/incidents/count", "/v1/incidents/days", "/v1/incidents/notes", "/v1/incidents/marks", "/v1/search", "/v1/search/picture"];

@@ -1,0 +1,208 @@
+"""What an alert waits for. Notification rules and saved searches are conditions with a name."""
+
+from collections.abc import Iterator
+from typing import Annotated, Literal
+
+from pydantic import BaseModel, ConfigDict, Field, StringConstraints
+
+from kilocam.core import ConfigError
+from kilocam.core.types.active_hours import ActiveHours, ClockTime
+from kilocam.core.types.analysis_results import TEXT
+from kilocam.core.types.object_classes import SEEN_LABELS
+from kilocam.core.types.plates import MAX_KEY_LENGTH, MIN_KEY_LENGTH, PLATE_LABELS, plate_key
+from kilocam.core.units import find_timezone
+from kilocam.events import Event, stored_labels
+from kilocam.events.search.query_parser import COLOURS, TEXT_AND_AUDIO_CLASSES
+from kilocam.fleet import DisplayName, InvalidField, OptionalName, Tags
+from kilocam.visual_search.picture_checks.questions import MAX_DESCRIPTION_LENGTH
+
+CONDITION_VERSION = 1
+"""Of stored conditions. Raise it if a field changes its meaning, but not for a new field."""
+ANY_PLATE = "*"
+ALL_HOURS = ActiveHours()
+_NO_CONTROLS = r"^[^\x00-\x1f]*$"
+_Text = Annotated[
+    str,
+    StringConstraints(strip_whitespace=True, min_length=1, max_length=500, pattern=_NO_CONTROLS),
+]
+
+
+class Absence(BaseModel):
+    """A time in which no event fits. Give either `by` or `for_s`."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    by: Annotated[ClockTime | None, Field(description="A deadline on each day of `hours`.")] = None
+    since: Annotated[ClockTime, Field(description="For `by`: earlier events do not count.")] = (
+        "00:00"
+    )
+    for_s: Annotated[
+        int | None, Field(ge=60, le=7 * 86_400, description="A pause within `hours`.")
+    ] = None
+
+
+class Condition(BaseModel):
+    """What an alert waits for. An event must fit every field; empty fields do not restrict."""
+
+    # The default of a new field must be empty: earlier releases refuse other unknown values.
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    cameras: Annotated[tuple[DisplayName, ...], Field(max_length=1000)] = ()
+    groups: Annotated[Tags, Field(description="Their cameras count beside `cameras`.")] = ()
+    zones: Annotated[Tags, Field(description="The object was in one of them.")] = ()
+    classes: Annotated[
+        Tags,
+        Field(
+            description="One of them. Default: all objects but `unknown`. For `health`: faults "
+            "that are events, such as `frozen`, in addition to `faults`."
+        ),
+    ] = ()
+    any_event: Annotated[
+        bool,
+        Field(
+            description="Without `classes`: also speech, signs, sounds, signals of cameras and "
+            "events from outside. `words` and `phrases` always find these."
+        ),
+    ] = False
+    excluded_classes: Annotated[Tags, Field(description="None of them.")] = ()
+    with_classes: Annotated[
+        Tags, Field(description="Each of them is in view of the camera at the same time.")
+    ] = ()
+    min_count: Annotated[
+        int, Field(ge=0, le=100, description="So many of `classes` are in view at once.")
+    ] = 0
+    colours: Annotated[
+        Tags, Field(description="One of them. For several at once, name them in `words`.")
+    ] = ()
+    words: Annotated[
+        tuple[_Text, ...],
+        Field(
+            max_length=32,
+            description="Each of them is in the event's text, caption or colours. The entry "
+            "'help or fire' needs one of the two.",
+        ),
+    ] = ()
+    phrases: Annotated[
+        tuple[_Text, ...],
+        Field(max_length=8, description="Each of them is written or said, word for word."),
+    ] = ()
+    plate: Annotated[
+        OptionalName,
+        Field(
+            description="This number plate, or one that differs in one character; `*`: any that "
+            "is read. With `words`, `phrases` or the class `text`, an event needs either the "
+            "plate, or these and `classes`."
+        ),
+    ] = ""
+    plates: Annotated[
+        Literal["", "listed", "unlisted"],
+        Field(
+            description="Only vehicles whose number plate was read, and is on a list or not. A "
+            "plate that differs in one character counts as listed."
+        ),
+    ] = ""
+    plate_lists: Annotated[
+        Tags, Field(description="For `plates`: ids of lists. Default: all.")
+    ] = ()
+    hours: ActiveHours = ALL_HOURS
+    timezone: Annotated[
+        OptionalName, Field(description="Of `hours`. Default: the present one of the tenant.")
+    ] = ""
+    min_seconds: Annotated[
+        int, Field(ge=0, le=86_400, description="The object stays so long; with `zones`, in one.")
+    ] = 0
+    description: Annotated[
+        str,
+        StringConstraints(
+            strip_whitespace=True, max_length=MAX_DESCRIPTION_LENGTH, pattern=_NO_CONTROLS
+        ),
+        Field(description="What a vision model must see in the picture, in English."),
+    ] = ""
+    rules: Annotated[
+        Tags, Field(description="Names of drawn rules, such as a line: only their hits count.")
+    ] = ()
+    direction: Annotated[
+        Literal["", "left_to_right", "right_to_left"], Field(description="For lines in `rules`.")
+    ] = ""
+    absence: Annotated[
+        Absence | None, Field(description="It fires when no event fits the other fields.")
+    ] = None
+    problems: Annotated[
+        Tags, Field(description="For `health`: kinds of the findings of `GET /v1/health`.")
+    ] = ()
+
+    @property
+    def is_plate_or_text(self) -> bool:
+        """Whether a sign or a caption may show the plate instead of a vehicle."""
+        return bool(self.plate and (self.words or self.phrases or TEXT in self.classes))
+
+    def accepts_plate(self, event: Event) -> bool:
+        """Whether `plates` fits an event that has its `known_plates`."""
+        if not self.plates:
+            return True
+        lists = {each.list_id for each in event.known_plates}
+        is_listed = bool(lists.intersection(self.plate_lists or lists))
+        return bool(event.plate) and is_listed == (self.plates == "listed")
+
+    def filled_fields(self) -> list[str]:
+        """The names of the fields that restrict."""
+        fields = Condition.model_fields.items()
+        return [name for name, field in fields if getattr(self, name) != field.default]
+
+
+def check_condition(condition: Condition) -> None:
+    """Refuse a new condition for events that contradicts itself; stored ones are not checked.
+
+    Raises:
+        InvalidField: with the field to change.
+    """
+    for find in (_object_mistakes, _plate_mistakes, _time_mistakes):
+        for field, remedy in find(condition):
+            raise InvalidField(field, remedy)
+
+
+def _object_mistakes(given: Condition) -> Iterator[tuple[str, str]]:
+    labels = {*stored_labels(given.classes)}
+    if labels and labels <= {*stored_labels(given.excluded_classes)}:
+        yield "excluded_classes", "it excludes all chosen classes: leave one out"
+    if given.any_event and given.classes:
+        yield "any_event", "it stands for all classes: leave out either this or the classes"
+    for colour in sorted({*given.colours} - COLOURS):
+        yield "colours", f"{colour!r} is not known: choose from {', '.join(sorted(COLOURS))}"
+    for field in ("colours", "description"):
+        if getattr(given, field) and labels and labels.isdisjoint(SEEN_LABELS):
+            yield field, "it is only checked for people, vehicles, animals and bags: choose one"
+    if not all(any(map(str.isalnum, each)) for each in given.phrases):
+        yield "phrases", "a phrase needs a letter or a digit"
+    is_object = labels and labels <= {*SEEN_LABELS}
+    if given.phrases and not given.plate and (is_object or given.colours):
+        texts = ", ".join(sorted(TEXT_AND_AUDIO_CLASSES))
+        yield "phrases", f"objects have no text: leave them out, or choose one of {texts}"
+    if given.direction and not given.rules:
+        yield "direction", "only a line has a direction: name it in `rules`"
+    if given.problems:
+        yield "problems", "only a notification rule with the trigger `health` can name problems"
+
+
+def _plate_mistakes(given: Condition) -> Iterator[tuple[str, str]]:
+    if given.plate_lists and not given.plates:
+        yield "plates", "say whether plates on these lists are wanted, or others"
+    is_valid = MIN_KEY_LENGTH <= len(plate_key(given.plate)) <= MAX_KEY_LENGTH
+    if given.plate not in ("", ANY_PLATE) and not is_valid:
+        yield "plate", f"write {MIN_KEY_LENGTH} to {MAX_KEY_LENGTH} letters and digits, or *"
+    needs_plate = given.plates or (given.plate and not given.is_plate_or_text)
+    if needs_plate and given.classes and PLATE_LABELS.isdisjoint(stored_labels(given.classes)):
+        yield "classes", "only vehicles have plates: choose them"
+
+
+def _time_mistakes(given: Condition) -> Iterator[tuple[str, str]]:
+    try:
+        find_timezone(given.timezone)
+    except ConfigError as error:
+        yield "timezone", str(error)
+    if (absence := given.absence) is None:
+        return
+    if (absence.by is None) == (absence.for_s is None):
+        yield "absence", "give either a time of day in `by`, or a duration in `for_s`"
+    if given.description:
+        yield "description", "pictures are not checked for an absence: leave it out"
