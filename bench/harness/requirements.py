@@ -12,6 +12,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+CHECKOUT = Path(__file__).parents[2]
 LARGE_MODELS = ("siglip2-base", "detr-resnet-50", "smolvlm-256m", "whisper-base")
 _SYSTEM_FOLDERS = ("/usr/local/sbin", "/usr/sbin", "/sbin")
 """Servers such as nginx lie here, and only root has them on the `PATH`."""
@@ -104,6 +105,13 @@ def _has_chromium() -> bool:
     return _output(find_chromium(), "--version") is not None
 
 
+def _has_history() -> bool:
+    """An archive or a shallow clone lacks the code of earlier releases."""
+    return (
+        _output(find_program("git"), "-C", str(CHECKOUT), "cat-file", "-e", "f04e43cf") is not None
+    )
+
+
 def _is_cached(*files: str) -> Callable[[], bool]:
     return lambda: all((cache_of_tests() / file).exists() for file in files)
 
@@ -125,6 +133,7 @@ REQUIREMENTS = {
     "ffmpeg": Requirement(programs=("ffmpeg", "ffprobe"), probe=_has_encoders, debian="ffmpeg"),
     "firefox": _in_debian("firefox-esr"),
     "git": _in_debian("git"),
+    "git-history": Requirement(probe=_has_history, command="`git fetch --unshallow` in a clone"),
     "gstreamer": Requirement(
         programs=("gst-launch-1.0",),
         probe=lambda: _output("/usr/bin/python3", "-c", _GSTREAMER_PROBE) is not None,

@@ -1,15 +1,13 @@
 """Whole sites: one of an earlier release, and one whose events stay for a while."""
 
-import subprocess
-import sys
 import time
-from pathlib import Path
 
 import pytest
 from bench.harness.people_scenes import street
 from bench.harness.recorder_harness import wait_until
 from bench.harness.running_kilocam import running_kilocam
 from bench.slow_site_link import Result, compare_events, fetch_footage, list_events
+from tests.fakes.released_code import released_python
 
 from kilocam.simulate import CameraGroup
 
@@ -30,28 +28,15 @@ def edge(centre) -> str:
     return f'[edge]\ncentre = "{centre.url}"\ntoken = "{token}"\n'
 
 
-@pytest.fixture
-def released_python(tmp_path) -> str:
-    """A Python that imports the code of the release, without its optional compiled modules."""
-    argv = ["git", "-C", str(Path(__file__).parents[2]), "archive", RELEASE, "src"]
-    archive = subprocess.run(argv, capture_output=True, check=False)
-    if archive.returncode:
-        pytest.skip(f"this checkout lacks commit {RELEASE}")
-    subprocess.run(["tar", "-x", "-C", str(tmp_path)], input=archive.stdout, check=True)
-    python = tmp_path / "python"
-    python.write_text(f'#!/bin/sh\nPYTHONPATH="{tmp_path}/src" exec "{sys.executable}" "$@"\n')
-    python.chmod(0o755)
-    return str(python)
-
-
 def wait_events(centre):
     wait_until(lambda: centre.answers("/v1/cameras/north-cam0"), 120, "a first report")
     return wait_until(lambda: list_events(centre, "north-cam0"), 120, "a first event")
 
 
-def test_released_site_reports_events_and_footage(released_python, centre, edge):
+def test_released_site_reports_events_and_footage(tmp_path, centre, edge):
+    python = released_python(RELEASE, tmp_path)
     result, groups = Result(), [CameraGroup(source=street())]
-    with running_kilocam(groups=groups, extra=edge, python=released_python) as site:
+    with running_kilocam(groups=groups, extra=edge, python=python) as site:
         site.wait_ready()
         assert "tunnels" not in site.child("edge-0")["figures"], "this is not the released code"
         wait_events(centre)

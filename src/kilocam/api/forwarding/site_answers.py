@@ -57,6 +57,8 @@ def parse_problem(site: LinkedSite, body: bytes | str) -> Problem:
         return invalid_answer(site)
     facts = sent.model_dump(include={"errors", "gaps"}, exclude_none=True)
     detail = " ".join(sent.detail[:1000].split())
+    if detail.startswith("there is nothing at /v1/"):  # this server has the operation
+        detail = "its release is too old for this: upgrade it"
     return Problem(
         sent.status, sent.type.rpartition(":")[2], f"site {site.name}: {detail}", **facts
     )
