@@ -28,7 +28,7 @@ from bench.harness.report import parse_options
 
 MODULES = {
     "recorder": ("packet_loop", "piece_stamps", "piece_records"),
-    "worker": ("luma", "grey", "key_frame", "pixel_loops", "convolutions"),
+    "worker": ("luma", "grey", "key_frame", "pixel_loops"),
     "analyst": ("picture_measures",),
     "search": ("code_products",),
     "simulator": ("plain_sender",),

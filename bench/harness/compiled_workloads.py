@@ -30,7 +30,6 @@ from kilocam.analysis import (
     models_directory,
 )
 from kilocam.analysis.detection.pipeline import AnalysisTask, DetectionState
-from kilocam.analysis.detection.ssdlite.compiled_layers import load_layers
 from kilocam.analysis.picture_reader import usual_key_frame
 from kilocam.analysis.workers.ipc import unpack_answer
 from kilocam.bench.recorder_process import RecorderProcess
@@ -115,7 +114,6 @@ def unusable_modules() -> dict[str, str]:
         parts = source.relative_to(package.parent).with_suffix("").parts
         if "node_modules" not in parts:
             loaded[source.stem[1:]] = load_compiled(".".join(parts))
-    loaded["convolutions"] = load_layers()  # also checks the CPU
     return {name: reason for name, (module, reason) in loaded.items() if module is None}
 
 

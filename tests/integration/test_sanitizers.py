@@ -20,7 +20,6 @@ pytestmark = [pytest.mark.full, pytest.mark.timeout(1200)]
 ROOT = Path(__file__).parents[2]
 TESTS = {
     "_code_products": ["property/events/test_coded_vectors.py"],
-    "_convolutions": ["integration/analysis/detection/ssdlite/test_compiled_network.py"],
     "_grey": ["property/media/test_grey.py"],
     "_key_frame": ["property/analysis/test_key_frame.py"],
     "_luma": ["property/media/test_luma.py", "fuzz/media/test_damaged_key_frames.py"],
@@ -122,4 +121,4 @@ def test_sanitized_modules_pass_their_tests(copy: Path) -> None:
         assert b"__asan_init" in module.read_bytes()
         assert f"loaded {module} compiled" in done.stdout
     skipped = ElementTree.parse(results).iter("skipped")
-    assert not [each.attrib for each in skipped if "AVX-512" not in each.attrib["message"]]
+    assert not [each.attrib for each in skipped]

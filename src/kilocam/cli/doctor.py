@@ -15,7 +15,6 @@ from kilocam.analysis.detection.default_detector import (
     missing_reason,
 )
 from kilocam.analysis.detection.plugins import check_detector
-from kilocam.analysis.detection.ssdlite.compiled_layers import load_layers
 from kilocam.analysis.errors import ModelError, WorkerError
 from kilocam.analysis.models.manifest import (
     ModelManifest,
@@ -92,7 +91,6 @@ def run_checks(installation: Installation, http: str | None = None) -> Iterator[
     yield from examine_model(installation.settings.llm)
     yield examine_gstreamer(installation.settings)
     yield CheckResult(name="packet scanner", ok=True, text=scanner_name())
-    yield CheckResult(name="detector layers", ok=True, text=load_layers()[1])
     yield examine_decoders(asyncio.run(try_devices()))
     yield _program("ffmpeg", "only `kilocam bench record` needs it", "apt-get install ffmpeg")
 

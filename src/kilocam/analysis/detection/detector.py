@@ -1,14 +1,13 @@
-"""The built-in object detector: SSDLite-MobileNetV2, in compiled layers or in ONNX Runtime.
+"""The built-in object detector: SSDLite-MobileNetV2 in ONNX Runtime.
 
 It runs on one thread, because workers are processes. The network decodes its own boxes
-(`models/setup/tfjs_to_onnx.py`). This module applies the threshold, removes duplicates and corrects
-two known errors of the model.
+(`model_catalogue/conversion/tfjs_to_onnx.py`). This module applies the threshold, removes
+duplicates and corrects two known errors of the model.
 """
 
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 import numpy as np
 from numpy.typing import NDArray
@@ -21,9 +20,6 @@ from kilocam.core import Detection
 from kilocam.core.types.accelerators import Accelerator
 from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.object_classes import DETECTOR_LABELS, KIND_OF
-
-if TYPE_CHECKING:
-    from kilocam.analysis.detection.ssdlite.compiled_network import CompiledNetwork
 
 MIN_SCORE = 0.2
 """Detections below are noise. Those between here and `THRESHOLD` only continue known objects."""
@@ -44,19 +40,15 @@ class SsdliteDetector:
     Args:
         model: the model to load.
         accelerator: where the network runs.
-        compiled: use the compiled layers if possible. They hold the interpreter's lock, so they do
-            not suit a process with other busy threads.
 
     Raises:
         ModelError: the network does not match its manifest or run on the accelerator; one line.
     """
 
-    def __init__(
-        self, model: Model, accelerator: Accelerator = "cpu", *, compiled: bool = True
-    ) -> None:
+    def __init__(self, model: Model, accelerator: Accelerator = "cpu") -> None:
         _, self.height, self.width, _ = model.manifest.input
         classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in DETECTOR_LABELS}
-        faster = _faster_network(model, list(classes), accelerator, compiled=compiled)
+        faster = _faster_network(model, list(classes), accelerator)
         self._network = faster or OnnxSession(model, accelerator=accelerator)
         self._columns = np.arange(len(classes)) if faster else np.array(list(classes))
         self._selection = slice(len(classes)) if faster else self._columns  # a slice copies nothing
@@ -101,15 +93,12 @@ class SsdliteDetector:
 
 
 def _faster_network(
-    model: Model, columns: Sequence[int], accelerator: Accelerator, *, compiled: bool
-) -> "CompiledNetwork | OnnxSession | None":
+    model: Model, columns: Sequence[int], accelerator: Accelerator
+) -> OnnxSession | None:
     """A network with the same numbers, whose scores begin with these columns, if there is one."""
     # Processes that only need this module's constants save the import of `onnx`.
-    from kilocam.analysis.detection.ssdlite.compiled_network import compile_network
     from kilocam.analysis.detection.ssdlite.network_rewrite import rewrite_network
 
-    if compiled and accelerator == "cpu" and (network := compile_network(model, columns)):
-        return network
     rewritten = rewrite_network(model.network, columns)
     if rewritten is None:
         return None

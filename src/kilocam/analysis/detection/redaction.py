@@ -65,7 +65,7 @@ class RedactionDetector:
             try:
                 detector = self._free.pop()
             except IndexError:
-                detector = SsdliteDetector(load_model(DETECTOR_MODEL, self._models), compiled=False)
+                detector = SsdliteDetector(load_model(DETECTOR_MODEL, self._models))
             found = list(_find_boxes(detector, pixels, aspect, names, turn))
         except Exception as error:  # noqa: BLE001 - after any error the picture must be hidden
             self._again_s = time.monotonic() + _RETRY_S

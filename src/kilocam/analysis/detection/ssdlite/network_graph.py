@@ -21,7 +21,7 @@ class NetworkGraph:
 
     def __init__(self, graph: onnx.GraphProto) -> None:
         self.proto = graph
-        self.makers = {name: node for node in graph.node for name in node.output}
+        self._makers = {name: node for node in graph.node for name in node.output}
         self._constants = {tensor.name: tensor for tensor in graph.initializer}
         self._uses = Counter(name for node in graph.node for name in node.input)
         self._uses.update(each.name for each in graph.output)
@@ -30,7 +30,7 @@ class NetworkGraph:
         """The nodes before a tensor, backwards along their first inputs."""
         nodes = []
         for operation in operations:
-            node = self.makers[name]
+            node = self._makers[name]
             expect(node.op_type == operation and self._uses[name] == 1)
             nodes.append(node)
             name = node.input[0]

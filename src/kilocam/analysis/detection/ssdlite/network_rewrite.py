@@ -33,7 +33,7 @@ def rewrite_network(network: bytes, columns: Sequence[int]) -> bytes | None:
         model = onnx.load_model_from_string(network)
         graph = NetworkGraph(model.graph)
         filling = [columns[0]] * (-len(columns) % _OUTPUT_ALIGNMENT)
-        select_columns(graph, [*columns, *filling])
+        _select_columns(graph, [*columns, *filling])
         _group_pixels(graph)
     except Exception:  # noqa: BLE001 - any file may come here; ONNX Runtime reports damage
         return None
@@ -42,7 +42,7 @@ def rewrite_network(network: bytes, columns: Sequence[int]) -> bytes | None:
     return rewritten
 
 
-def select_columns(graph: NetworkGraph, columns: Sequence[int]) -> None:
+def _select_columns(graph: NetworkGraph, columns: Sequence[int]) -> None:
     """Score only these classes."""
     cut, _, joined = graph.chain("scores", "Slice", "Sigmoid", "Concat")
     (first,), (end,), (axis,) = map(graph.constant, cut.input[1:])
