@@ -27,6 +27,7 @@ from typing import cast
 
 import numpy as np
 from bench.harness import camera_health_footage as footage
+from bench.harness.audit_accuracy import SimulatedCamera
 from bench.harness.camera_health_footage import DAY, FAULTS, HOUR, Period
 from bench.harness.report import Check, at_most, parse_options, print_checks, within
 
@@ -36,7 +37,6 @@ from kilocam.analysis.detection.pixel_blocks import sample_blocks
 from kilocam.analysis.health.picture_check import PictureCheck
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.bench.looped_windows import LoopedWindows
-from kilocam.bench.quality.audit_accuracy import SimulatedCamera
 from kilocam.core import CameraKey, Detection
 from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.media import PictureArray, VideoEncoding, encode_media

@@ -26,12 +26,12 @@ from dataclasses import asdict, dataclass
 from fractions import Fraction
 
 import numpy as np
+from bench.harness.audit_accuracy import SimulatedCamera
 from bench.harness.report import parse_options
 
 from kilocam.analysis import DETECTOR_MODEL, cache_directory, load_model, models_directory
 from kilocam.analysis.detection.detector import THRESHOLD, SsdliteDetector
 from kilocam.bench.looped_windows import LoopedWindows
-from kilocam.bench.quality.audit_accuracy import SimulatedCamera
 from kilocam.bench.quality.labels import read_labels
 from kilocam.bench.quality.run import LABELS
 from kilocam.bench.quality.scenes import EVERYWHERE, PLACES, ScenePart, film_of, moves, noisy

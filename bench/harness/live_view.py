@@ -1,20 +1,14 @@
-"""What a browser shows of the page's live view, counted by the numbers in the pictures."""
+"""Opens the page's live view in a browser, and reads the numbers in its pictures."""
 
 import time
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass
-from typing import Any, TypeVar
+from collections.abc import Callable
+from typing import TypeVar
 
 from bench.harness.browsers import Browser
-from bench.harness.live_cameras import FPS
-
-from kilocam.media import MediaFile
 
 T = TypeVar("T")
 
 _PATIENCE_S = 90.0
-_SETTLE_S = 3.0
-"""The first pictures wait for a key frame, and are caught up with."""
 
 _SIGN_IN = """
     const answer = await fetch("/v1/session", {
@@ -49,56 +43,6 @@ NUMBER_OF = """(video) => {
     return number;
 }"""
 """The number that the test pattern shows across its top (`kilocam.media.pattern_generator`)."""
-_WATCH = f"""
-    const numberOf = {NUMBER_OF};
-    // Firefox counts a repainted picture again in `presentedFrames`; WebKitGTK counts pictures as
-    // dropped that it has shown.
-    const firefox = navigator.userAgent.includes("Firefox");
-    const count = (video, presentedFrames) => {{
-        const {{ totalVideoFrames, droppedVideoFrames }} = video.getVideoPlaybackQuality();
-        return firefox ? totalVideoFrames - droppedVideoFrames : presentedFrames;
-    }};
-    window.watched = {{}};
-    for (const video of document.querySelectorAll("video[data-testid]")) {{
-        const seen = {{ freeze: 0 }};
-        window.watched[video.dataset.testid.replace("live-", "")] = seen;
-        const next = (now, {{ presentedFrames }}) => {{
-            const presented = count(video, presentedFrames);
-            seen.first ??= {{ at: now, presented, number: numberOf(video) }};
-            seen.freeze = Math.max(seen.freeze, now - (seen.at ?? now));
-            seen.at = now;
-            if (window.ending)
-                seen.last = {{ at: now, presented, number: numberOf(video) }};
-            else video.requestVideoFrameCallback(next);
-        }};
-        video.requestVideoFrameCallback(next);
-    }}
-"""
-_END = """
-    window.ending = true;
-    const until = performance.now() + 5000;
-    const seen = Object.values(window.watched);
-    while (seen.some(each => !each.last) && performance.now() < until)
-        await new Promise(resolve => setTimeout(resolve, 50));
-    const now = performance.now();
-    for (const each of seen) if (!each.last) each.freeze = now - (each.at ?? 0);
-    return window.watched;
-"""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Shown:
-    """What a browser showed of one camera, between the first and the last picture seen."""
-
-    camera: str
-    sent: int
-    shown: int
-    freeze_s: float
-
-    @property
-    def share(self) -> float:
-        """Of the pictures sent."""
-        return self.shown / self.sent if self.sent else 0.0
 
 
 def open_wall(browser: Browser, url: str, token: str, cameras: int) -> None:
@@ -110,35 +54,6 @@ def open_wall(browser: Browser, url: str, token: str, cameras: int) -> None:
         wait_for(lambda: browser.run(PLAYING) >= cameras, f"{cameras} cameras play")
     except AssertionError as error:
         raise AssertionError(f"{error}: {browser.run(_STATES)}") from None
-
-
-def watch_wall(browser: Browser, cameras: Mapping[str, MediaFile], seconds: float) -> list[Shown]:
-    """Look at an open wall of `live_cameras` for so long."""
-    time.sleep(_SETTLE_S)
-    browser.run(_WATCH)
-    time.sleep(seconds)
-    found = browser.run(_END)
-    return [_shown(name, media, found.get(name, {})) for name, media in cameras.items()]
-
-
-def _shown(name: str, media: MediaFile, seen: Mapping[str, Any]) -> Shown:
-    freeze_s = seen.get("freeze", 0) / 1000
-    if "last" not in seen:
-        return Shown(camera=name, sent=0, shown=0, freeze_s=freeze_s)
-    first, last = seen["first"], seen["last"]
-    assert media.video is not None
-    loop = len(media.video.samples)
-    loop_s = media.video.duration / media.video.clock_rate
-    apart = (last["number"] - first["number"]) % loop
-    # The numbers come again with each loop.
-    passed_s = (last["at"] - first["at"]) / 1000
-    loops = max(0, round((passed_s - apart / FPS) / loop_s))
-    return Shown(
-        camera=name,
-        sent=apart + loops * loop,
-        shown=last["presented"] - first["presented"],
-        freeze_s=freeze_s,
-    )
 
 
 def wait_for(find: Callable[[], T], what: str) -> T:

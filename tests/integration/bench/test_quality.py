@@ -6,13 +6,13 @@ from dataclasses import replace
 from fractions import Fraction
 
 import pytest
+from bench.harness.audit_accuracy import schedule_scene
 
 from kilocam.analysis import DETECTOR_MODEL, cache_directory, load_model, models_directory
 from kilocam.analysis.detection.detector import SsdliteDetector
 from kilocam.analysis.models.manifest import OCR_MODEL
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.bench.quality.activity_accuracy import activity_section
-from kilocam.bench.quality.audit_accuracy import schedule_scene
 from kilocam.bench.quality.labels import read_labels
 from kilocam.bench.quality.ocr_accuracy import SIGNS, ocr_section
 from kilocam.bench.quality.result_table import as_json, table

@@ -4,11 +4,11 @@ from collections.abc import Sequence
 
 import numpy as np
 import pytest
+from bench.harness.audit_accuracy import audit_coverage
 
 from kilocam.analysis.scheduling.miss_rate import is_sampled
 from kilocam.bench.looped_windows import WindowActivity
 from kilocam.bench.quality.activity_accuracy import activity_section, passed_windows
-from kilocam.bench.quality.audit_accuracy import audit_coverage
 from kilocam.bench.quality.labels import (
     Box,
     LabelledObject,

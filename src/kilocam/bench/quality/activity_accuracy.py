@@ -1,7 +1,6 @@
 """Accuracy of the activity threshold: share of moving and quiet windows that pass it.
 
-`bench/activity_threshold.py` measures the same. Scenes and noise here differ from those for which
-the threshold was tuned.
+Scenes and noise here differ from those for which the threshold was tuned.
 """
 
 from collections.abc import Iterable, Sequence

@@ -116,7 +116,7 @@ SENSORS = (
     SensorNoise(name="sigma 4.5, variable", sigma=4.5, bitrate_kbps=None),
     SensorNoise(name="sigma 4.5, constant", sigma=4.5, bitrate_kbps=256),
 )
-"""The noise differs from that of `bench/activity_threshold.py`, which was used for tuning."""
+"""The noise differs from that for which the activity threshold was tuned."""
 
 
 def scenes(

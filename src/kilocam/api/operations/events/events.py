@@ -8,7 +8,7 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.camera_lookup import CameraLookup, access_filter
+from kilocam.api.camera_lookup import CameraLookup
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach, RegionalAnswer
 from kilocam.api.input_checks import REPEATABLE, check_time_order
 from kilocam.api.operations.footage.footage import Moment
@@ -33,7 +33,6 @@ from kilocam.events import (
     InvalidEventRequest,
     explain_unknown_class,
 )
-from kilocam.events.plates.search import PlateSearch
 from kilocam.events.public_event import (
     Box,
     EventOut,
@@ -257,12 +256,6 @@ async def permitted_cameras(
         caller.tenant, hidden or await known.find_unknown(caller.tenant, cameras)
     )
     return caller.narrow(cameras)
-
-
-def plate_search(events: EventQueries, cameras: CameraLookup, caller: Caller) -> PlateSearch:
-    """Searches the plates that a caller may see."""
-    visible = access_filter(caller, cameras.redact_events)
-    return PlateSearch(events=events, tenant=caller.tenant, access_filter=visible)
 
 
 def refuse_unknown_cameras(tenant: str, cameras: Sequence[str]) -> None:
