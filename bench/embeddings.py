@@ -2,7 +2,7 @@
 
     python -m bench.embeddings                # people of the campus, with labelled identities
     python -m bench.embeddings --sent         # search by a JPEG of them, cut closely or widely
-    python -m bench.embeddings --calibrate    # updates model_catalogue/setup/embedding_scales.json
+    python -m bench.embeddings --calibrate    # updates embedding_scales.json
 
 The scales are mean and deviation of the embeddings of all objects that the detector finds in
 unlabelled pictures (those for `quantisation.py`). A deviation is at least a twentieth of the
@@ -44,7 +44,7 @@ from kilocam.core import CameraKey
 from kilocam.core.types.geometry import Box
 from kilocam.enrichments.embeddings.image_model import ObjectEmbedder, UploadedImageEmbedder, crop
 from kilocam.enrichments.embeddings.types import ImageEmbeddingTask, ObjectEmbeddingTask
-from kilocam.model_catalogue.setup.embedding_model import (
+from kilocam.model_catalogue.conversion.embedding_model import (
     DIMENSIONS,
     SCALES,
     SIDE,

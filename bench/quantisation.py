@@ -40,7 +40,7 @@ from kilocam.bench.quality.labelled_clips import clip_pictures
 from kilocam.bench.quality.labels import read_labels
 from kilocam.bench.quality.result_table import table
 from kilocam.bench.quality.run import FILMS, LABELS
-from kilocam.model_catalogue.setup.quantisation import RANGES, activations, simplify_model
+from kilocam.model_catalogue.conversion.quantisation import RANGES, activations, simplify_model
 
 SHOWN = {
     "vtest.avi": range(129, 530, 8),

@@ -37,7 +37,7 @@ from kilocam.enrichments.audio.loudness import SAMPLE_RATE
 from kilocam.enrichments.audio.speech_recognition import find_speech
 from kilocam.enrichments.audio.whisper_model import WhisperRecogniser
 from kilocam.media import decode_audio_file
-from kilocam.model_catalogue.setup.packages import run
+from kilocam.model_catalogue.download.packages import run
 
 PACKAGES = ("pocketsphinx-testdata", "asterisk-core-sounds-es", "asterisk-core-sounds-es-gsm")
 MAX_ERROR_RATE = {"en": 0.05, "es": 0.22}

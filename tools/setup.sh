@@ -25,7 +25,7 @@ install_kilocam() {
   # The page and the compiled modules are built when Kilocam is installed: newer ones are a reason to install it again.
   want=$( (cat "$lock" pyproject.toml hatch_build.py tools/setup.sh src/kilocam/__init__.py
     find src/kilocam -name node_modules -prune -o -name "*.[ch]" -print | sort | xargs cat
-    find src/kilocam/web/page src/kilocam/model_catalogue/setup src/kilocam/cli/footage_download.py \
+    find src/kilocam/web/page src/kilocam/cli/footage_download.py \
       src/kilocam/model_catalogue/entries.py \
       -name node_modules -prune -o -name __pycache__ -prune -o -type f -print |
       sort | xargs cat) | sha256sum)

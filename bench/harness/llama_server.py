@@ -17,8 +17,8 @@ from bench.harness.smolvlm_gguf import write_picture_model, write_text_model
 
 from kilocam.core.types.model_states import VISION_MODEL
 from kilocam.model_catalogue.conversion.safetensors_file import SafetensorsFile
+from kilocam.model_catalogue.download.http_download import PATIENCE_S
 from kilocam.model_catalogue.entries import CATALOGUE
-from kilocam.model_catalogue.setup.http_download import PATIENCE_S
 from kilocam.model_catalogue.sources import download_sources
 
 

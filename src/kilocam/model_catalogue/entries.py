@@ -15,7 +15,7 @@ from kilocam.analysis.models.manifest import (
     YOLOX_MODEL,
 )
 from kilocam.core.types.model_states import DESCRIPTION_MODEL, VISION_MODEL
-from kilocam.model_catalogue.setup.http_download import RemoteFile
+from kilocam.model_catalogue.download.http_download import RemoteFile
 
 HUGGING_FACE = "https://huggingface.co"
 

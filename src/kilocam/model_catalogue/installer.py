@@ -24,10 +24,10 @@ from kilocam.analysis.models.manifest import ModelManifest, is_installed, load_m
 from kilocam.core.files import sync_directory, write_atomic
 from kilocam.core.types.model_states import INTERRUPTED
 from kilocam.model_catalogue import preparation
+from kilocam.model_catalogue.download.download_retries import DownloadRetries
+from kilocam.model_catalogue.download.http_download import PATIENCE_S
 from kilocam.model_catalogue.entries import CatalogueEntry
-from kilocam.model_catalogue.setup.download_retries import DownloadRetries
-from kilocam.model_catalogue.setup.http_download import PATIENCE_S
-from kilocam.model_catalogue.setup.progress import SetupProgress, ShowProgress
+from kilocam.model_catalogue.progress import SetupProgress, ShowProgress
 from kilocam.model_catalogue.sources import check_space, download_sources, find_sources
 
 MAX_PREPARATION_S = 3600.0

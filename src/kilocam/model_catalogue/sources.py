@@ -7,9 +7,13 @@ from pathlib import Path
 from kilocam.analysis.errors import DownloadError, SetupError
 from kilocam.analysis.models.manifest import file_digest
 from kilocam.core.units import format_size
+from kilocam.model_catalogue.download.download_retries import DownloadRetries
+from kilocam.model_catalogue.download.http_download import (
+    DownloadOptions,
+    RemoteFile,
+    download_file,
+)
 from kilocam.model_catalogue.entries import CatalogueEntry
-from kilocam.model_catalogue.setup.download_retries import DownloadRetries
-from kilocam.model_catalogue.setup.http_download import DownloadOptions, RemoteFile, download_file
 
 SPARE_BYTES = 200_000_000
 """Stays free on the disk, which may also hold footage and the database."""

@@ -9,7 +9,7 @@ from kilocam.analysis.models.install_state import InstallFiles, install_problem
 from kilocam.analysis.models.manifest import is_installed, load_manifest, repair_hint
 from kilocam.core.types.model_states import CatalogueStatus, InstallState
 from kilocam.model_catalogue.entries import CATALOGUE, CatalogueEntry
-from kilocam.model_catalogue.setup.progress import SetupProgress
+from kilocam.model_catalogue.progress import SetupProgress
 
 
 def catalogue_status(directory: Path) -> list[CatalogueStatus]:

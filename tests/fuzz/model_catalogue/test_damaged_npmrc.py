@@ -2,7 +2,7 @@
 
 import random
 
-from kilocam.model_catalogue.setup.npm_registry import npm_tarball
+from kilocam.model_catalogue.download.npm_registry import npm_tarball
 
 KEYS = [
     "registry",

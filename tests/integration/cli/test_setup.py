@@ -17,10 +17,10 @@ from kilocam.analysis.models.install_state import install_problem
 from kilocam.analysis.models.manifest import ENGLISH_SPEECH_MODEL, SPEECH_MODEL, YOLOX_MODEL
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.doctor import examine_speech
-from kilocam.model_catalogue.setup.model_download import RECIPES, SSDLITE, SSDLITE_BYTES, install
+from kilocam.model_catalogue.model_download import RECIPES, SSDLITE, SSDLITE_BYTES, install
 
 _WITHOUT_WAITS = """
-from kilocam.model_catalogue.setup import download_retries
+from kilocam.model_catalogue.download import download_retries
 from kilocam.cli.main import main
 download_retries.backoff = lambda *_: 0
 main()

@@ -10,9 +10,9 @@ import pytest
 from tests.fakes.file_server import CLOSED_PORT, FileServer
 
 from kilocam.analysis.errors import SetupError
-from kilocam.model_catalogue.setup import download_retries, http_download
-from kilocam.model_catalogue.setup.download_retries import DownloadRetries
-from kilocam.model_catalogue.setup.http_download import DownloadOptions, download_file
+from kilocam.model_catalogue.download import download_retries, http_download
+from kilocam.model_catalogue.download.download_retries import DownloadRetries
+from kilocam.model_catalogue.download.http_download import DownloadOptions, download_file
 
 CONTENT = random.Random(1).randbytes(100_000)
 

@@ -25,9 +25,9 @@ from kilocam.analysis.models.built_in import link_models
 from kilocam.analysis.models.install_state import install_problem
 from kilocam.analysis.models.manifest import STRONG_MODEL, YOLOX_MODEL, is_installed, load_model
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.model_catalogue.download import download_retries
 from kilocam.model_catalogue.entries import CATALOGUE
 from kilocam.model_catalogue.installer import InstallCancelled, ModelInstaller
-from kilocam.model_catalogue.setup import download_retries
 from kilocam.model_catalogue.status import entry_status
 
 

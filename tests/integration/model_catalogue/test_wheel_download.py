@@ -9,8 +9,8 @@ import pytest
 from tests.fakes.file_server import FileServer
 
 from kilocam.analysis.errors import SetupError
-from kilocam.model_catalogue.setup import download_retries
-from kilocam.model_catalogue.setup.packages import download_wheel
+from kilocam.model_catalogue.download import download_retries
+from kilocam.model_catalogue.download.packages import download_wheel
 
 
 @pytest.fixture

@@ -3,7 +3,7 @@
 from hypothesis import given, seed
 from hypothesis import strategies as st
 
-from kilocam.model_catalogue.setup.npm_registry import parse_npmrc
+from kilocam.model_catalogue.download.npm_registry import parse_npmrc
 
 KEYS = st.text("abc/:._-", min_size=1)
 VALUES = st.text("abc/:=;#é ")

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from kilocam.model_catalogue.setup.npm_registry import npm_tarball
+from kilocam.model_catalogue.download.npm_registry import npm_tarball
 
 
 @pytest.fixture

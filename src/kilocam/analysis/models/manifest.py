@@ -41,7 +41,7 @@ SPEECH_RUNTIME = "faster-whisper"
 YOLOX_RUNTIME = "yolox"
 DETR_RUNTIME = "detr"
 BUILT_IN_RUNTIME = "ssdlite"
-"""Runtime of detectors whose network has the outputs of `model_catalogue/setup/tfjs_to_onnx.py`."""
+"""Runtime of detectors whose network has the outputs of `tfjs_to_onnx.py`."""
 EMBEDDING_RUNTIME = "embedding"
 """Runtime of embedding models (`image_model.py`)."""
 DOWNLOADED_MODELS = frozenset(

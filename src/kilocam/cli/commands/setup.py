@@ -10,7 +10,7 @@ from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.progress_line import ProgressLine
 from kilocam.model_catalogue.entries import CATALOGUE, CatalogueEntry
 from kilocam.model_catalogue.installer import ModelInstaller
-from kilocam.model_catalogue.setup.progress import SetupProgress, ShowProgress
+from kilocam.model_catalogue.progress import SetupProgress, ShowProgress
 
 
 @click.command(epilog="\b\nExample:\n  kilocam setup --sounds")
@@ -31,7 +31,7 @@ def setup(*, cache: Path | None, sounds: bool, no_footage: bool) -> None:
     with ProgressLine() as progress:
         progress.show(SetupProgress("setup", "starting"))
         from kilocam.cli.footage_download import fetch_footage
-        from kilocam.model_catalogue.setup.model_download import fetch_models
+        from kilocam.model_catalogue.model_download import fetch_models
 
         directory = (cache or cache_directory()).absolute()
         fetch_models(directory, progress.say, progress.show, sounds=sounds)

@@ -27,8 +27,8 @@ from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core.types.geometry import Box
 from kilocam.enrichments.embeddings.image_model import ObjectEmbedder, check_embedding_model, crop
 from kilocam.enrichments.embeddings.types import ObjectEmbeddingTask
-from kilocam.model_catalogue.setup.embedding_model import embedding_network, read_scales
-from kilocam.model_catalogue.setup.tfjs_to_onnx import arrays_digest
+from kilocam.model_catalogue.conversion.embedding_model import embedding_network, read_scales
+from kilocam.model_catalogue.conversion.tfjs_to_onnx import arrays_digest
 
 S = 1_000_000
 LABELS = Path(__file__).parents[4] / "bench" / "labels" / "campus.json"

@@ -30,7 +30,7 @@ from kilocam.analysis.errors import DownloadError
 from kilocam.analysis.models.manifest import file_digest
 from kilocam.core import now_us, parse_retry_after
 from kilocam.core.units import SECOND_US
-from kilocam.model_catalogue.setup.download_retries import (
+from kilocam.model_catalogue.download.download_retries import (
     DownloadRetries,
     FailureKind,
     TransferError,

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from kilocam.model_catalogue.setup.http_download import DownloadOptions
+from kilocam.model_catalogue.download.http_download import DownloadOptions
 
 DEFAULT_REGISTRY = "https://registry.npmjs.org"
 _PREFIX = "npm_config_"

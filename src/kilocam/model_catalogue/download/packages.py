@@ -10,13 +10,13 @@ import zipfile
 from pathlib import Path
 
 from kilocam.analysis.errors import DownloadError, SetupError
-from kilocam.model_catalogue.setup.download_retries import (
+from kilocam.model_catalogue.download.download_retries import (
     DownloadRetries,
     FailureKind,
     TransferError,
 )
-from kilocam.model_catalogue.setup.http_download import RemoteFile, download_file
-from kilocam.model_catalogue.setup.npm_registry import npm_tarball
+from kilocam.model_catalogue.download.http_download import RemoteFile, download_file
+from kilocam.model_catalogue.download.npm_registry import npm_tarball
 
 FETCH_TIMEOUT_S = 300
 _PIP_FAILURES = {

@@ -1,0 +1,1 @@
+"""Downloads pinned files: over HTTP, from npm, and with pip."""

@@ -1,1 +1,0 @@
-"""Downloads and converts models, for `kilocam setup`."""
