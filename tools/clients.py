@@ -1,6 +1,7 @@
 """Writes the typed operations of `kilocam.client` and of the page from the API's catalogue.
 
-It also writes the options of `kilocam camera add` from `CameraOptions`.
+It also writes the options of `kilocam camera add` from `CameraOptions`, and the page's words for
+problems.
 
 python -m tools.clients       # after a change of an operation or of a camera's options
 """
@@ -18,6 +19,8 @@ from pydantic.fields import FieldInfo
 from tools.api_description import describe_api
 
 from kilocam.api.openapi import openapi_document
+from kilocam.core.languages import language_codes, translate, use_language
+from kilocam.core.problem_kinds import PROBLEM_CAUSES, PROBLEM_KINDS
 from kilocam.core.types.camera_options import CameraOptions, CommandHelp
 from kilocam.fleet import Role
 
@@ -209,6 +212,17 @@ def _command_options() -> str:
     )
 
 
+def _problem_words() -> str:
+    words = {}
+    for code in language_codes():
+        with use_language(code):
+            words[code] = {
+                "kinds": {k: [*map(translate, e[:2]), *e[2:]] for k, e in PROBLEM_KINDS.items()},
+                "causes": {cause: translate(text) for cause, text in PROBLEM_CAUSES.items()},
+            }
+    return json.dumps(words, ensure_ascii=False, indent=1) + "\n"
+
+
 def generate() -> dict[Path, str]:
     app, catalogue = describe_api()
     document = openapi_document(app)
@@ -225,6 +239,7 @@ def generate() -> dict[Path, str]:
         SOURCE / "client/operations.py": operations,
         SOURCE / "cli/camera_options.py": _command_options(),
         SOURCE / "web/page/src/operations.ts": _typescript(schemas, for_page),
+        SOURCE / "web/page/src/health/problemWords.json": _problem_words(),
     }
 
 

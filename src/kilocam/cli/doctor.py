@@ -26,11 +26,12 @@ from kilocam.analysis.models.manifest import (
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.analysis.workers.worker_pool import PoolOptions, WorkerPool, worker_command
 from kilocam.cli.check_result import CheckResult
+from kilocam.cli.doctor_health import examine_health
 from kilocam.cli.doctor_outputs import examine_outputs
 from kilocam.cli.doctor_shards import examine_shards
 from kilocam.cli.startup import check_cameras, choose_address, listen_address
 from kilocam.cli.sub_stream_offer import examine_sub_streams
-from kilocam.core import ConfigError, format_time, url_scheme
+from kilocam.core import ConfigError, url_scheme
 from kilocam.core.data_dir import DataDir
 from kilocam.core.machine.kernel_clock import synchronised_time_us
 from kilocam.core.settings import LlmSettings, Settings
@@ -43,7 +44,7 @@ from kilocam.media.gstreamer_process import INSTALL_COMMAND, is_installed
 from kilocam.media.hwaccel import DeviceTrial, try_devices
 from kilocam.outputs import check_outputs
 from kilocam.record import DiskIdentities
-from kilocam.supervisor.status import read_failures, running_supervisor
+from kilocam.supervisor.status import running_supervisor
 
 _MIN_OPEN_FILES = 4096
 _WRITE_TEST_MB = 64
@@ -54,7 +55,7 @@ def run_checks(installation: Installation, http: str | None = None) -> Iterator[
     """Run all checks. They change nothing; those of disks and store write and delete a file."""
     yield _files()
     yield _clock()
-    yield from examine_failures(installation.data)
+    yield from examine_health(installation.data)
     yield examine_cameras(installation.settings)
     yield from examine_sub_streams(installation.settings, installation.data.root)
     yield examine_streams(installation.settings)
@@ -93,14 +94,6 @@ def run_checks(installation: Installation, http: str | None = None) -> Iterator[
     yield CheckResult(name="packet scanner", ok=True, text=scanner_name())
     yield examine_decoders(asyncio.run(try_devices()))
     yield _program("ffmpeg", "only `kilocam bench record` needs it", "apt-get install ffmpeg")
-
-
-def examine_failures(data: DataDir) -> Iterator[CheckResult]:
-    """The lasting failures of a Kilocam that runs on this machine."""
-    for each in read_failures(data.run):
-        text = ": ".join(filter(None, (each.subject, each.detail)))
-        remedy = f"the running Kilocam reports this since {format_time(each.since_us)}"
-        yield CheckResult(name=each.kind.replace("_", " "), ok=False, text=text, remedy=remedy)
 
 
 def examine_cameras(settings: Settings) -> CheckResult:

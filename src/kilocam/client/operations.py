@@ -94,6 +94,7 @@ from kilocam.client.schemas import (
     PresetTurn,
     PrivacyOut,
     ProbeOut,
+    ProblemKindList,
     PushKeyOut,
     ResultList,
     RetentionOut,
@@ -1012,6 +1013,10 @@ class ClientOperations:
     @operation("GET", "/v1/health")
     def get_health(self, *, brief: bool = ...) -> HealthOut:
         """Get what is wrong and since when; works without the database."""
+
+    @operation("GET", "/v1/problem-kinds")
+    def list_problem_kinds(self, *, language: str = ...) -> ProblemKindList:
+        """List the kinds of problems that alerts can name."""
 
     @operation("GET", "/v1/cameras/{id}/still.jpg")
     def get_still(self, *, id: str, width: int = ...) -> bytes:

@@ -1205,6 +1205,17 @@ class HealthOut(TypedDict):
     usage: HealthUsageOut | None
 
 
+class ProblemKindOut(TypedDict):
+    kind: str
+    title: str
+    advice: str
+
+
+class ProblemKindList(TypedDict):
+    items: list[ProblemKindOut]
+    next_cursor: NotRequired[None]
+
+
 class ActiveCameraList(TypedDict):
     silent_regions: NotRequired[list[str]]
     items: list[str]

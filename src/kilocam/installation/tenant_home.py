@@ -7,7 +7,8 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from kilocam.core import CameraKey
+from kilocam.core import CameraKey, now_us
+from kilocam.core.languages import use_language
 from kilocam.core.settings import StreamSettings
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.database import TenantDatabase
@@ -19,6 +20,7 @@ from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.installation.installation import Installation
 from kilocam.notifications import Presence
 from kilocam.notifications.muted_cameras import load_muted_cameras, set_muted
+from kilocam.notifications.problems.published import PublishedProblems
 from kilocam.outputs import OutgoingEvent
 from kilocam.outputs.home_assistant.interfaces import EventMoments, HomeCamera, HomeState
 from kilocam.outputs.home_assistant.sensor_states import is_shown
@@ -50,7 +52,7 @@ class TenantHome:
         self._faults = CameraFaultStore(database)
 
     async def load_state(self) -> HomeState:
-        """Read cameras and mode."""
+        """Read cameras, mode and problems."""
         tenant, rules, documents = self._tenant, self._fleet.rules, self._fleet.documents
         zones = defaultdict[str, list[tuple[str, str]]](list)
         faults = defaultdict[str, set[str]](set)
@@ -74,7 +76,13 @@ class TenantHome:
             for each in await self._fleet.camera_names(tenant)
         }
         presence = await documents.get_or(tenant, Presence())
-        return HomeState(cameras=cameras, is_away=presence.mode == "away")
+        published = await documents.get_or(tenant, PublishedProblems())
+        with use_language(self._installation.settings.site.language):
+            has_problems, problems = published.describe(now_us())
+        return HomeState(
+            cameras=cameras, is_away=presence.mode == "away", has_problems=has_problems,
+            problems=problems,
+        )  # fmt: skip
 
     async def zone_visits(self, items: Sequence[OutgoingEvent]) -> ZoneVisits:
         """When these events were in which zones."""

@@ -88,7 +88,7 @@ TABLE = [
     (PEOPLE, VIEWERS, "get_timeline get_adjacent_event search_area get_analysis_details"),
     (PEOPLE | {"screen"}, None, "list_cameras get_status list_layouts get_plan"),
     (PEOPLE | {"screen"}, None, "list_active_cameras"),
-    (PEOPLE, None, "get_health list_sites"),
+    (PEOPLE, None, "get_health list_problem_kinds list_sites"),
 ]  # fmt: skip
 EXPECTED = {name: (gate, yard) for gate, yard, names in TABLE for name in names.split()}
 VALUES = {

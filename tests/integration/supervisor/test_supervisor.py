@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from kilocam.cli.doctor import examine_failures
+from kilocam.cli.doctor_health import examine_health
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.files import write_atomic
@@ -568,7 +568,7 @@ async def test_failure_has_no_secrets_and_ends_with_its_process(
 ) -> None:
     async with running(run_dir, [role("a", "failing", journal)]) as supervisor:
         await until(lambda: bool(read_failures(run_dir)))
-        (line,) = examine_failures(DataDir(run_dir.parent))
+        line, _without_api = examine_health(DataDir(run_dir.parent))
         assert (line.name, line.ok) == ("link down", False)
         assert "central refuses" in line.text
         assert "hunter2" not in (run_dir / "status.json").read_text()

@@ -3,13 +3,17 @@
 import asyncio
 import json
 import logging
+import re
 from dataclasses import asdict
+from pathlib import Path
 
 import pytest
 from bench.harness.clock import FakeClock
 
+import kilocam
 from kilocam.core import KilocamError, RetryDelay, failures
 from kilocam.core.failures import MAX_FAILURES, LastingFailure, current_failures
+from kilocam.core.problem_kinds import PROBLEM_KINDS
 
 S = 1_000_000
 T0 = 1_800_000_000 * S
@@ -75,3 +79,16 @@ def test_retried_work_shows_from_a_minute_of_failures_until_it_ends(monkeypatch)
     with pytest.raises(TimeoutError):
         asyncio.run(asyncio.wait_for(retry.wait(OSError()), 0.01))
     assert current_failures() == []
+
+
+def test_each_kind_that_the_source_reports_has_words():
+    reported = re.compile(
+        r'(?:LastingFailure\(\s*|(?:[fF]inding|FailureReport)[(,]\s*kind=)"(\w+)"'
+    )
+    source = Path(kilocam.__file__).parent
+    files = (each for each in source.rglob("*.py") if "node_modules" not in each.parts)
+    texts = [
+        text for each in files if re.search("HealthFinding|core.failures", text := each.read_text())
+    ]
+    kinds = {kind for text in texts for kind in reported.findall(text)}
+    assert {"not_copied", "link_down"} <= kinds <= PROBLEM_KINDS.keys()

@@ -2,6 +2,7 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping
+from dataclasses import replace
 
 from kilocam.core.settings import StreamSettings
 from kilocam.fleet import DEFAULT_TENANT
@@ -14,6 +15,8 @@ from kilocam.outputs.home_assistant.entities import (
     OFF,
     ON,
     PICTURE,
+    PROBLEM,
+    UNKNOWN,
     HomeDevice,
     HomeEntity,
     class_sensor,
@@ -30,6 +33,7 @@ MAX_MESSAGES = 500
 """Of one turn, roughly. So events do not wait until a thousand cameras are announced."""
 MAX_TAKEN_OVER = 30_000
 """Entities of earlier runs that wait to be compared; a broker can make up any number."""
+_PAYLOADS = {True: ON, False: OFF, None: UNKNOWN}
 
 
 class HomeDevices:
@@ -73,7 +77,7 @@ class HomeDevices:
         changes: list[tuple[str, str]] = []
         for id_ in dict.fromkeys(("", *self._compared, *active, *state.cameras, *self._retained)):
             paths = frozenset(active.get(id_, ()))
-            inputs = (state.cameras.get(id_), paths) if id_ else state.is_away
+            inputs = (state.cameras.get(id_), paths) if id_ else replace(state, cameras={})
             if self._compared.get(id_) == inputs:
                 continue
             wanted, before = dict(self._messages(id_, state, paths)), self._retained.pop(id_, {})
@@ -93,17 +97,21 @@ class HomeDevices:
         self, id_: str, state: HomeState, paths: Collection[str]
     ) -> Iterator[tuple[str, str | None]]:
         tenant = self._stream.tenant
+        device = HomeDevice(tenant, id_)
+        entities: Mapping[HomeEntity, bool | None]
         if camera := state.cameras.get(id_):
             name, entities = camera.name, self._entities(id_, camera, paths)
-        elif not id_ and self._stream.switches:
+        elif not id_:
             name = "Kilocam" if tenant == DEFAULT_TENANT else f"Kilocam {tenant}"
-            entities = {AWAY: state.is_away}
+            entities = {AWAY: state.is_away} if self._stream.switches else {}
+            if state.problems:
+                entities = {**entities, PROBLEM: state.has_problems}
+                yield device.problems_topic, state.problems
         else:
             return
-        device = HomeDevice(tenant, id_)
         for entity, is_on in entities.items():
             yield device.config_topic(entity), device.config(entity, name, self._availability_topic)
-            yield device.topic(entity), None if entity is PICTURE else ON if is_on else OFF
+            yield device.topic(entity), None if entity is PICTURE else _PAYLOADS[is_on]
 
     def _entities(
         self, id_: str, camera: HomeCamera, paths: Collection[str]

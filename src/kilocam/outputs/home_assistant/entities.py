@@ -12,7 +12,7 @@ from kilocam.core.types.analysis_results import SOUND
 from kilocam.core.types.reported_events import FAULT_LABELS
 
 CONFIG_TOPICS = "homeassistant/+/+/+/config"
-ON, OFF = "ON", "OFF"
+ON, OFF, UNKNOWN = "ON", "OFF", "None"
 COMMAND_SUFFIX = "/set"
 
 
@@ -42,6 +42,7 @@ FAULT_SENSORS: dict[str, HomeEntity] = {
 PICTURE = HomeEntity("picture", "last event", platform="image")
 NOTIFICATIONS = HomeEntity("notifications", "notifications", platform="switch")
 AWAY = HomeEntity("away", "away", platform="switch")
+PROBLEM = HomeEntity("problem", "problem", "problem")
 
 
 def zone_sensor(name: str, title: str = "") -> HomeEntity:
@@ -73,6 +74,11 @@ class HomeDevice:
         """The topic of an entity's state or picture."""
         return "/".join(filter(None, ("kilocam", self.tenant, self.camera, entity.path)))
 
+    @property
+    def problems_topic(self) -> str:
+        """That of the attributes of `PROBLEM`."""
+        return f"kilocam/{self.tenant}/problems"
+
     def config_topic(self, entity: HomeEntity) -> str:
         """The discovery topic of an entity; an empty message removes the entity."""
         return f"homeassistant/{entity.platform}/{self._id}/{entity.path.replace('/', '_')}/config"
@@ -93,6 +99,8 @@ class HomeDevice:
             config |= {"state_topic": self.topic(entity), "payload_on": ON, "payload_off": OFF}
         if entity.platform == "switch":
             config["command_topic"] = self.topic(entity) + COMMAND_SUFFIX
+        if entity is PROBLEM:
+            config["json_attributes_topic"] = self.problems_topic
         if entity.device_class:
             config["device_class"] = entity.device_class
         if entity in FAULT_SENSORS.values():

@@ -29,6 +29,10 @@ class HomeState:
 
     cameras: Mapping[str, HomeCamera]
     is_away: bool = False
+    has_problems: bool | None = None
+    """None: Health has not checked everything."""
+    problems: str = ""
+    """The list of Health, as a JSON object; empty before its first check."""
 
 
 class EventMoments(NamedTuple):

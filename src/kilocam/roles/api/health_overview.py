@@ -7,8 +7,8 @@ from functools import partial
 from kilocam.api.operations.cameras.cameras import CameraStatusSource
 from kilocam.api.operations.health.camera_checks import CameraChecks
 from kilocam.api.operations.health.camera_effort import list_efforts
+from kilocam.api.operations.health.checks import HealthCheck
 from kilocam.api.operations.health.failure_checks import FailureChecks
-from kilocam.api.operations.health.findings import Audience, HealthCheck, HealthFinding
 from kilocam.api.operations.health.overview import HealthOperations
 from kilocam.api.operations.health.site_checks import site_check
 from kilocam.api.operations.health.system_checks import SystemChecks
@@ -21,6 +21,11 @@ from kilocam.database.shard_health import shard_problem
 from kilocam.events.store.active_cameras import load_active_cameras
 from kilocam.fleet.reports import ReportReader
 from kilocam.installation.installation import Installation
+from kilocam.notifications import NotificationService
+from kilocam.notifications.problems.findings import (
+    Audience,
+    HealthFinding,
+)
 from kilocam.outputs import OutputStatus, OutputStatusReader, cursor_name
 from kilocam.outputs.stored_outputs import StoredOutput
 from kilocam.retention.storage_reports import StorageReport
@@ -38,6 +43,7 @@ def health_operations(
     models: ModelSource,
     model_report: Callable[[], Awaitable[str | None]],
     efforts: EffortReports | None = None,
+    notifications: NotificationService | None = None,
     clock: Clock | None = None,
 ) -> HealthOperations:
     """The operation behind the page Health; `statuses` must have the cameras' faults."""
@@ -63,7 +69,10 @@ def health_operations(
         clock,
     )
     efforts_of = partial(list_efforts, statuses, efforts or EffortReports(clock))
-    overview = HealthOperations(checks, failures, fleet, system.storage, clock, efforts=efforts_of)
+    overview = HealthOperations(
+        checks, failures, fleet, system.storage, clock, efforts=efforts_of,
+        is_checker=notifications.checks_health if notifications else None,
+    )  # fmt: skip
     overview.add(site_check(stores.regions, overview.health))
     return overview
 

@@ -14,12 +14,15 @@ from kilocam.api.operations.health import wall
 from kilocam.api.operations.health.overview import HealthIn
 from kilocam.core import format_time, now_us, parse_time
 from kilocam.core.ids import subpartitions_of
+from kilocam.core.settings import StreamSettings
 from kilocam.core.types.analysis_effort import Effort, EffortReport, EffortReports
 from kilocam.core.types.reported_events import FaultVerdict
 from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events import CameraFaultStore
 from kilocam.fleet import SYSTEM, Principal, Role
+from kilocam.installation.tenant_home import TenantHome
 from kilocam.outputs.cursors import OutputCursorStore
+from kilocam.outputs.home_assistant.bridge import HomeBridge
 from kilocam.retention.storage_reports import StorageReport
 from kilocam.roles.api.health_overview import health_operations
 
@@ -238,3 +241,44 @@ async def test_one_cause_is_one_problem(api):
         ("offline", "yard"), ("onvif_failing", "gate"), ("short_of_space", "north"),
         ("task_failing", "a (+2)"),
     }  # fmt: skip
+
+
+async def test_kinds_of_problems_are_listed_in_each_language(api):
+    viewer = await api.user("Vi", grants=FRONT)
+    titles = set()
+    for language in ("en", "DE", "es"):
+        items = ok(await viewer.get("/v1/problem-kinds", params={"language": language}))["items"]
+        assert all(each["title"] and each["advice"] for each in items)
+        titles |= {each["title"] for each in items if each["kind"] == "not_copied"}
+    assert len(titles) == 3
+    assert (await viewer.get("/v1/problem-kinds?language=xx")).status_code == 422
+
+
+async def test_home_assistant_gets_the_list_of_its_tenant_without_details(api):
+    clock = FakeClock(now_us())
+    server = start_server(api, clock)
+
+    async def published(tenant="default"):
+        stream = StreamSettings(name="home", kind="mqtt", url="mqtt://broker", tenant=tenant)
+        home = TenantHome(api.installation, api.stores.database, api.stores.audit_log, stream)
+        topics = dict(await HomeBridge(stream, home, clock, "status").update([]))
+        config = json.loads(topics[f"homeassistant/binary_sensor/kilocam-{tenant}/problem/config"])
+        return topics[config["state_topic"]], json.loads(topics[config["json_attributes_topic"]])
+
+    report(api, ready=False)
+    await server.watch()
+    assert await published() == ("None", {"count": 0, "problems": []})
+    clock.advance(20 * S)
+    report(api, {GATE: DEAD}, warning="only 2 days fit")
+    await server.watch()
+    state, listed = await published()
+    assert (state, [(e["title"], e["camera"] or e["subject"]) for e in listed["problems"]]) == (
+        "ON", [("Offline", "gate"), ("Too little disk space", "north")]
+    )  # fmt: skip
+    assert not any(each in str(listed) for each in ("2 days", "rtsp"))
+    theirs = str(await published("other"))
+    assert not any(each in theirs for each in ("gate", "north"))
+    report(api)
+    clock.advance(60 * S)
+    await server.watch()
+    assert await published() == ("OFF", {"count": 0, "problems": []})

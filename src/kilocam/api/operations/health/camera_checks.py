@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import partial
 
 from kilocam.api.operations.cameras.cameras import UNREPORTED, CameraStatusSource
-from kilocam.api.operations.health.findings import OFF, UNCHECKED, HealthCheck, HealthFinding
+from kilocam.api.operations.health.checks import STARTING_US, HealthCheck
 from kilocam.api.operations.health.shared_results import SharedResults
 from kilocam.core import CameraKey, Clock
 from kilocam.core.cache import Cache
@@ -19,6 +19,11 @@ from kilocam.core.types.reported_status import (
 from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.events import CameraWindowCounts, EventQueries
 from kilocam.fleet import Fleet, FleetUnavailable
+from kilocam.notifications.problems.findings import (
+    OFF,
+    UNCHECKED,
+    HealthFinding,
+)
 
 _FRESH_US = 2 * SECOND_US
 _DATABASE_S = 4.0
@@ -28,7 +33,7 @@ _MIN_SKIPPED = 30
 _NEEDLESS = ("quiet", "camera")
 _MAX_TENANTS = 10_000
 _UNREPORTED = HealthFinding(
-    kind="offline", cause="unknown", detail=UNREPORTED, is_usual_at_start=True
+    kind="offline", cause="unknown", detail=UNREPORTED, usual_for_us=STARTING_US
 )
 
 
@@ -133,7 +138,9 @@ def _faults(camera: str, status: ReportedCameraStatus) -> Iterator[HealthFinding
     finding = partial(HealthFinding, camera=camera)
     for fault in status.faults:
         if fault.label != "offline":
-            yield finding(kind=fault.label, detail=fault.text, since_us=fault.start_us)
+            yield finding(
+                kind=fault.label, detail=fault.text, since_us=fault.start_us, event=fault.event
+            )
     if status.reason:
         kind = "not_stored" if status.reason.startswith(NOT_STORED) else "bad_video"
         yield finding(kind=kind, detail=status.reason)

@@ -1,17 +1,19 @@
 """The lasting failures that processes report, on this machine and on the others."""
 
-from collections import defaultdict
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from kilocam.api.operations.health.findings import Audience, HealthFinding
 from kilocam.api.operations.health.shared_results import SharedResults
 from kilocam.api.operations.system.machines import MachineSource
 from kilocam.core import Clock
-from kilocam.core.failures import TASK_FAILING, FailureReport
+from kilocam.core.failures import FailureReport
 from kilocam.core.units import SECOND_US
 from kilocam.machines import MachineError
+from kilocam.notifications.problems.findings import (
+    Audience,
+    HealthFinding,
+)
 
 _FRESH_US = 2 * SECOND_US
 _ByMachine = dict[str, Sequence[FailureReport]]
@@ -39,14 +41,14 @@ class FailureChecks:
         self._machines = machines
         self._results = SharedResults[_ByMachine](1, clock)
 
-    async def find(self, tenant: str) -> dict[str, list[HealthFinding]]:
-        """By area, for the callers of a tenant."""
-        found = defaultdict[str, list[HealthFinding]](list)
-        for machine, reports in (await self._results.get("", _FRESH_US, self._read)).items():
-            for each in reports:
-                if not each.camera or each.tenant == tenant:
-                    found[each.area].append(_finding(each, machine, tenant))
-        return found
+    async def find(self, tenant: str) -> list[HealthFinding]:
+        """For the callers of a tenant."""
+        return [
+            replace(_finding(each, machine, tenant), area=each.area, is_failure=True)
+            for machine, reports in (await self._results.get("", _FRESH_US, self._read)).items()
+            for each in reports
+            if not each.camera or each.tenant == tenant
+        ]
 
     async def _read(self) -> _ByMachine:
         if self._machines is None:
@@ -55,29 +57,6 @@ class FailureChecks:
         with suppress(MachineError):  # the area of the machines is unchecked then
             found = {each.name: each.failures for each in (await self._machines.states()).machines}
         return found | {self._own_name: await self._read_local()}
-
-
-def without_consequences(
-    failures: Iterable[HealthFinding], known: Sequence[HealthFinding]
-) -> list[HealthFinding]:
-    """One cause is one problem: without failures that a known problem explains.
-
-    Tasks that fail for the same reason become one finding.
-    """
-    offline = {each.camera for each in known if each.kind == "offline"}
-    has_database = all(each.kind != "database_away" for each in known)
-    details = "\n".join({each.detail for each in known if not each.camera})
-    alike = defaultdict[str, list[HealthFinding]](list)
-    for each in failures:
-        is_task = each.kind == TASK_FAILING
-        if each.camera in offline or (is_task and not has_database):
-            continue
-        if not each.detail or each.detail not in details:
-            alike[each.detail if is_task else each.key].append(each)
-    return [
-        replace(first, subject=f"{first.subject} (+{len(others)})") if others else first
-        for first, *others in alike.values()
-    ]
 
 
 def _finding(report: FailureReport, machine: str, tenant: str) -> HealthFinding:

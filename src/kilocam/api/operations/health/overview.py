@@ -1,35 +1,40 @@
-"""The operation that tells whether all is well, or what is wrong and since when."""
+"""The operations that tell whether all is well, or what is wrong and since when."""
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from itertools import chain
 from typing import Annotated, Literal
 
 import psutil
-from pydantic import Field
+from pydantic import AfterValidator, Field
 
 from kilocam import __version__
 from kilocam.api.catalogue import Caller, Catalogue, Operation, Reach
 from kilocam.api.mask_access import redact_urls_for
 from kilocam.api.operations.health.camera_effort import CameraEffortOut
-from kilocam.api.operations.health.failure_checks import FailureChecks, without_consequences
-from kilocam.api.operations.health.findings import (
-    OFF,
-    UNCHECKED,
-    Audience,
-    HealthCheck,
-    HealthFinding,
-)
+from kilocam.api.operations.health.checks import HealthCheck
+from kilocam.api.operations.health.failure_checks import FailureChecks
 from kilocam.api.operations.health.problem_starts import ProblemStarts
 from kilocam.api.operations.health.shared_results import SharedResults
 from kilocam.core import Clock, KilocamError, RetryDelay, format_time
+from kilocam.core.languages import ENGLISH, parse_language, use_language
+from kilocam.core.problem_kinds import PROBLEM_KINDS, describe_problem
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.units import SECOND_US
 from kilocam.fleet import SYSTEM, Fleet, Role
 from kilocam.fleet.reports import ReportReader
+from kilocam.notifications.problems.findings import (
+    OFF,
+    UNCHECKED,
+    Audience,
+    HealthFinding,
+    HealthReport,
+)
+from kilocam.notifications.problems.published import PublishedProblems
 from kilocam.retention.storage_reports import StorageReport
 
 _CHECK_S = 6.0
@@ -98,8 +103,32 @@ class HealthOut(ApiModel):
     usage: Annotated[HealthUsageOut | None, Field(description="Only for the owner's operators.")]
 
 
+class ListProblemKinds(ApiModel):
+    """The language of the texts, such as `de`."""
+
+    language: Annotated[str, AfterValidator(parse_language)] = ENGLISH
+
+
+class ProblemKindOut(ApiModel):
+    """What is wrong, and what to do."""
+
+    kind: str
+    title: str
+    advice: str
+
+
+class ProblemKindList(ApiModel):
+    """The most harmful first."""
+
+    items: list[ProblemKindOut]
+    next_cursor: None = None
+
+
 class HealthOperations:
-    """Runs the checks for callers, and by itself, to notice when a problem begins."""
+    """Runs the checks for callers, and by itself, to notice when a problem begins.
+
+    Of several API servers, the one for which `is_checker` holds publishes a tenant's problems.
+    """
 
     def __init__(
         self,
@@ -110,7 +139,9 @@ class HealthOperations:
         clock: Clock,
         *,
         efforts: Callable[[Caller], Awaitable[list[CameraEffortOut]]],
+        is_checker: Callable[[str], Awaitable[bool]] | None = None,
     ) -> None:
+        self._is_checker = is_checker
         self._checks = list(checks)
         self._failures = failures
         self._fleet = fleet
@@ -127,32 +158,36 @@ class HealthOperations:
         self._checks.append(check)
 
     def register(self, catalogue: Catalogue) -> None:
-        """Add the operation to the catalogue."""
+        """Add the operations to the catalogue."""
         catalogue.add(Operation(
             name="get_health",
             summary="Get what is wrong and since when; works without the database.",
             method="GET", path="/v1/health", needs=Role.VIEWER, reach=Reach.PERMITTED,
             takes=HealthIn, gives=HealthOut, call=self.health,
         ))  # fmt: skip
+        catalogue.add(Operation(
+            name="list_problem_kinds", summary="List the kinds of problems that alerts can name.",
+            method="GET", path="/v1/problem-kinds", needs=Role.VIEWER, reach=Reach.PERMITTED,
+            takes=ListProblemKinds, gives=ProblemKindList, call=_list_kinds,
+        ))  # fmt: skip
 
     async def health(self, caller: Caller, given: HealthIn) -> HealthOut:
         """The caller's part of the shared results."""
-        checks = [each for each in self._checks if each.audience.includes(caller)]
-        results = await asyncio.gather(*(self._findings(each, caller.tenant) for each in checks))
-        found = {
-            check.area: _visible(caller, its)
-            for check, its in zip(checks, results, strict=True)
-            if check.is_shown_if_off or _state(its) != "off"
+        user = caller.principal
+        found: dict[str, list[HealthFinding]] = {
+            each.area: [] for each in self._checks if each.audience.includes(user)
         }
-        known = [each for its in found.values() for each in its]
-        for area, its in (await self._failures.find(caller.tenant)).items():
-            if shown := without_consequences(_visible(caller, its), known):
-                found[area] = [*found.get(area, ()), *shown]
+        report = await self.report(caller.tenant, None if user.cameras is None else found)
+        for each in report.shown_to(user):
+            found.setdefault(each.area, []).append(each)
+        for check in self._checks:
+            if not check.is_shown_if_off and _state(found.get(check.area, ())) == "off":
+                del found[check.area]
         areas = [HealthAreaOut(name=area, state=_state(its)) for area, its in found.items()]
         problems = [(area, each) for area, its in found.items() for each in its if each.is_problem]
         is_partial = any(each.state == "unchecked" for each in areas)
         usage = None
-        if not given.brief and Audience.OWNING_OPERATORS.includes(caller):
+        if not given.brief and Audience.OWNING_OPERATORS.includes(user):
             usage = await self._usage.get("", 5 * SECOND_US, self._measure_usage)
         return HealthOut(
             state="problems" if problems else "unchecked" if is_partial else "well",
@@ -164,23 +199,37 @@ class HealthOperations:
             usage=usage,
         )
 
+    async def report(self, tenant: str, areas: Collection[str] | None = None) -> HealthReport:
+        """The findings of all checks, or those of some areas, and the failures of processes."""
+        checks = [each for each in self._checks if areas is None or each.area in areas]
+        results = await asyncio.gather(*(self._findings(each, tenant) for each in checks))
+        return HealthReport([*chain(*results), *await self._failures.find(tenant)])
+
     async def run(self) -> None:
         """Watch until cancelled."""
         retry = RetryDelay(_log, "checking the health", first_s=5, longest_s=_WATCH_EVERY_S)
         await retry.repeat(self.watch, every_s=_WATCH_EVERY_S)
 
     async def watch(self) -> None:
-        """Check all tenants, and store since when their problems last."""
+        """Check all tenants, and store their problems, and since when these last."""
         with suppress(KilocamError):  # a database that is away is one of the findings
             self._tenants = await self._fleet.tenant_ids()
             known = {SYSTEM, *self._tenants}
             self._starts = {key: each for key, each in self._starts.items() if key[0] in known}
         for tenant in self._tenants:
             if tenant != SYSTEM:
-                await asyncio.gather(*(self._findings(each, tenant) for each in self._checks))
+                report = await self.report(tenant)
+                with suppress(KilocamError):
+                    await self._publish(tenant, report)
         for starts in list(self._starts.values()):
             with suppress(KilocamError):
                 await starts.save(self._fleet.documents)
+
+    async def _publish(self, tenant: str, report: HealthReport) -> None:
+        if self._is_checker is None or await self._is_checker(tenant):
+            published = PublishedProblems.of(tenant, report, self._clock.wall_us())
+            if published != await self._fleet.documents.get_or(tenant, PublishedProblems()):
+                await self._fleet.documents.put(tenant, published)
 
     async def _findings(self, check: HealthCheck, tenant: str) -> list[HealthFinding]:
         owner = tenant if check.is_for_tenant else SYSTEM
@@ -194,6 +243,13 @@ class HealthOperations:
         except (KilocamError, OSError, ValueError, KeyError) as error:  # the last three: files
             _log.debug("%s of tenant %s cannot be checked: %r", check.area, owner, error)
             found = [HealthFinding(kind=UNCHECKED)]
+        found = [
+            replace(
+                each, area=check.area,
+                audience=check.audience if each.audience is Audience.ALL else each.audience,
+            )
+            for each in found
+        ]  # fmt: skip
         key = owner, check.area
         return self._starts.setdefault(key, ProblemStarts(*key, self._clock)).date(found)
 
@@ -206,19 +262,6 @@ class HealthOperations:
         )
 
 
-def _visible(caller: Caller, findings: Sequence[HealthFinding]) -> list[HealthFinding]:
-    """Findings that differ only in a hidden name become one, which hides their number too."""
-    audiences = {each for each in Audience if each.includes(caller)}
-    permitted = caller.principal.cameras
-    shown = (
-        each if each.detail_audience in audiences else replace(each, subject="", detail="")
-        for each in findings
-        if each.audience in audiences and (not each.camera or caller.principal.sees(each.camera))
-        if each.cameras is None or permitted is None or permitted & each.cameras
-    )
-    return list({each.key: each for each in shown}.values())
-
-
 def _state(findings: Sequence[HealthFinding]) -> _AreaState:
     kinds = {each.kind for each in findings}
     if kinds - {UNCHECKED, OFF}:
@@ -227,7 +270,16 @@ def _state(findings: Sequence[HealthFinding]) -> _AreaState:
 
 
 def _problem_out(caller: Caller, area: str, found: HealthFinding) -> HealthProblemOut:
+    subject = f"{found.subject} (+{found.others})" if found.others else found.subject
     return HealthProblemOut(
-        area=area, kind=found.kind, camera=found.camera, subject=found.subject, cause=found.cause,
+        area=area, kind=found.kind, camera=found.camera, subject=subject, cause=found.cause,
         detail=redact_urls_for(caller, found.detail), since=format_time(found.since_us or 0),
     )  # fmt: skip
+
+
+async def _list_kinds(_caller: Caller, given: ListProblemKinds) -> ProblemKindList:
+    with use_language(given.language):
+        words = {kind: describe_problem(kind) for kind in PROBLEM_KINDS}
+    return ProblemKindList(
+        items=[ProblemKindOut(kind=k, title=e.title, advice=e.advice) for k, e in words.items()]
+    )

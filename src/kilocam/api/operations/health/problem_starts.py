@@ -3,12 +3,14 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.api.operations.health.findings import UNCHECKED, HealthFinding
 from kilocam.core import Clock
 from kilocam.core.units import MINUTE_US
 from kilocam.fleet import Document, DocumentStore
+from kilocam.notifications.problems.findings import (
+    UNCHECKED,
+    HealthFinding,
+)
 
-_PATIENCE_US = MINUTE_US // 2
 _SETTLING_US = 15 * MINUTE_US
 """After a start, the forecast for the disks needs minutes until it warns again."""
 
@@ -46,7 +48,7 @@ class ProblemStarts:
         self._earlier = {key: us for key, us in self._earlier.items() if key not in found}
         return [
             replace(each, kind=UNCHECKED)
-            if each.is_usual_at_start and now_us - found[each.key] < _PATIENCE_US
+            if each.usual_for_us and now_us - found[each.key] < each.usual_for_us
             else each
             for each in dated
         ]

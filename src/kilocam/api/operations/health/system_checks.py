@@ -5,18 +5,18 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from kilocam.api.operations.health.findings import (
-    OFF,
-    UNCHECKED,
-    Audience,
-    HealthCheck,
-    HealthFinding,
-)
+from kilocam.api.operations.health.checks import STARTING_US, HealthCheck
 from kilocam.api.operations.system.machines import MachineSource
 from kilocam.api.operations.system.model_catalogue import ModelSource
 from kilocam.api.operations.system.models import ModelList
 from kilocam.fleet.reports import ReportReader
 from kilocam.machines import MachineError
+from kilocam.notifications.problems.findings import (
+    OFF,
+    UNCHECKED,
+    Audience,
+    HealthFinding,
+)
 from kilocam.outputs import OutputStatus
 from kilocam.retention.storage_reports import StorageReport
 from kilocam.retention.store_reports import StoreReport
@@ -64,7 +64,9 @@ class SystemChecks:
         for each in reports:
             finding = partial(HealthFinding, subject=each.machine, detail_audience=owners)
             if each.warning:
-                found.append(finding(kind="short_of_space", detail=each.warning))
+                found.append(
+                    finding(kind="short_of_space", detail=each.warning, audience=Audience.VIEWERS)
+                )
             if problem := each.thinning_problem:
                 found.append(finding(kind="not_thinned", detail=problem, audience=owners))
         return found + [
@@ -81,7 +83,7 @@ class SystemChecks:
                 kind=f"output_{each.state}",
                 subject=each.name,
                 detail=each.last_error if each.state == "failing" else "",
-                is_usual_at_start=each.state == "stopped",
+                usual_for_us=STARTING_US if each.state == "stopped" else 0,
             )
             for each in outputs
             if each.state in ("failing", "stopped")
@@ -91,14 +93,15 @@ class SystemChecks:
         states = await self.machines.states()
         finding = partial(HealthFinding, detail_audience=Audience.INSTALLATION)
         found = [
-            finding(
-                kind="machine_away" if each.state == "away" else "machine_problem",
-                subject=each.name,
-                detail="; ".join(each.problems.values()),
-                since_us=each.away_since_us,
-            )
+            finding(kind="machine_problem", subject=e.name, detail="; ".join(e.problems.values()))
+            for e in states.machines
+            if e.state != "away" and e.problems
+        ]
+        away = partial(HealthFinding, kind="machine_away", audience=Audience.OWNING_VIEWERS)
+        found += [
+            away(subject=each.name, since_us=each.away_since_us)
             for each in states.machines
-            if (not each.is_drained if each.state == "away" else each.problems)
+            if each.state == "away" and not each.is_drained
         ]
         if states.problems:
             found.append(
@@ -106,16 +109,21 @@ class SystemChecks:
             )
         waiting = [name for name, is_ready in (await self.readiness()).items() if not is_ready]
         return found + [
-            HealthFinding(kind="process_down", subject=name, is_usual_at_start=True)
+            HealthFinding(kind="process_down", subject=name, usual_for_us=STARTING_US)
             for name in waiting
         ]
 
     async def _check_models(self, _tenant: str) -> list[HealthFinding]:
+        machines = await self.model_catalogue.machines()
         found = [
-            HealthFinding(kind="model_not_added", subject=model.name, detail=model.problem)
-            for machine in await self.model_catalogue.machines()
+            HealthFinding(
+                kind="model_not_added",
+                subject=f"{model.name}, {machine.machine}" if machines[1:] else model.name,
+                detail=model.problem,
+            )
+            for machine in machines
             for model in machine.models
-            if model.state == "failed"
+            if model.problem
         ]
         if await self.is_analysis_off():
             return [*found, HealthFinding(kind=OFF)]

@@ -124,6 +124,8 @@ export type HealthProblemOut = { area: string; kind: string; camera: string; sub
 export type CameraEffortOut = { effort: string; cause: string; text: string; cameras: Array<string>; };
 export type HealthUsageOut = { cpu_share: number; used_bytes: number; capacity_bytes: number; };
 export type HealthOut = { state: "well" | "problems" | "unchecked"; count: number; areas: Array<HealthAreaOut>; problems: Array<HealthProblemOut>; effort: Array<CameraEffortOut>; version: string; usage: HealthUsageOut | null; };
+export type ProblemKindOut = { kind: string; title: string; advice: string; };
+export type ProblemKindList = { items: Array<ProblemKindOut>; next_cursor?: null; };
 export type ActiveCameraList = { silent_regions?: Array<string>; items: Array<string>; next_cursor?: null; };
 export type StreamOut = { name: string; delivered: number; dead_letters: number; stored_dead_letters: number; updated: string; state: "ok" | "idle" | "failing" | "stopped"; last_delivered: string | null; last_error: string; last_error_at: string | null; };
 export type OutputOut = { name: string; in_settings: boolean; status: StreamOut | null; kind?: "webhook" | "mqtt" | "kafka" | "parquet" | null; target?: string; user?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; pictures?: boolean; switches?: boolean; every?: string | null; };
@@ -329,6 +331,7 @@ export type Operations = {
   get_clip: [{ id: string; from: string; to: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; idempotency_key?: string | null; }, Blob];
   get_timelapse: [{ id: string; from: string; to: string; flat?: string; seconds?: number; idempotency_key?: string | null; }, Blob];
   get_health: [{ brief?: boolean; }, HealthOut];
+  list_problem_kinds: [{ language?: string; }, ProblemKindList];
   get_still: [{ id: string; width?: number; }, Blob];
   list_active_cameras: [{ region?: string; }, ActiveCameraList];
   list_outputs: [{ }, OutputList];
@@ -526,6 +529,7 @@ export const ROUTES = {
   get_clip: ["GET", "/v1/cameras/{id}/clip.mp4"],
   get_timelapse: ["GET", "/v1/cameras/{id}/timelapse.mp4"],
   get_health: ["GET", "/v1/health"],
+  list_problem_kinds: ["GET", "/v1/problem-kinds"],
   get_still: ["GET", "/v1/cameras/{id}/still.jpg"],
   list_active_cameras: ["GET", "/v1/active-cameras"],
   list_outputs: ["GET", "/v1/outputs"],
