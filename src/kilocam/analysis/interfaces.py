@@ -1,6 +1,6 @@
 """Interfaces that the analysis service needs; `kilocam.roles` passes in the implementations."""
 
-from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Mapping, Sequence
 from typing import Protocol, TypeVar
 
 from kilocam.analysis.detection.motion.motion_detection import Grey
@@ -20,14 +20,6 @@ from kilocam.core.types.geometry import Box
 
 TaskT_contra = TypeVar("TaskT_contra", contravariant=True)
 OutcomeT_co = TypeVar("OutcomeT_co", covariant=True)
-
-CameraSwitch = Callable[[CameraKey], Awaitable[bool]]
-"""Whether a service is switched on for a camera; raises a temporary error if that is not known."""
-
-
-async def always_on(_key: CameraKey) -> bool:
-    """The `CameraSwitch` of a service that runs for all cameras."""
-    return True
 
 
 class WindowSource(Protocol):

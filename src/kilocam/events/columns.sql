@@ -45,3 +45,11 @@ coalesce((array_agg(@name order by start desc) filter (where @name <> ''))[1], '
 -- name: newest_attribute_words
 -- Its part of the search words, from a group of contributions.
 (array_agg(@name order by start desc) filter (where @name <> ''))[1]
+
+-- name: recent_windows
+-- The windows of a partition's cameras ($2) that began in [$3, $4) and were analysed since $5.
+select camera, start, ends, looked, changed from window_state
+where tenant = $1 and start >= $3 and start < $4 and outcome = 'looked' and looked >= $5
+  and camera = any(array(
+    select distinct camera from window_count where tenant = $1 and partition = $2
+      and hour >= date_trunc('hour', $3::timestamptz, 'UTC')))

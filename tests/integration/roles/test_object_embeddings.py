@@ -14,6 +14,7 @@ from bench.harness.clock import FakeClock
 from bench.harness.large_models import link_model
 from bench.harness.postgres import Installation, PostgresServer
 from tests.fakes.encoded_footage import RATE, T0, Recording, encode, pictures_of, record
+from tests.fakes.enrichments import analyst_enrichments
 from tests.fakes.picture_searches import PictureSearches
 
 from kilocam.analysis import (
@@ -30,15 +31,13 @@ from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import StoredPieces, picture_at
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, SystemClock, Window
+from kilocam.core.machine.limits import CoreShares
 from kilocam.core.settings import AnalysisSettings, Settings
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
 from kilocam.database import TenantDatabase
-from kilocam.enrichments.embeddings.service import EmbeddingOptions
-from kilocam.events import DisabledClassLog, EventFilter, SimilarityIndex, create_partitions
+from kilocam.enrichments.runner import EnrichmentRunner
+from kilocam.events import EventFilter, SimilarityIndex, create_partitions
 from kilocam.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
-from kilocam.roles.analyst import description_embeddings
-from kilocam.roles.analyst.enrichments import Enrichments, enrichment_services
-from kilocam.roles.analyst.main import LiveResultStorage
 from kilocam.roles.api.embedding_workers import embedding_workers
 
 pytestmark = pytest.mark.asyncio
@@ -90,7 +89,7 @@ def _event(key: CameraKey, number: int, who: str) -> str:
     return event_id(key, T0 + number * S // RATE, PEOPLE.index(who))
 
 
-async def _until(beside: Enrichments, condition: Callable[[], bool]) -> None:
+async def _until(beside: EnrichmentRunner, condition: Callable[[], bool]) -> None:
     async with asyncio.timeout(60):
         while not condition():
             assert not beside.problem
@@ -110,14 +109,11 @@ async def seen_twice(postgres: PostgresServer, street: Recording) -> AsyncIterat
 
 async def _see_twice(database: TenantDatabase, street: Recording) -> None:
     footage, key = RecordedFootage(street), street.key
-    async with enrichment_services(footage, footage, database, SystemClock(), Settings()) as beside:
-        storage = LiveResultStorage(
-            database, DisabledClassLog(database, lambda _: ()), beside.add_objects
-        )
+    async with analyst_enrichments(footage, database) as (beside, storage):
         working = asyncio.create_task(beside.run())
         for number in (40, 50):  # a key frame and another picture of a GOP
             await storage.write_all([_result(key, number)])
-        counts = beside.embeddings.counts if beside.embeddings else {}
+        counts = beside.loops["embeddings"].service.counts
         await _until(beside, lambda: counts["kept"] == 8)
         assert counts["wished"] == 8
         working.cancel()
@@ -164,19 +160,20 @@ async def test_real_model_finds_a_description_among_new_and_older_events(
     models, footage, clock = tmp_path / "models", RecordedFootage(street), FakeClock(T0 + 60 * S)
     shutil.copytree(models_directory(), models, copy_function=os.symlink)
     monkeypatch.setenv("KILOCAM_CACHE", str(tmp_path))
-    monkeypatch.setattr(description_embeddings, "_OPTIONS", EmbeddingOptions(core_share=1.0))
+    monkeypatch.setattr("kilocam.roles.analyst.enrichments._SETTLE_US", 0)
     installation = Installation(postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS))
     await installation.prepare(partitions=True)
     async with installation.database() as database, installation.control() as control:
         await create_partitions(control, T0)
-        async with enrichment_services(footage, footage, database, clock, Settings()) as beside:
-            log = DisabledClassLog(database, lambda _: ())
-            storage = LiveResultStorage(database, log, beside.add_objects)
+        async with analyst_enrichments(footage, database, clock) as (beside, storage):
+            beside.set_shares(CoreShares(embeddings=1.0))
+            descriptions = beside.loops["description_embeddings"]
+            working = asyncio.create_task(descriptions.run())
             await storage.write_all([_result(street.key, 40)])
             link_model(DESCRIPTION_MODEL, models)
+            await _until(beside, lambda: descriptions.is_on)
             await storage.write_all([_result(street.key, 50)])
-            working = asyncio.create_task(beside.descriptions.run())
-            await _until(beside, lambda: beside.descriptions.counts["kept"] == len(PEOPLE))
+            await _until(beside, lambda: descriptions.service.counts["kept"] == len(PEOPLE))
             working.cancel()
             await asyncio.wait([working])
         async with embedding_workers(models, EMBEDDING_MODEL, footage, clock) as workers:
@@ -200,10 +197,9 @@ async def test_embeddings_are_disabled_without_a_model(
     nobody = Settings(analysis=AnalysisSettings(likeness=""))
     async with (
         installation.database() as database,
-        enrichment_services(footage, footage, database, SystemClock(), nobody) as beside,
+        analyst_enrichments(footage, database, settings=nobody) as (beside, _),
     ):
-        assert len(beside.companions) == 3  # OCR, plates and audio
-        assert beside.embeddings is beside.descriptions is None
+        assert beside.loops.keys() == {"ocr", "plates", "audio", "strong_look"}
         result = _result(street.key, 40)
         beside.add_objects(result.window, result.objects)
         assert beside.problem == ""

@@ -33,6 +33,7 @@ from kilocam.analysis.workers.ipc import (
     unpack_answer,
     write_tasks,
 )
+from kilocam.core.background import cancel_tasks
 from kilocam.core.child_process import ChildProcess, start_process
 from kilocam.core.machine.demand import ProcessDemand
 from kilocam.core.machine.resources import machine_cores
@@ -57,6 +58,8 @@ class PoolOptions:
     `shrink_after_s` of low load. None: all start with their first task, and stay."""
     grow_after_s: float = 1.0
     shrink_after_s: float = 60.0
+    idle_s: float | None = None
+    """All workers end after so long without a task, which frees their models. None: they stay."""
     start_s: float = 60.0
     """Deadline for loading the models, which is slow on a busy machine."""
     task_s: float = 20.0
@@ -106,16 +109,16 @@ class WorkerPool(Generic[Task, Outcome]):
         self._stopping: set[_WorkerProcess] = set()
         """Workers that were told to stop. One stays here if the wait for its end is cancelled."""
         self._replacement: asyncio.Task[None] | None = None
+        self._idle_timer: asyncio.Task[None] | None = None
+        self._used_s = 0.0
 
     async def __aenter__(self) -> Self:
         """Start one worker, so that a missing model is reported at once; others start on demand."""
-        self._idle.append(await self._start())
+        await self.keep_started()
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        if self._replacement is not None:
-            self._replacement.cancel()
-            await asyncio.wait([self._replacement])
+        await cancel_tasks([each for each in (self._replacement, self._idle_timer) if each])
         workers = self._all | self._stopping
         await asyncio.gather(*(self._stop(worker, self.options.stop_s) for worker in workers))
 
@@ -167,8 +170,28 @@ class WorkerPool(Generic[Task, Outcome]):
         """Use this command for new workers; existing workers finish their task and are replaced."""
         self._command = tuple(command)
 
+    async def keep_started(self) -> None:
+        """Start a worker unless there is one, and postpone the end by `idle_s`."""
+        if not self._all:
+            self._idle.append(await self._start())
+        self._note_use()
+
+    def _note_use(self) -> None:
+        self._used_s = time.monotonic()
+        if self.options.idle_s is not None and (not self._idle_timer or self._idle_timer.done()):
+            self._idle_timer = asyncio.create_task(self._stop_when_idle(self.options.idle_s))
+
+    async def _stop_when_idle(self, idle_s: float) -> None:
+        while self._idle:
+            if (left_s := self._used_s + idle_s - time.monotonic()) > 0 or self._taken_slots:
+                await asyncio.sleep(left_s if left_s > 0 else idle_s)
+            else:
+                await self.stop_idle()
+
     async def stop_idle(self) -> None:
-        """Stop idle workers; the next task starts a new one."""
+        """Stop each worker as soon as it is idle; the next task starts a new one."""
+        for worker in self._all:
+            worker.leaving = True
         idle, self._idle = self._idle, []
         await asyncio.gather(*(self._stop(worker, self.options.stop_s) for worker in idle))
         self.counts.recycled += len(idle)
@@ -271,6 +294,7 @@ class WorkerPool(Generic[Task, Outcome]):
         try:
             if stays:
                 self._idle.append(worker)
+                self._note_use()
             elif worker in self._all:
                 await self._retire(worker)
         finally:
@@ -365,7 +389,7 @@ class _WorkerProcess:
         self.began_s = 0.0
         """When it began with its present batch."""
         self.leaving = False
-        """Its successor has started, or it uses too much memory."""
+        """It ends after its task: it has a successor, uses too much memory, or was told to."""
         self._reading = asyncio.Lock()
 
     async def ready(self, deadline_s: float) -> None:

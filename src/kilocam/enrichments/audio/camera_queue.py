@@ -65,6 +65,11 @@ class AudioRequest:
     """It reaches the end of its range."""
     floor_db: float | None
 
+    @property
+    def key(self) -> CameraKey:
+        """The camera."""
+        return self.audio_range.key
+
 
 @dataclass(slots=True)
 class _CameraAudio:

@@ -1,30 +1,33 @@
 """Runs audio analysis for every camera with audio, and stores transcripts and sounds.
 
-Window analysis reports which cameras have audio. One worker analyses their ranges in request.
+Window analysis reports which cameras have audio. One worker analyses their ranges in turn.
 Results and progress are stored in one transaction, so a crash neither repeats nor loses events.
 Progress over silence is stored every few seconds. After a crash, that silence is analysed again.
 """
 
-import asyncio
 import logging
-from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import ClassVar
 
-from kilocam.analysis.errors import FootageError, ModelError, WorkerError, WorkerStartError
-from kilocam.analysis.interfaces import AnalysisSummary, CameraSwitch, TaskWorkers, always_on
-from kilocam.analysis.pictures import PieceSource
-from kilocam.analysis.retry import FAILED, Retry, read_footage
-from kilocam.analysis.throttled_service import ThrottledService
+from typing_extensions import override
+
+from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
+from kilocam.analysis.retry import FAILED, read_footage
 from kilocam.analysis.types import event_id
-from kilocam.core import CameraKey, Clock
+from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import SPEECH, Contribution, ResultRejected
 from kilocam.enrichments.audio.camera_queue import AudioQueue, AudioQueueOptions, AudioRequest
 from kilocam.enrichments.audio.interfaces import AudioStorage
 from kilocam.enrichments.audio.sound_events import SoundEvents, audio_contribution
 from kilocam.enrichments.audio.types import AudioOutcome, AudioTask, Transcript
+from kilocam.enrichments.declaration import (
+    TIMEOUT_S,
+    CameraSwitch,
+    EnrichmentService,
+    Failure,
+    always_on,
+)
 
 _log = logging.getLogger(__name__)
 
@@ -43,39 +46,30 @@ _DATABASE = "database access for audio results"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AudioServiceOptions:
-    """CPU share and timeouts of audio analysis."""
+    """Intervals of audio analysis."""
 
     queue: AudioQueueOptions = field(default_factory=AudioQueueOptions)
-    core_share: float = 0.5
-    """Share of one core."""
     save_interval_us: int = 5_000_000
     """Between two writes of progress over silence."""
-    read_timeout_s: float = 10.0
-    write_timeout_s: float = 15.0
 
 
-@dataclass(slots=True)
-class AudioService(ThrottledService[AudioRequest]):
-    """Analyses the audio of cameras. An `AnalysisObserver`."""
+@dataclass(eq=False)
+class AudioService(EnrichmentService[AudioRequest]):
+    """Requests are `turns`, their failures `failed`, `unreadable`, `refused` and `overtaken`.
 
-    name: ClassVar[str] = "audio analysis"
-    footage: PieceSource
-    """Returns pieces from the requested time, not from the key frame before it."""
+    Events are `said`, of which some are `foreign`, and `sounds`. Each stage has its length of audio
+    (`…_heard_us`) and CPU time (`…_cost_us`). `footage` must return pieces from the requested time,
+    not from the key frame before it.
+    """
+
     workers: TaskWorkers[AudioTask, AudioOutcome]
     sink: AudioStorage
-    clock: Clock
     options: AudioServiceOptions = field(default_factory=AudioServiceOptions)
     transcribes: CameraSwitch = always_on
     finds_sounds: Callable[[], bool] = lambda: True
     """Whether the workers have the model for other sounds, which they find also without speech."""
     language: str = "en"
     """Of the transcripts."""
-    counts: Counter[str] = field(default_factory=Counter)
-    """Requests are `turns`, their failures `failed`, `unreadable`, `refused` and `overtaken`.
-    Events are `said`, of which some are `foreign`, and `sounds`. Each stage has its length of
-    audio (`…_heard_us`) and CPU time (`…_cost_us`)."""
-    problem: str = ""
-    """Why audio analysis does not run; empty if it does."""
     _queue: AudioQueue = field(init=False)
     _new_cameras: dict[CameraKey, int] = field(init=False, default_factory=dict)
     """Cameras with audio that are not in the queue yet, and when their audio starts."""
@@ -88,14 +82,12 @@ class AudioService(ThrottledService[AudioRequest]):
     _rejected_us: dict[CameraKey, int] = field(init=False, default_factory=dict)
     """When the database last rejected results of a camera."""
     _saved_us: int = field(init=False, default=0)
-    _wake: asyncio.Event = field(init=False, default_factory=asyncio.Event)
-    _retry: Retry = field(init=False)
     _sound_events: SoundEvents = field(init=False, default_factory=SoundEvents)
 
     def __post_init__(self) -> None:
         self._queue = AudioQueue(self.options.queue)
-        self._retry = Retry(self.options.write_timeout_s)
 
+    @override
     def looked(self, summary: AnalysisSummary) -> None:
         """Add or remove a camera, depending on whether the analysed window has audio."""
         key, now_us = summary.key, self.clock.monotonic_us()
@@ -113,8 +105,9 @@ class AudioService(ThrottledService[AudioRequest]):
             # Not all windows are analysed, so the audio may have started before this one.
             start_us = summary.since_us or summary.window.start_us
             self._new_cameras[key] = self._silent_until_us.pop(key, start_us)
-            self._wake.set()
+            self.wake.set()
 
+    @override
     def dropped(self, partition: int) -> None:
         """Remove the cameras of a partition that this process no longer owns."""
         for key in [key for key in self._analysed_us if key.is_in(partition)]:
@@ -138,20 +131,17 @@ class AudioService(ThrottledService[AudioRequest]):
         """Return the length of skipped audio: too old, too much or repeatedly unreadable."""
         return self._queue.skipped_us / 1e6
 
-    @property
-    def _core_share(self) -> float:
-        return self.options.core_share
-
-    async def _next_request(self) -> AudioRequest | None:
+    @override
+    async def take(self) -> AudioRequest | None:
         await self._update_cameras()
         return self._queue.next_request(self.clock.wall_us())
 
-    async def _wait_for_request(self) -> None:
+    @property
+    @override
+    def wait_s(self) -> float:
         due_us = self._queue.due_us()
         wait_s = _IDLE_S if due_us is None else (due_us - self.clock.wall_us()) / 1e6
-        with suppress(TimeoutError):
-            async with asyncio.timeout(min(max(wait_s, 0.05), _IDLE_S)):
-                await self._wake.wait()
+        return min(max(wait_s, 0.05), _IDLE_S)
 
     # Cameras and their ranges
 
@@ -242,52 +232,38 @@ class AudioService(ThrottledService[AudioRequest]):
 
     # Analysis
 
-    async def _process(self, request: AudioRequest) -> int | None:
-        """Analyse and store. Returns the CPU time, or None after a failure."""
-        transcribes = await self._retry.attempt(
-            _DATABASE, self.transcribes(request.audio_range.key)
-        )
-        if transcribes is FAILED:
-            self._queue.postpone(request, self.clock.wall_us())
-            return 0
+    @override
+    async def run(self, request: AudioRequest) -> None:
+        transcribes = await self.load(_DATABASE, self.transcribes(request.key))
         if not (transcribes or self.finds_sounds()):  # no worker has to start for this camera
             self._queue.complete(request, request.to_us, loud=False, floor_db=None)
-            return 0
+            return
         self.counts["turns"] += 1
-        try:
-            outcome = await self._transcribe(request, transcribes=transcribes)
-        except FootageError:
-            self.counts["unreadable"] += 1
-            self._queue.failed(request, self.clock.wall_us())
-        except (ModelError, WorkerStartError) as error:
-            await self._pause(error)  # skips no audio
-        except WorkerError as error:
-            self.counts["failed"] += 1
-            _log.warning("audio analysis failed, trying again: %s", error)
-            self._queue.failed(request, self.clock.wall_us())
-        else:
-            if outcome is None:
-                return 0
-            self.problem = ""
+        if (outcome := await self._transcribe(request, transcribes=transcribes)) is not None:
             self._count(outcome)
             await self._save(request, outcome)
-            return outcome.cost_us
-        return None
+
+    @override
+    def fail(self, request: AudioRequest, failure: Failure) -> None:
+        if failure in ("failed", "unreadable"):
+            self.counts[failure] += 1
+            self._queue.failed(request, self.clock.wall_us())
+        elif failure != "no_model":  # that pauses all cameras; neither skips audio
+            self._queue.postpone(request, self.clock.wall_us())
 
     async def _transcribe(self, request: AudioRequest, *, transcribes: bool) -> AudioOutcome | None:
         """Fetch and analyse footage. Returns None if no new footage has arrived."""
         key = request.audio_range.key
         since_us, upto_us = request.from_us - LEAD_US, request.to_us + LATE_US
-        footage = await read_footage(
-            self.footage, key, since_us, upto_us, self.options.read_timeout_s
-        )
+        footage = await read_footage(self.footage, key, since_us, upto_us, TIMEOUT_S)
         to_us = request.to_us
         if not request.last:  # stop where footage ends, as more may arrive
             arrived_us = max((p.wall_us + p.duration_us for _, p in footage), default=0)
             to_us = min(to_us, max(arrived_us, self.clock.wall_us() - MAX_ARRIVAL_DELAY_US))
         if to_us <= request.from_us:
             return None
-        return await self.workers.do(
+        return await self.compute(
+            self.workers,
             AudioTask(
                 key=key,
                 from_us=request.from_us,
@@ -297,7 +273,7 @@ class AudioService(ThrottledService[AudioRequest]):
                 footage=footage,
                 transcribes=transcribes,
                 language=self.language,
-            )
+            ),
         )
 
     async def _save(self, request: AudioRequest, outcome: AudioOutcome) -> None:

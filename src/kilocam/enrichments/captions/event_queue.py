@@ -7,7 +7,7 @@ take turns, so that a busy camera or a large tenant does not block others.
 """
 
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from kilocam.analysis.detection.tracking.object_tracker import MOVED_OVERLAP
 from kilocam.analysis.interfaces import AnalysisSummary
@@ -16,6 +16,7 @@ from kilocam.core.cache import Cache
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import UNKNOWN, final_label
+from kilocam.enrichments.work_queue import WorkQueue
 
 _S = 1_000_000
 
@@ -45,12 +46,15 @@ class CaptionRequest:
     label: str
     best: TimedBox
     queued_us: int
+    first_seen_us: int = 0
 
 
 @dataclass(slots=True)
 class _NewEvent:
     """An event that is not decided yet."""
 
+    key: CameraKey
+    event_id: str
     first_seen_us: int
     label: str
     first: TimedBox
@@ -66,16 +70,6 @@ class _NewEvent:
         )
 
 
-@dataclass(slots=True)
-class _Camera:
-    new_events: dict[str, _NewEvent] = field(default_factory=dict)
-    waiting: CaptionRequest | None = None
-    last_taken_us: int | None = None
-
-    def is_due(self, now_us: int, gap_us: int) -> bool:
-        return self.last_taken_us is None or now_us - self.last_taken_us >= gap_us
-
-
 class CaptionQueue:
     """New events of the cameras that this process owns. Times are monotonic.
 
@@ -86,96 +80,84 @@ class CaptionQueue:
     def __init__(self, options: CaptionQueueOptions, counts: Counter[str]) -> None:
         self._options = options
         self._counts = counts
-        self._cameras: dict[CameraKey, _Camera] = {}
+        self._new = WorkQueue[_NewEvent](counts, lambda each: each.event_id, added_as="")
+        self._waiting = WorkQueue[CaptionRequest](counts, lambda _: None, added_as="")
+        self.parts = self._new, self._waiting
         self._is_unknown = Cache[str, bool](_MAX_REMEMBERED)
+        self._taken_us: dict[CameraKey, int] = {}
         self._served_us: dict[str, int] = {}
         """When an event was last taken, by tenant."""
 
     @property
     def idle(self) -> bool:
         """Whether the queue has no events."""
-        return not any(each.new_events or each.waiting for each in self._cameras.values())
+        return not any(self.parts)
 
     def add_summary(self, summary: AnalysisSummary, now_us: int) -> None:
         """Add the new events of an analysed window, and update known ones."""
         for contribution in summary.objects:
-            camera = self._cameras.get(summary.key)
-            if camera is None:
-                camera = self._cameras[summary.key] = _Camera()
-            if (known := camera.new_events.get(contribution.event_id)) is not None:
+            if (known := self._new.get(summary.key, contribution.event_id)) is not None:
                 known.add(contribution)
             elif contribution.label == UNKNOWN:  # it is new when it gets a class
                 if contribution.opens:
                     self._is_unknown.put(contribution.event_id, True)
             elif contribution.opens or self._is_unknown.get(contribution.event_id):
                 self._is_unknown.put(contribution.event_id, False)
-                self._add_event(camera, contribution, now_us)
+                self.add_event(summary.key, contribution, now_us)
+
+    def add_event(self, key: CameraKey, contribution: Contribution, now_us: int) -> None:
+        """Add an event, which is decided some seconds later."""
+        self._counts["met"] += 1
+        if len(self._new.of(key)) >= self._options.max_new_events:
+            self._counts["crowded"] += 1
+            return
+        event = _NewEvent(
+            key=key, event_id=contribution.event_id, first_seen_us=now_us,
+            label=contribution.label, first=contribution.boxes[0], best=contribution.best,
+        )  # fmt: skip
+        event.add(contribution)
+        self._new.put(event, now_us)
 
     def choose(self, now_us: int) -> CaptionRequest | None:
         """Return the newest event of the tenant whose turn it is. It stays in the queue."""
-        ready: list[CaptionRequest] = []
-        for key, camera in self._cameras.items():
-            self._select_events(key, camera, now_us)
-            if camera.waiting is not None and camera.is_due(now_us, self._options.interval_us):
-                ready.append(camera.waiting)
+        self._select_events(now_us)
+        due_us = now_us - self._options.interval_us
+        ready = [each for each in self._waiting if self._taken_us.get(each.key, due_us) <= due_us]
         if not ready:
             return None
         tenant = min(
-            {each.key.tenant for each in ready}, key=lambda one: (self._last_served_us(one), one)
+            {each.key.tenant for each in ready}, key=lambda one: (self._served_us.get(one, -1), one)
         )
         theirs = (each for each in ready if each.key.tenant == tenant)
         return max(theirs, key=lambda each: (each.queued_us, each.event_id))
 
     def take(self, chosen: CaptionRequest, now_us: int) -> None:
         """Remove an event that `choose` returned."""
-        camera = self._cameras[chosen.key]
-        camera.waiting, camera.last_taken_us = None, now_us
-        self._served_us[chosen.key.tenant] = now_us
-        self._counts["taken"] += 1
+        self._waiting.remove(chosen, "taken")
+        self._taken_us[chosen.key] = self._served_us[chosen.key.tenant] = now_us
 
     def put_back(self, taken: CaptionRequest) -> None:
-        """Return an event to the queue, unless its camera has a newer one."""
-        camera = self._cameras.get(taken.key)
-        if camera is not None and camera.waiting is None:
-            camera.waiting, camera.last_taken_us = taken, None
+        """Return an event to the queue, unless its camera has a newer one or has gone."""
+        if not self._waiting.of(taken.key) and self._taken_us.pop(taken.key, None) is not None:
+            self._waiting.put(taken, taken.first_seen_us)
             self._counts["again"] += 1
 
     def drop(self, partition: int) -> None:
         """Remove the cameras of a partition."""
-        for key in [key for key in self._cameras if key.is_in(partition)]:
-            del self._cameras[key]
+        for part in self.parts:
+            part.drop(partition)
+        self._taken_us = {k: at for k, at in self._taken_us.items() if not k.is_in(partition)}
 
-    def _last_served_us(self, tenant: str) -> int:
-        return self._served_us.get(tenant, -1)
-
-    def _add_event(self, camera: _Camera, contribution: Contribution, now_us: int) -> None:
-        self._counts["met"] += 1
-        if len(camera.new_events) >= self._options.max_new_events:
-            self._counts["crowded"] += 1
-            return
-        event = _NewEvent(
-            first_seen_us=now_us,
-            label=contribution.label,
-            first=contribution.boxes[0],
-            best=contribution.best,
-        )
-        event.add(contribution)
-        camera.new_events[contribution.event_id] = event
-
-    def _select_events(self, key: CameraKey, camera: _Camera, now_us: int) -> None:
+    def _select_events(self, now_us: int) -> None:
         opened_before_us = now_us - self._options.decide_after_us
-        for event_id in [
-            e for e, event in camera.new_events.items() if event.first_seen_us <= opened_before_us
-        ]:
-            event = camera.new_events.pop(event_id)
-            if event.still or not event.moved:
-                self._counts["unmoved"] += 1
-                continue
-            self._counts["replaced"] += camera.waiting is not None
-            camera.waiting = CaptionRequest(
-                key=key, event_id=event_id, label=event.label, best=event.best, queued_us=now_us
-            )
-        waiting = camera.waiting
-        if waiting is not None and now_us - waiting.queued_us > self._options.max_wait_us:
-            camera.waiting = None
-            self._counts["stale"] += 1
+        for event in [each for each in self._new if each.first_seen_us <= opened_before_us]:
+            is_selected = event.moved and not event.still
+            self._new.remove(event, "" if is_selected else "unmoved")
+            if is_selected:
+                request = CaptionRequest(
+                    key=event.key, event_id=event.event_id, label=event.label, best=event.best,
+                    queued_us=now_us, first_seen_us=event.first_seen_us,
+                )  # fmt: skip
+                self._waiting.put(request, event.first_seen_us)
+        oldest_us = now_us - self._options.max_wait_us
+        self._waiting.remove_where(lambda each: each.queued_us < oldest_us, "stale")

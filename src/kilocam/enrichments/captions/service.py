@@ -6,28 +6,28 @@ analysis does not wait. Answers are untrusted text. They are shortened, stripped
 characters, stored with the name of the model, and never interpreted.
 """
 
-import asyncio
 import logging
 import random
 import unicodedata
-from collections import Counter
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
-from typing import ClassVar, Protocol
+from typing import Protocol
 
-from kilocam.analysis.errors import FootageError, WorkerError
+from typing_extensions import override
+
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
-from kilocam.analysis.pictures import PieceSource
-from kilocam.analysis.retry import FAILED, AttemptOutcome, Retry, read_footage
-from kilocam.analysis.throttled_service import ThrottledService
-from kilocam.core import CameraKey, CircuitBreaker, Clock
-from kilocam.core.types.analysis_results import CaptionReservation, ResultRejected
+from kilocam.core import CameraKey, CircuitBreaker
+from kilocam.core.types.analysis_results import CaptionReservation
+from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.core.types.stored_analysis import StoredAnalysis
 from kilocam.enrichments.captions.crop import CropOutcome, CropTask
 from kilocam.enrichments.captions.event_queue import (
     CaptionQueue,
     CaptionQueueOptions,
     CaptionRequest,
 )
+from kilocam.enrichments.declaration import EnrichmentService, Failure
 from kilocam.llm import LlmError, LlmFailure, PictureQuestion
 
 _log = logging.getLogger(__name__)
@@ -76,20 +76,13 @@ class CaptionStorage(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CaptionOptions:
-    """Budget, CPU share and delays of captions."""
+    """Budget and delays of captions."""
 
     budget: int
     """Captions for each tenant and UTC day."""
     model: str
     """Name of the model, stored with each caption."""
     queue: CaptionQueueOptions = field(default_factory=CaptionQueueOptions)
-    core_share: float = 0.05
-    """Share of one core, for cropping pictures."""
-    min_core_share: float = 0.01
-    """Share of one core while detection is overloaded."""
-    read_us: int = 600_000
-    """Length of footage to fetch, from the time of the picture."""
-    read_timeout_s: float = 10.0
     retry_delay_us: int = 2 * _S
     """Pause after a failure of the endpoint. It doubles with each consecutive failure."""
     max_retry_delay_us: int = 300 * _S
@@ -98,63 +91,53 @@ class CaptionOptions:
     """Between two checks of the queue."""
 
 
-@dataclass(slots=True)
-class CaptionService(ThrottledService[CaptionRequest]):
-    """Creates captions for new events. An `AnalysisObserver`."""
+@dataclass(eq=False)
+class CaptionService(EnrichmentService[CaptionRequest]):
+    """Has the counts of `CaptionQueue`; `asked` counts requests to the model.
 
-    name: ClassVar[str] = "captions"
-    footage: PieceSource
+    Events that were `taken` end as `over_budget`, `needless`, `unreadable`, `uncut`, `refused`,
+    `unkept`, `gone`, `described` or `failed_…` (by `LlmFailure`).
+    """
+
     cutters: TaskWorkers[CropTask, CropOutcome]
     teller: CaptionModel
     sink: CaptionStorage
-    clock: Clock
     options: CaptionOptions
-    counts: Counter[str] = field(default_factory=Counter)
-    """The counts of `CaptionQueue`. Events that were `taken` end as `over_budget`, `needless`,
-    `unreadable`, `uncut`, `refused`, `unkept`, `gone`, `described` or `failed_…` (by `LlmFailure`).
-    `asked` counts requests to the model, `cost_us` the CPU time of cropping."""
-    problem: str = ""
-    """Why the last request to the model failed; empty if it succeeded."""
-    _key_frames_only: bool = field(init=False, default=False)
-    _exhausted_budgets: dict[str, date] = field(init=False, default_factory=dict)
-    """Day on which a tenant's budget was last used up."""
-    _queue: CaptionQueue = field(init=False)
-    _breaker: CircuitBreaker = field(init=False)
-    _retry: Retry = field(init=False)
-    _wake: asyncio.Event = field(init=False, default_factory=asyncio.Event)
 
     def __post_init__(self) -> None:
         self._queue = CaptionQueue(self.options.queue, self.counts)
+        self.queues = self._queue.parts
+        self._exhausted_budgets: dict[str, date] = {}
+        """Day on which a tenant's budget was last used up."""
         self._breaker = CircuitBreaker(
             self.clock,
             random.Random(),  # noqa: S311 - jitter
             first_us=self.options.retry_delay_us,
             longest_us=self.options.max_retry_delay_us,
         )
-        self._retry = Retry(self.options.read_timeout_s)
 
+    @override
     def looked(self, summary: AnalysisSummary) -> None:
-        """Queue the new events of an analysed window."""
-        self._key_frames_only = summary.key_frames_only
         self._queue.add_summary(summary, self.clock.monotonic_us())
-        self._wake.set()
 
+    @override
     def dropped(self, partition: int) -> None:
-        """Remove the cameras of a partition that this process no longer owns."""
         self._queue.drop(partition)
 
+    @override
+    def make_up(self, stored: StoredAnalysis) -> Iterator[None]:
+        for each in stored.events[-self.options.queue.max_new_events :]:
+            if not each.has_caption and each.contribution.label != UNKNOWN:
+                self._queue.add_event(stored.key, each.contribution, self.clock.monotonic_us())
+                yield
+
     @property
-    def _core_share(self) -> float:
-        return self.options.min_core_share if self._key_frames_only else self.options.core_share
+    @override
+    def wait_s(self) -> float:
+        return self.options.poll_interval_s
 
-    async def _wait_for_request(self) -> None:
-        if self._queue.idle:
-            await self._wake.wait()
-        else:
-            await asyncio.sleep(self.options.poll_interval_s)
-
-    async def _next_request(self) -> CaptionRequest | None:
-        """Take the next event, unless requests are paused after a failure."""
+    @override
+    async def take(self) -> CaptionRequest | None:
         now_us = self.clock.monotonic_us()
         request = self._queue.choose(now_us)
         if request is None or not self._breaker.allow_call():
@@ -162,56 +145,31 @@ class CaptionService(ThrottledService[CaptionRequest]):
         self._queue.take(request, now_us)
         return request
 
-    async def _process(self, request: CaptionRequest) -> int:
-        before_us = self.counts["cost_us"]
-        await self._create_caption(request)
-        return self.counts["cost_us"] - before_us
-
-    async def _create_caption(self, request: CaptionRequest) -> None:
-        tenant, day = request.key.tenant, self._day()
-        if self._exhausted_budgets.get(tenant) == day:
+    @override
+    async def run(self, request: CaptionRequest) -> None:
+        key, best, day = request.key, request.best, self._day()
+        if self._exhausted_budgets.get(key.tenant) == day:
             self.counts["over_budget"] += 1
             return
-        try:
-            jpeg = await self._crop(request)
-            if await self._reserve_caption(request, day):
-                await self._ask(request, jpeg, day)
-        except FootageError:
-            self.counts["unreadable"] += 1
-        except WorkerError as error:
-            self.counts["uncut"] += 1
-            _log.warning("cropping a picture failed, the event gets no caption: %s", error)
-        except ResultRejected as error:
-            self.counts["refused"] += 1
-            _log.warning("camera %s: a caption was not stored: %s", request.key, error)
-
-    async def _crop(self, request: CaptionRequest) -> bytes:
-        key, best, limit_s = request.key, request.best, self.options.read_timeout_s
-        to_us = best.at_us + self.options.read_us
-        footage = await read_footage(self.footage, key, best.at_us, to_us, limit_s)
+        footage = await self.read_picture(key, best.at_us)
         task = CropTask(key=key, at_us=best.at_us, box=best.box, footage=footage)
-        outcome = await self.cutters.do(task)
-        self.counts["cost_us"] += outcome.cost_us
-        return outcome.jpeg
-
-    async def _reserve_caption(self, request: CaptionRequest, day: date) -> bool:
-        key = request.key
-        permit = await self._retry.attempt_repeatedly(
+        crop = await self.compute(self.cutters, task)
+        match await self.store(
             "reserving a caption",
             lambda: self.sink.reserve_caption(key, request.event_id, day, self.options.budget),
-        )
-        match permit:
+        ):
             case CaptionReservation.GIVEN:
-                return True
+                await self._ask(request, crop.jpeg, day)
             case CaptionReservation.NEEDLESS:
                 self.counts["needless"] += 1
             case CaptionReservation.SPENT:
                 self.counts["over_budget"] += 1
                 self._exhausted_budgets[key.tenant] = day
                 _log.info("tenant %r: no captions left for %s", key.tenant, day)
-            case AttemptOutcome.FAILED:
-                self.counts["unkept"] += 1
-        return False
+
+    @override
+    def fail(self, _request: CaptionRequest, failure: Failure) -> None:
+        self.counts["uncut" if failure in ("no_model", "failed") else failure] += 1
 
     async def _ask(self, request: CaptionRequest, jpeg: bytes, day: date) -> None:
         self.counts["asked"] += 1
@@ -225,13 +183,13 @@ class CaptionService(ThrottledService[CaptionRequest]):
             return
         self._breaker.record_success()
         self.problem = ""
-        stored = await self._retry.attempt_repeatedly(
+        is_new = await self.store(
             "storing a caption",
             lambda: self.sink.save_caption(
                 request.key, request.event_id, caption, self.options.model
             ),
         )
-        self.counts[{True: "described", False: "gone", FAILED: "unkept"}[stored]] += 1
+        self.counts["described" if is_new else "gone"] += 1
 
     async def _record_failure(self, request: CaptionRequest, day: date, error: LlmError) -> None:
         self.counts[f"failed_{error.trouble}"] += 1

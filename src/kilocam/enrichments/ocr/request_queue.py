@@ -7,9 +7,11 @@ The queue has one request for each region of a camera: the first picture since i
 requests expire. All outcomes are counted.
 """
 
-from collections import Counter, deque
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
+
+from typing_extensions import override
 
 from kilocam.analysis.detection.motion.motion_detection import Grey
 from kilocam.analysis.interfaces import AnalysisSummary
@@ -17,6 +19,7 @@ from kilocam.core import CameraKey
 from kilocam.core.types.analysis_results import Contribution
 from kilocam.core.types.geometry import WHOLE_PICTURE, Box, enclosing_box, iou
 from kilocam.core.types.plates import PLATE_LABELS
+from kilocam.core.types.stored_analysis import ChangedWindow, StoredAnalysis
 from kilocam.enrichments.ocr.camera_clock import CameraClocks
 from kilocam.enrichments.ocr.plate_lines import VehiclePlaces, remove_plates
 from kilocam.enrichments.ocr.scene_changes import TextlessMotion, looks_different, shows_the_same
@@ -24,6 +27,7 @@ from kilocam.enrichments.ocr.text_ends import WatchedTexts, extend_texts
 from kilocam.enrichments.ocr.text_starts import StartSearch
 from kilocam.enrichments.ocr.text_tracker import TextTracker
 from kilocam.enrichments.ocr.types import OcrOutcome
+from kilocam.enrichments.work_queue import WorkQueue
 
 _S = 1_000_000
 MAX_BACKOFF_DOUBLINGS = 6
@@ -32,16 +36,13 @@ MAX_REQUESTS_PER_CAMERA = 4
 """Waiting requests for different regions. More drop the oldest."""
 SWITCHED_OFF_US = 15 * _S
 """A camera whose OCR is switched off makes no request for this time."""
+_SAME_REGION = 0.5
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OcrOptions:
-    """CPU share and intervals of OCR."""
+    """Intervals and regions of OCR."""
 
-    core_share: float = 0.25
-    """Share of one core."""
-    min_core_share: float = 0.01
-    """Share of one core while detection is overloaded."""
     interval_us: int = 4 * _S
     """Between two OCR runs of a camera whose region changed."""
     textless_object_interval_us: int = 10 * _S
@@ -58,9 +59,6 @@ class OcrOptions:
     """If the region is a larger fraction of the picture, OCR runs on the whole picture."""
     static_change_weight: float = 3.0
     """Priority factor of changes without a moving object."""
-    read_us: int = 600_000
-    """Length of footage to fetch, from the start of the window."""
-    read_timeout_s: float = 10.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -83,19 +81,24 @@ class OcrRequest:
     """Texts that are new in this picture came after that one."""
     starting: StartSearch | None = None
     """If set, its texts are looked for in an earlier picture than the summary's."""
+    is_late: bool = False
+    """An earlier analyst has left it undone, so later pictures may have been read."""
 
     @property
-    def is_for_known_texts(self) -> bool:
-        """Whether it is about events that exist."""
-        return bool(self.ending or self.starting or self.is_check)
+    def key(self) -> CameraKey:
+        """The camera."""
+        return self.summary.key
+
+    @property
+    def needs_its_picture(self) -> bool:
+        """Whether no later picture can replace it."""
+        return bool(self.ending or self.starting or self.is_check or self.is_late)
 
 
 @dataclass(slots=True)
 class _Camera:
     texts: TextTracker
     added_us: int
-    requests: deque[OcrRequest] = field(default_factory=deque)
-    """For different regions, the oldest first."""
     read_us: int | None = None
     """Time of the last OCR run."""
     grey: Grey | None = None
@@ -120,21 +123,45 @@ class _Camera:
     """Time of the newest picture that has no unknown text: it was read, or shows no change."""
 
 
-class OcrQueue:
-    """Requests by camera. Does no I/O."""
+class OcrQueue(WorkQueue[OcrRequest]):
+    """Requests for different regions of each camera, and what is known of its texts."""
 
     def __init__(self, options: OcrOptions, counts: Counter[str]) -> None:
+        super().__init__(counts)
         self._options = options
-        self._cameras: dict[CameraKey, _Camera] = {}
-        self._asking: dict[CameraKey, _Camera] = {}
-        """The cameras that may have requests."""
-        self._counts = counts
+        self._states: dict[CameraKey, _Camera] = {}
+
+    def _state(self, key: CameraKey, now_us: int) -> _Camera:
+        if key not in self._states:
+            self._states[key] = _Camera(TextTracker(key), now_us)
+        return self._states[key]
+
+    def add_stored(self, stored: StoredAnalysis, now_us: Callable[[], int]) -> Iterator[None]:
+        """Add a request for one changed window after the other, spaced like live ones."""
+        chosen: list[ChangedWindow] = []
+        for each in reversed(stored.windows):
+            until_us = each.window.start_us + self._options.interval_us
+            near = (other for other in chosen if other.window.start_us < until_us)
+            if all(iou(each.changed, other.changed) < _SAME_REGION for other in near):
+                chosen.append(each)
+        objects = [each.contribution for each in stored.events]
+        for each in reversed(chosen):
+            at_us, camera = each.window.start_us, self._state(stored.key, now_us())
+            summary = AnalysisSummary(
+                key=stored.key, window=each.window, gop_us=at_us, changed=each.changed,
+                has_moving_object=True, grey=None, has_audio=False,
+            )  # fmt: skip
+            request = OcrRequest(
+                summary=summary, region=region_around(each.changed, self._options),
+                requested_us=now_us(), is_late=True,
+                vehicles=VehiclePlaces().update(objects, at_us) + camera.vehicles.update((), at_us),
+            )  # fmt: skip
+            self._add_request(request)
+            yield
 
     def add_summary(self, summary: AnalysisSummary, now_us: int) -> bool:
         """Add a request if the analysed window has a region that is due; returns whether it has."""
-        camera = self._cameras.get(summary.key)
-        if camera is None:
-            camera = self._cameras[summary.key] = _Camera(TextTracker(summary.key), now_us)
+        camera = self._state(summary.key, now_us)
         if now_us < camera.paused_until_us:
             return False
         doubtful = camera.texts.update_background(summary.window.start_us, summary.changed)
@@ -152,7 +179,7 @@ class OcrQueue:
                     summary=summary, region=checked, requested_us=now_us, vehicles=vehicles,
                     background=camera.background, is_check=True,
                 )  # fmt: skip
-                self._add_request(camera, check)
+                self._add_request(check)
                 camera.unread = None
             return has_request or checked is not None
         request = OcrRequest(
@@ -163,7 +190,7 @@ class OcrQueue:
             background=camera.background,
             absent_us=camera.absent_us if _needs_start_search(summary) else None,
         )
-        self._add_request(camera, request)
+        self._add_request(request)
         self._request_ending(camera, summary, now_us)
         return True
 
@@ -178,36 +205,30 @@ class OcrQueue:
         if ending := tuple(each for each in changed if each.best.at_us <= due_us):
             region = self._region_of(ending)
             request = OcrRequest(summary=before, region=region, requested_us=now_us, ending=ending)
-            self._add_request(camera, request)
+            self._add_request(request)
             camera.unread = None
         return bool(ending)
 
-    def _request_start(
-        self, camera: _Camera, summary: AnalysisSummary, search: StartSearch, now_us: int
-    ) -> None:
+    def _request_start(self, summary: AnalysisSummary, search: StartSearch, now_us: int) -> None:
         if not search.is_finished:
             region = self._region_of(search.texts)
             self._add_request(
-                camera,
-                OcrRequest(summary=summary, region=region, requested_us=now_us, starting=search),
+                OcrRequest(summary=summary, region=region, requested_us=now_us, starting=search)
             )
 
     def _region_of(self, texts: tuple[Contribution, ...]) -> Box:
         return region_around(enclosing_box([each.best.box for each in texts]), self._options)
 
-    def _add_request(self, camera: _Camera, request: OcrRequest) -> None:
-        self._counts["wished"] += 1
-        waiting = []
-        for each in camera.requests:
-            if not _is_replaced(each, request):
-                waiting.append(each)
-            elif each is camera.requests[-1] and self._shows_the_same(each, request):
+    def _add_request(self, request: OcrRequest) -> None:
+        waiting = self.of(request.key)
+        for each in [each for each in waiting if _is_replaced(each, request)]:
+            self.remove(each, "replaced")
+            if each is waiting[-1] and self._shows_the_same(each, request):
                 # The earlier picture tells when the text came.
                 request = replace(each, requested_us=request.requested_us)
-        waiting = waiting[-MAX_REQUESTS_PER_CAMERA + 1 :]
-        self._counts["replaced"] += len(camera.requests) - len(waiting)
-        camera.requests = deque([*waiting, request])
-        self._asking[request.summary.key] = camera
+        self.put(request, request.requested_us)
+        for each in self.of(request.key)[:-MAX_REQUESTS_PER_CAMERA]:
+            self.remove(each, "replaced")
 
     def _shows_the_same(self, earlier: OcrRequest, later: OcrRequest) -> bool:
         age_us = later.summary.window.start_us - earlier.summary.window.start_us
@@ -217,32 +238,24 @@ class OcrQueue:
 
     def take(self, now_us: int) -> OcrRequest | None:
         """Remove and return the oldest request of the most overdue camera."""
-        best: tuple[float, _Camera] | None = None
         oldest_us = now_us - self._options.max_wait_us
-        for key, camera in list(self._asking.items()):
-            while camera.requests and camera.requests[0].requested_us < oldest_us:
-                camera.requests.popleft()
-                self._counts["expired"] += 1
-            if not camera.requests:
-                del self._asking[key]
-                continue
-            weight = (
-                1.0
-                if camera.requests[0].summary.has_moving_object
-                else self._options.static_change_weight
-            )
+        self.remove_where(lambda each: each.requested_us < oldest_us, "expired")
+
+        def overdue(request: OcrRequest) -> float:
+            camera, options = self._states[request.key], self._options
+            weight = 1.0 if request.summary.has_moving_object else options.static_change_weight
             # A new camera comes before one whose last OCR run was when the new one was added.
-            new_us = camera.added_us - self._options.interval_us
-            overdue = (now_us - (new_us if camera.read_us is None else camera.read_us)) * weight
-            if best is None or overdue > best[0]:
-                best = overdue, camera
-        return best[1].requests.popleft() if best is not None else None
+            new_us = camera.added_us - options.interval_us
+            return (now_us - (new_us if camera.read_us is None else camera.read_us)) * weight
+
+        best = max((self.of(key)[0] for key in self.cameras()), key=overdue, default=None)
+        return best and self.remove(best)
 
     def complete(
         self, request: OcrRequest, outcome: OcrOutcome, now_us: int
     ) -> tuple[Contribution, ...]:
         """Record the result of a request. Returns what it adds to events."""
-        camera = self._cameras.get(request.summary.key)
+        camera = self._states.get(request.summary.key)
         if camera is None:
             return ()  # another process owns the camera now
         if request.ending:
@@ -250,13 +263,16 @@ class OcrQueue:
         summary = request.summary
         if request.starting:
             search = request.starting.narrow(outcome)
-            self._request_start(camera, summary, search, now_us)
+            self._request_start(summary, search, now_us)
             return search.contributions if search.present_us < request.starting.present_us else ()
         lines = camera.clocks.remove(outcome.lines, outcome.at_us, request.region)
+        lines = remove_plates(lines, request.vehicles)
+        if request.is_late:
+            return camera.texts.add_earlier(summary.window.start_us, outcome.at_us, lines)
         contributions = camera.texts.add_lines(
             summary.window.start_us,
             outcome.at_us,
-            remove_plates(lines, request.vehicles),
+            lines,
             region=request.region,
             changed=summary.changed,
             grey=summary.grey,
@@ -267,59 +283,57 @@ class OcrQueue:
             return contributions
         _learn_textless(camera, request, outcome.at_us)
         if summary.changed is not None and summary.grey is not None:
-            still_there = self._cancel_endings(camera, outcome)
+            still_there = self._cancel_endings(summary.key, outcome)
             camera.watched.add([*still_there, *contributions], summary.grey)
         if request.absent_us is not None:
             search = StartSearch.begin(contributions, request.absent_us, outcome.at_us)
-            self._request_start(camera, summary, search, now_us)
+            self._request_start(summary, search, now_us)
         camera.absent_us = max(camera.absent_us or 0, outcome.at_us)
         camera.read_us, camera.grey, camera.failures = now_us, summary.grey, 0
         if request.region == WHOLE_PICTURE:
             camera.whole_us = now_us
         return contributions
 
-    def _cancel_endings(self, camera: _Camera, outcome: OcrOutcome) -> list[Contribution]:
+    def _cancel_endings(self, key: CameraKey, outcome: OcrOutcome) -> list[Contribution]:
         """Drop the requests for texts that a later picture still has; returns these texts."""
         found: list[Contribution] = []
-        for each in list(camera.requests):
+        for each in self.of(key):
             is_earlier = each.ending and each.summary.window.start_us < outcome.at_us
             if is_earlier and len(extend_texts(each.ending, outcome)) == len(each.ending):
-                camera.requests = deque(other for other in camera.requests if other is not each)
-                self._counts["replaced"] += 1
+                self.remove(each, "replaced")
                 found += each.ending
         return found
 
     def lacks_stored_texts(self, key: CameraKey) -> bool:
         """Whether `adopt` must come before the camera's first result."""
-        return key in self._cameras and not self._cameras[key].has_stored_texts
+        return key in self._states and not self._states[key].has_stored_texts
 
     def adopt(self, key: CameraKey, stored: Sequence[Contribution]) -> None:
         """Continue the events that were stored before this process had the camera."""
         if self.lacks_stored_texts(key):
-            self._cameras[key].texts.adopt(stored)
-            self._cameras[key].has_stored_texts = True
+            self._states[key].texts.adopt(stored)
+            self._states[key].has_stored_texts = True
 
     def failed(self, request: OcrRequest, now_us: int) -> None:
         """Record a failure. The camera's interval doubles with each consecutive failure."""
-        camera = self._cameras.get(request.summary.key)
-        if camera is not None and not request.starting:  # its picture may lie in a gap
+        camera = self._states.get(request.summary.key)
+        if camera is not None and not (request.starting or request.is_late):  # may lie in a gap
             camera.read_us, camera.grey = now_us, None
             camera.failures = min(camera.failures + 1, MAX_BACKOFF_DOUBLINGS)
 
     def pause(self, key: CameraKey, now_us: int) -> None:
         """Forget the texts of a camera that is switched off, and take no request for a while."""
-        if (camera := self._cameras.get(key)) is not None:
-            self._counts["off"] += len(camera.requests)
-            self._asking.pop(key, None)
-            self._cameras[key] = _Camera(
+        if key in self._states:
+            for each in self.of(key):
+                self.remove(each, "off")
+            self._states[key] = _Camera(
                 TextTracker(key), now_us, paused_until_us=now_us + SWITCHED_OFF_US
             )
 
-    def drop(self, partition: int) -> None:
-        """Remove the cameras of a partition."""
-        for key in [key for key in self._cameras if key.is_in(partition)]:
-            del self._cameras[key]
-            self._asking.pop(key, None)
+    @override
+    def drop(self, partition: int, outcome: str = "") -> None:
+        super().drop(partition, outcome)
+        self._states = {k: each for k, each in self._states.items() if not k.is_in(partition)}
 
     def _region(self, summary: AnalysisSummary, camera: _Camera, now_us: int) -> Box | None:
         if summary.changed is not None:
@@ -373,9 +387,9 @@ def _needs_start_search(summary: AnalysisSummary) -> bool:
 
 
 def _is_replaced(earlier: OcrRequest, later: OcrRequest) -> bool:
-    if earlier.is_for_known_texts or later.is_for_known_texts:
+    if earlier.needs_its_picture or later.needs_its_picture:
         return False
-    return iou(earlier.region, later.region) >= 0.5
+    return iou(earlier.region, later.region) >= _SAME_REGION
 
 
 def region_around(changed: Box, options: OcrOptions) -> Box:

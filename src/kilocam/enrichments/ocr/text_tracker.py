@@ -174,6 +174,16 @@ class TextTracker:
                 known.appeared, known.vacated_us = True, each.last_us + SETTLED_US
             self._known.append(known)
 
+    def add_earlier(
+        self, window_start_us: int, at_us: int, lines: Sequence[TextLine]
+    ) -> tuple[Contribution, ...]:
+        """Open events for the unknown lines of a picture that is read out of order."""
+        known = [e for e in self._known if e.vacated_us is None or at_us <= e.vacated_us]
+        new = [n for n in lines if not any(match_score(n, e.text, e.box) for e in known)]
+        opened = TextTracker(self.key).add_lines(window_start_us, at_us, new)
+        self.adopt(opened)
+        return opened
+
     @property
     def places(self) -> list[Box]:
         """Of the texts that have not left."""

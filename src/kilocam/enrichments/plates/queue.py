@@ -1,6 +1,6 @@
 """The vehicles whose plates wait to be read. Cameras take turns. Does no I/O."""
 
-from collections import Counter, OrderedDict
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
@@ -11,6 +11,7 @@ from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.plates import PLATE_LABELS
 from kilocam.enrichments.plates.types import is_large_enough
 from kilocam.enrichments.plates.vote import PlateVote
+from kilocam.enrichments.work_queue import WorkQueue
 
 MAX_VEHICLES_PER_CAMERA = 16
 """More drop a parked one, or else the one that was seen longest ago."""
@@ -36,6 +37,11 @@ class Vehicle:
     seen_us: int = 0
     has_moved: bool = False
 
+    @property
+    def has_work(self) -> bool:
+        """Whether it has a picture to read, or a reading to store."""
+        return bool(self.vote.waiting or self.vote.readings)
+
 
 @dataclass(slots=True)
 class _Camera:
@@ -44,18 +50,13 @@ class _Camera:
     """Where vehicles stood, and when they were last seen there."""
 
 
-class PlateQueue:
+class PlateQueue(WorkQueue[Vehicle]):
     """Vehicles by camera. Those that have moved come first, then those with readings."""
 
     def __init__(self, counts: Counter[str]) -> None:
-        self._counts = counts
-        self._vehicles: OrderedDict[CameraKey, dict[str, Vehicle]] = OrderedDict()
-        """The camera whose turn it is comes first."""
-        self._cameras = Cache[CameraKey, _Camera](MAX_REMEMBERED)
+        super().__init__(counts, lambda each: each.event_id, has_work=lambda each: each.has_work)
+        self._states = Cache[CameraKey, _Camera](MAX_REMEMBERED)
         self._finished = Cache[str, bool](MAX_REMEMBERED)
-
-    def __bool__(self) -> bool:
-        return bool(self._vehicles)
 
     def add(self, key: CameraKey, objects: Sequence[Contribution], now_us: int) -> bool:
         """Add the pictures of a window's vehicles; returns whether there are any to read."""
@@ -63,12 +64,12 @@ class PlateQueue:
         for each in objects:
             if each.label not in PLATE_LABELS:
                 continue
-            camera = self._cameras.get_or_make(key, _Camera)
+            camera = self._states.get_or_make(key, _Camera)
             size = camera.picture_size
             boxes = [box for box in each.boxes if size is None or is_large_enough(box.box, size)]
             if not boxes or _stood_here(camera, each, now_us) or each.event_id in self._finished:
                 continue
-            vehicle = self._vehicles.get(key, {}).get(each.event_id) or self._open(key, each)
+            vehicle = self.get(key, each.event_id) or self._open(key, each, now_us)
             vehicle.vote.offer(boxes)
             vehicle.seen_us = now_us
             vehicle.has_moved |= not each.still
@@ -77,46 +78,37 @@ class PlateQueue:
 
     def take(self, now_us: int) -> Vehicle | None:
         """The next vehicle that has a picture to read, or whose vote is over; it stays queued."""
-        for key, vehicles in list(self._vehicles.items()):
+        for key in self.cameras():
             due = []
-            for each in list(vehicles.values()):
+            for each in self.of(key):
                 idle_us = now_us - each.seen_us
                 if not each.vote.readings and idle_us > EXPIRE_US:
                     self.remove(each, "expired" if each.vote.waiting else "none")
                 elif each.vote.waiting or (each.vote.readings and idle_us >= SETTLE_US):
                     due.append(each)
             if due:
-                self._vehicles.move_to_end(key)
+                self.end_turn(key)
                 return max(due, key=lambda each: (each.has_moved, bool(each.vote.readings)))
         return None
 
     def set_picture_size(self, key: CameraKey, size: tuple[int, int]) -> None:
         """Note the size of a camera's pictures, so that small vehicles are not even decoded."""
-        self._cameras.get_or_make(key, _Camera).picture_size = size
+        self._states.get_or_make(key, _Camera).picture_size = size
 
     def finish(self, vehicle: Vehicle, outcome: str) -> None:
         """Remove a vehicle, and take no more pictures of it."""
         self._finished.put(vehicle.event_id, True)
         self.remove(vehicle, outcome)
 
-    def remove(self, vehicle: Vehicle, outcome: str) -> None:
-        """Remove a vehicle and count it; a later picture adds it again."""
-        vehicles = self._vehicles.get(vehicle.key, {})
-        if vehicles.pop(vehicle.event_id, None) is not None:
-            self._counts[outcome] += 1
-            if not vehicles:
-                del self._vehicles[vehicle.key]
-
-    def _open(self, key: CameraKey, contribution: Contribution) -> Vehicle:
-        if len(others := self._vehicles.get(key, {})) >= MAX_VEHICLES_PER_CAMERA:
+    def _open(self, key: CameraKey, contribution: Contribution, now_us: int) -> Vehicle:
+        if len(others := self.of(key)) >= MAX_VEHICLES_PER_CAMERA:
             last = min(
-                others.values(),
+                others,
                 key=lambda e: (bool(e.vote.readings), bool(e.vote.waiting), e.has_moved, e.seen_us),
             )
-            self.remove(last, "crowded_out" if last.vote.waiting or last.vote.readings else "none")
-        self._counts["wished"] += 1
+            self.remove(last, "crowded_out" if last.has_work else "none")
         vehicle = Vehicle(key=key, event_id=contribution.event_id)
-        self._vehicles.setdefault(key, {})[vehicle.event_id] = vehicle
+        self.put(vehicle, now_us)
         return vehicle
 
 

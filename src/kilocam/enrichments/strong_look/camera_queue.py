@@ -4,9 +4,12 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from typing_extensions import override
+
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.analysis_results import Contribution
+from kilocam.enrichments.work_queue import WorkQueue
 
 MAX_WAIT_US = 20_000_000
 """The events around an older picture are not in memory for much longer, so it is dropped."""
@@ -26,6 +29,11 @@ class StrongLookRequest:
     motion: UnexplainedMotion
     requested_us: int
 
+    @property
+    def key(self) -> CameraKey:
+        """The camera."""
+        return self.window.key
+
 
 @dataclass(slots=True)
 class _Camera:
@@ -35,59 +43,51 @@ class _Camera:
     doubtful: Sequence[Contribution] = ()
 
 
-class StrongLookQueue:
+class StrongLookQueue(WorkQueue[StrongLookRequest]):
     """One request for each camera; `counts` gets `wished`, `replaced` and `expired`."""
 
     def __init__(self, counts: Counter[str]) -> None:
-        self._counts = counts
-        self._waiting: dict[CameraKey, StrongLookRequest] = {}
-        self._cameras: dict[CameraKey, _Camera] = {}
+        super().__init__(counts, lambda _: None)
+        self._states: dict[CameraKey, _Camera] = {}
 
     def add(self, request: StrongLookRequest) -> None:
         """Add a request; it replaces the earlier one of its camera."""
-        key = request.window.key
-        self._counts["wished"] += 1
-        self._counts["replaced"] += key in self._waiting
-        self._waiting[key] = request
-        self._cameras.setdefault(key, _Camera(request.requested_us - MAX_CREDIT_US))
+        self.put(request, request.requested_us)
+        self._states.setdefault(request.key, _Camera(request.requested_us - MAX_CREDIT_US))
 
     def take(self, now_us: int) -> StrongLookRequest | None:
         """Remove and return the request that deserves a look most."""
-        for key, request in list(self._waiting.items()):
-            if now_us - request.requested_us > MAX_WAIT_US:
-                del self._waiting[key]
-                self._counts["expired"] += 1
-        if not self._waiting:
+        self.remove_where(lambda each: now_us - each.requested_us > MAX_WAIT_US, "expired")
+        if not self:
             return None
-        key = max(self._waiting, key=lambda key: self._priority(key, now_us))
-        self._cameras[key].looked_us = now_us
-        return self._waiting.pop(key)
+        request = max(self, key=lambda each: self._priority(each, now_us))
+        self._states[request.key].looked_us = now_us
+        return self.remove(request)
 
     def note_result(
         self, key: CameraKey, *, has_found: bool, doubtful: Sequence[Contribution] = ()
     ) -> None:
         """Record whether a look has found an object, and those that the next one must confirm."""
-        if (camera := self._cameras.get(key)) is not None:
+        if (camera := self._states.get(key)) is not None:
             camera.has_found = has_found or (bool(doubtful) and not camera.doubtful)
             camera.doubtful = doubtful
             camera.misses = 0 if has_found else min(camera.misses + 1, MAX_MISSES)
 
     def doubtful(self, key: CameraKey) -> Sequence[Contribution]:
         """The objects of the camera's last look that got no event."""
-        return self._cameras[key].doubtful
+        return self._states[key].doubtful
 
     def knows(self, key: CameraKey) -> bool:
         """Whether a camera had a request under the present lease of its partition."""
-        return key in self._cameras
+        return key in self._states
 
-    def drop_partition(self, partition: int) -> None:
-        """Forget the cameras of a partition."""
-        for key in [key for key in self._cameras if key.is_in(partition)]:
-            del self._cameras[key]
-            self._counts["expired"] += self._waiting.pop(key, None) is not None
+    @override
+    def drop(self, partition: int, outcome: str = "expired") -> None:
+        super().drop(partition, outcome)
+        self._states = {k: each for k, each in self._states.items() if not k.is_in(partition)}
 
-    def _priority(self, key: CameraKey, now_us: int) -> float:
-        camera, motion = self._cameras[key], self._waiting[key].motion
+    def _priority(self, request: StrongLookRequest, now_us: int) -> float:
+        camera, motion = self._states[request.key], request.motion
         waited_us = now_us - camera.looked_us
         weight = (NIGHT_WEIGHT if motion.is_night else 1) * (
             NO_OBJECT_WEIGHT if motion.is_all else 1

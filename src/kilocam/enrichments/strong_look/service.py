@@ -1,26 +1,23 @@
 """Gives unknown things and motion without an object to the strong models, and stores their results.
 
-The models run in workers with a low priority, for a share of one core. Their objects continue the
-events that live analysis knows, and live analysis continues theirs (`state_store.py`).
+Their objects continue the events that live analysis knows, and live analysis continues theirs
+(`state_store.py`).
 """
 
-import asyncio
 import itertools
 import logging
-from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Sequence
-from contextlib import suppress
-from dataclasses import dataclass, field, replace
-from typing import ClassVar, Protocol
+from dataclasses import dataclass, replace
+from typing import Protocol
+
+from typing_extensions import override
 
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
 from kilocam.analysis.detection.state_store import DetectionStateStore
-from kilocam.analysis.errors import FootageError, ModelError, WorkerError
+from kilocam.analysis.errors import ModelError, WorkerError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
-from kilocam.analysis.pictures import PieceSource, StoredPieces
-from kilocam.analysis.retry import FAILED, Retry, read_footage
-from kilocam.analysis.throttled_service import ThrottledService
-from kilocam.core import CameraKey, Clock, Detection, Window
+from kilocam.analysis.pictures import StoredPieces
+from kilocam.core import CameraKey, Detection, Window
 from kilocam.core.types.analysis_results import (
     Contribution,
     EmbeddingOutcome,
@@ -29,6 +26,8 @@ from kilocam.core.types.analysis_results import (
     TimedBox,
 )
 from kilocam.core.types.object_classes import kind_of_label
+from kilocam.core.types.stored_analysis import StoredAnalysis
+from kilocam.enrichments.declaration import DatabaseAway, EnrichmentService
 from kilocam.enrichments.embeddings.types import ObjectEmbeddingTask
 from kilocam.enrichments.strong_look.camera_queue import StrongLookQueue, StrongLookRequest
 from kilocam.enrichments.strong_look.class_votes import (
@@ -44,25 +43,9 @@ from kilocam.enrichments.strong_look.neighbours import events_beside
 from kilocam.enrichments.strong_look.unknown_queue import OpinionRequest, UnknownQueue
 
 _log = logging.getLogger(__name__)
-_READ_US = 600_000
-_TIMEOUT_S = 10.0
-_CHECK_S = 5.0
-"""Interval in which an idle service looks whether its models were added or removed."""
-_ADVANCE_US = 20_000_000
-"""Opinions may use the CPU share of so much time in advance, because a visit is soon over."""
 _CROP_MARGIN = 0.25
 """A model sees so much beside a box, and may name what is there."""
 _MAX_SHIFT_US = 900
-
-
-class StrongLookWorkers(
-    TaskWorkers[StrongLookTask | ObjectEmbeddingTask, StrongLookOutcome], Protocol
-):
-    """The worker with the strong detector (`WorkerPool`)."""
-
-    async def stop_idle(self) -> None:
-        """Stop the worker, which frees the model's memory."""
-        ...
 
 
 class ObjectStorage(Protocol):
@@ -81,18 +64,19 @@ async def _no_corrections(_key: CameraKey) -> CameraCorrections:
     return NO_CORRECTIONS
 
 
-@dataclass(slots=True, kw_only=True)
-class StrongLookService(ThrottledService[StrongLookRequest | OpinionRequest]):
-    """An `AnalysisObserver` that runs the strong look while one of its models is installed."""
+@dataclass(eq=False, kw_only=True)
+class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
+    """Opinions on unknown things are urgent, because a visit is soon over.
 
-    name: ClassVar[str] = "strong look"
-    footage: PieceSource
-    workers: StrongLookWorkers
+    Requests for motion (`wished`) end as `replaced`, `expired`, `unreadable`, `failed` or `looked`.
+    Objects are `found`, or `unkept` if they cannot be stored. Pictures of unknown things are
+    `examined`, `unreadable` or `failed`, and their events `named`.
+    """
+
+    workers: TaskWorkers[StrongLookTask | ObjectEmbeddingTask, StrongLookOutcome]
     sink: ObjectStorage
     states: DetectionStateStore
     """That of live analysis."""
-    clock: Clock
-    core_share: float
     is_installed: Callable[[], bool]
     """Whether the strong detector is."""
     find_embedder: Callable[[], TaskWorkers[ObjectEmbeddingTask, EmbeddingOutcome] | None] = (
@@ -102,102 +86,70 @@ class StrongLookService(ThrottledService[StrongLookRequest | OpinionRequest]):
     labels: Callable[[CameraKey], frozenset[str] | None] = lambda _: None
     """Gives the labels to detect for a camera; None: all."""
     corrections: Callable[[CameraKey], Awaitable[CameraCorrections]] = _no_corrections
-    counts: Counter[str] = field(default_factory=Counter)
-    """Requests for motion (`wished`) end as `replaced`, `expired`, `unreadable`, `failed` or
-    `looked`. Objects are `found`, or `unkept` if they cannot be stored. Pictures of unknown things
-    are `examined`, `unreadable` or `failed`, and their events `named`. `cost_us` is a total."""
-    problem: str = ""
-    is_on: bool = field(init=False, default=False)
-    """One of its models is installed."""
-    _has_detector: bool = field(init=False, default=False)
-    _embedder: TaskWorkers[ObjectEmbeddingTask, EmbeddingOutcome] | None = field(
-        init=False, default=None
-    )
-    _classifier: CropClassifier = field(init=False, default_factory=CropClassifier.load)
-    _queue: StrongLookQueue = field(init=False)
-    _unknown: UnknownQueue = field(init=False, default_factory=UnknownQueue)
-    _paid_us: int = field(init=False, default=0)
-    """When the CPU time that was used will be within the share, on the monotonic clock."""
-    _shifts_us: Iterator[int] = field(
-        init=False, default_factory=lambda: itertools.cycle(range(1, _MAX_SHIFT_US))
-    )
-    """For the window of each opinion, because a stored window replaces one with the same start."""
-    _retry: Retry = field(init=False, default_factory=lambda: Retry(_TIMEOUT_S))
-    _wake: asyncio.Event = field(init=False, default_factory=asyncio.Event)
 
     def __post_init__(self) -> None:
-        self._queue = StrongLookQueue(self.counts)
+        self._queue, self._unknown = StrongLookQueue(self.counts), UnknownQueue()
+        self.queues = self._queue, self._unknown
+        self._has_detector = False
+        self._embedder: TaskWorkers[ObjectEmbeddingTask, EmbeddingOutcome] | None = None
+        self._classifier = CropClassifier.load()
+        self._shifts_us = itertools.cycle(range(1, _MAX_SHIFT_US))
+        """For the window of each opinion: a stored window replaces one with the same start."""
 
+    @override
+    def is_available(self) -> bool:
+        self._has_detector, self._embedder = self.is_installed(), self.find_embedder()
+        return self._has_detector or self._embedder is not None
+
+    @override
     def looked(self, summary: AnalysisSummary) -> None:
-        """Request looks at unknown things and unexplained motion, except under overload."""
-        if not self.is_on or summary.key_frames_only:
+        if summary.key_frames_only:
             return
         now_us = self.clock.monotonic_us()
         if self._unknown.add(summary.window, summary.objects, now_us):
-            self._wake.set()
+            self.wake.set()
         if self._has_detector and (motion := summary.unexplained) is not None:
             request = StrongLookRequest(window=summary.window, motion=motion, requested_us=now_us)
             self._queue.add(request)
-            self._wake.set()
+            self.wake.set()
 
+    @override
     def dropped(self, partition: int) -> None:
-        """Forget the cameras of a partition whose lease has ended."""
-        self._queue.drop_partition(partition)
-        self._unknown.drop_partition(partition)
+        self._queue.drop(partition)
+        self._unknown.drop(partition)
 
-    @property
-    def _core_share(self) -> float:
-        return 1.0  # `_paid_us` keeps the share, so that no opinion waits for a look's pause
+    @override
+    def make_up(self, stored: StoredAnalysis) -> Iterator[None]:
+        objects = [each.contribution for each in stored.events]
+        for each in stored.events:
+            if self._unknown.add(
+                each.window, [each.contribution], self.clock.monotonic_us(), objects
+            ):
+                yield
 
-    async def _next_request(self) -> StrongLookRequest | OpinionRequest | None:
-        is_wanted = self.core_share > 0
-        self._has_detector = is_wanted and await asyncio.to_thread(self.is_installed)
-        self._embedder = await asyncio.to_thread(self.find_embedder) if is_wanted else None
-        self.is_on = self._has_detector or self._embedder is not None
-        if not self._has_detector:
-            self.problem = ""
-            await self.workers.stop_idle()
-        now_us = self.clock.monotonic_us()
-        if not self.is_on or self._paid_us > now_us + _ADVANCE_US:
-            return None
-        if request := self._unknown.take(now_us):
-            return request
-        return self._queue.take(now_us) if self._has_detector and self._paid_us <= now_us else None
+    @override
+    def take_urgent(self) -> OpinionRequest | None:
+        return self._unknown.take(self.clock.monotonic_us())
 
-    async def _wait_for_request(self) -> None:
-        debt_us = self._paid_us - self.clock.monotonic_us()
-        waits_s = (each / 1e6 for each in (debt_us, debt_us - _ADVANCE_US) if each > 0)
-        with suppress(TimeoutError):
-            async with asyncio.timeout(min([_CHECK_S, *waits_s])):
-                await self._wake.wait()
+    @override
+    async def take(self) -> StrongLookRequest | None:
+        return self._queue.take(self.clock.monotonic_us()) if self._has_detector else None
 
-    async def _process(self, request: StrongLookRequest | OpinionRequest) -> int:
-        """Look and store; the CPU time is paid for as it is used."""
-        begun_us = self.clock.monotonic_us()
-        try:
-            if isinstance(request, OpinionRequest):
-                await self._name_unknown(request)
-            else:
-                await self._search_motion(request)
-        except FootageError:
-            self.counts["unreadable"] += 1
-            self._pay(self.clock.monotonic_us() - begun_us)
-        except (ModelError, WorkerError) as error:
-            self.counts["failed"] += 1
-            self._pay(self.clock.monotonic_us() - begun_us)
-            await self._pause(error)
-        return 0
-
-    def _pay(self, cost_us: int) -> None:
-        begun_us = self.clock.monotonic_us() - cost_us
-        if self.core_share > 0:
-            self._paid_us = max(self._paid_us, begun_us) + int(cost_us / self.core_share)
+    @override
+    async def run(self, request: StrongLookRequest | OpinionRequest) -> None:
+        if isinstance(request, OpinionRequest):
+            await self._name_unknown(request)
+        else:
+            await self._search_motion(request)
 
     async def _search_motion(self, request: StrongLookRequest) -> None:
         window, key, at_us = request.window, request.window.key, request.motion.at_us
-        footage, corrections = await self._read(key, at_us), await self.corrections(key)
-        outcome = await self._detect(
-            StrongLookTask(key=key, motion=request.motion, footage=footage, corrections=corrections)
+        footage, corrections = await self.read_picture(key, at_us), await self.corrections(key)
+        outcome = await self.compute(
+            self.workers,
+            StrongLookTask(
+                key=key, motion=request.motion, footage=footage, corrections=corrections
+            ),
         )
         self.counts["looked"] += 1
         labels = self.labels(key)
@@ -222,15 +174,16 @@ class StrongLookService(ThrottledService[StrongLookRequest | OpinionRequest]):
     async def _name_unknown(self, request: OpinionRequest) -> None:
         event, box, key = request.event, request.box, request.event.window.key
         event_id = event.contribution.event_id
-        opinions = await self._ask(_crop_task(key, box, await self._read(key, box.at_us)))
+        opinions = await self._ask(_crop_task(key, box, await self.read_picture(key, box.at_us)))
         corrections = await self.corrections(key)
         self.counts["examined"] += 1
         # The thing may be the shadow of an object with an event, or leaves before a parked car.
-        others = (e for e in self.states.objects_near(key, box.at_us) if e.event_id != event_id)
+        known = (*self.states.objects_near(key, box.at_us), *event.neighbours)
+        others = (each for each in known if each.event_id != event_id)
         beside = events_beside(others, box.box, box.at_us, _CROP_MARGIN)
         event.votes.add(opinions, without={kind_of_label(each.label) for each in beside})
         label = event.votes.label(self.labels(key))
-        if label is None or not self._unknown.is_unknown(event_id):
+        if label is None or not self._unknown.is_unknown(event):
             return
         found = Detection(label=label, score=event.votes.score, box=box.box, at_us=box.at_us)
         if corrections.ignores(found):
@@ -246,45 +199,31 @@ class StrongLookService(ThrottledService[StrongLookRequest | OpinionRequest]):
         first = await self._classify(task)
         opinions = [] if first is None else [first]
         if self._has_detector and (first is None or is_undecided(first)):
-            opinions.append(detector_opinion((await self._detect(task)).found))
+            opinions.append(detector_opinion((await self.compute(self.workers, task)).found))
         return opinions
 
     async def _classify(self, task: ObjectEmbeddingTask) -> Opinion | None:
         if self._embedder is None:
             return None
-        begun_us = self.clock.monotonic_us()
         try:
-            outcome = await self._embedder.do(task)
+            outcome = await self.compute(self._embedder, task)
         except (ModelError, WorkerError) as error:
             # The service that owns this worker gets the same object, and reports the problem.
             _log.warning("camera %s: a crop was not classified: %s", task.key, error)
             self.counts["failed"] += 1
-            self._pay(self.clock.monotonic_us() - begun_us)
             return None
-        self.counts["cost_us"] += outcome.cost_us
-        self._pay(outcome.cost_us)
         return self._classifier.classify(outcome)
-
-    async def _detect(self, task: StrongLookTask | ObjectEmbeddingTask) -> StrongLookOutcome:
-        outcome = await self.workers.do(task)
-        self.problem = ""
-        self.counts["cost_us"] += outcome.cost_us
-        self._pay(outcome.cost_us)
-        return outcome
-
-    async def _read(self, key: CameraKey, at_us: int) -> StoredPieces:
-        return await read_footage(self.footage, key, at_us, at_us + _READ_US, _TIMEOUT_S)
 
     async def _store(self, window: Window, objects: Sequence[Contribution]) -> bool:
         self.states.add_objects(window.key, objects)  # at once, before the next live analysis
         try:
-            stored = await self._retry.attempt_repeatedly(
+            await self.store(
                 "storing a strong look", lambda: self.sink.add_objects(window, objects)
             )
-        except (ResultDeferred, ResultRejected) as error:
+        except (DatabaseAway, ResultDeferred, ResultRejected) as error:
             _log.warning("camera %s: a strong look was not stored: %s", window.key, error)
             return False
-        return stored is not FAILED
+        return True
 
 
 def _crop_task(key: CameraKey, box: TimedBox, footage: StoredPieces) -> ObjectEmbeddingTask:

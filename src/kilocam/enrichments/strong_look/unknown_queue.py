@@ -1,13 +1,15 @@
 """Decides which picture of which unknown thing gets the next second opinion. Pure."""
 
-from collections.abc import Iterable
+from collections import Counter
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
-from kilocam.core import Window
+from kilocam.core import CameraKey, Window
 from kilocam.core.types.analysis_results import Contribution, TimedBox
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.enrichments.strong_look.camera_queue import MAX_WAIT_US
 from kilocam.enrichments.strong_look.class_votes import ClassVotes
+from kilocam.enrichments.work_queue import WorkQueue
 
 PAUSES_US = (0, 300_000, 600_000, 1_500_000, 3_000_000, 6_000_000)
 """For each opinion on an event, the least time from its picture to those of the earlier ones.
@@ -31,6 +33,13 @@ class UnknownEvent:
     votes: ClassVotes = field(default_factory=ClassVotes)
     is_named: bool = False
     """By the votes, or by live analysis."""
+    neighbours: Sequence[Contribution] = ()
+    """Stored events of its time, if live analysis may have forgotten them."""
+
+    @property
+    def key(self) -> CameraKey:
+        """The camera."""
+        return self.window.key
 
     def next_box(self) -> TimedBox | None:
         """The best picture that may get an opinion."""
@@ -52,23 +61,38 @@ class OpinionRequest:
     event: UnknownEvent
     box: TimedBox
 
+    @property
+    def key(self) -> CameraKey:
+        """The camera."""
+        return self.event.key
 
-class UnknownQueue:
+
+class UnknownQueue(WorkQueue[UnknownEvent]):
     """The unknown things of the last minute; when it is full, further ones get no opinion."""
 
     def __init__(self) -> None:
-        self._events: dict[str, UnknownEvent] = {}
+        super().__init__(
+            Counter(), lambda e: e.contribution.event_id, has_work=lambda e: bool(e.next_box())
+        )
 
-    def add(self, window: Window, objects: Iterable[Contribution], now_us: int) -> bool:
-        """Add the contributions of a live analysis; returns whether one of them lacks a class."""
+    def add(
+        self,
+        window: Window,
+        objects: Iterable[Contribution],
+        now_us: int,
+        neighbours: Sequence[Contribution] = (),
+    ) -> bool:
+        """Add the contributions of an analysis; returns whether one of them lacks a class."""
         is_new = False
         for each in objects:
-            event = self._events.get(each.event_id)
+            event = self.get(window.key, each.event_id)
             if event is None:
-                if each.label != UNKNOWN or len(self._events) >= MAX_EVENTS:
+                if each.label != UNKNOWN or len(self) >= MAX_EVENTS:
                     continue
-                event = UnknownEvent(window=window, contribution=each, seen_us=now_us)
-                self._events[each.event_id] = event
+                event = UnknownEvent(
+                    window=window, contribution=each, seen_us=now_us, neighbours=neighbours
+                )
+                self.put(event, now_us)
             event.window, event.contribution, event.seen_us = window, each, now_us
             event.is_named |= each.label != UNKNOWN
             boxes = event.boxes | {box.at_us: box for box in each.boxes}
@@ -78,17 +102,13 @@ class UnknownQueue:
 
     def take(self, now_us: int) -> OpinionRequest | None:
         """The next picture: of the event with the fewest opinions, and of those the oldest."""
-        self._events = {k: e for k, e in self._events.items() if now_us - e.seen_us <= FORGET_US}
-        for event in sorted(self._events.values(), key=lambda each: len(each.examined_us)):
+        self.remove_where(lambda each: now_us - each.seen_us > FORGET_US)
+        for event in sorted(self, key=lambda each: len(each.examined_us)):
             if now_us - event.seen_us <= MAX_WAIT_US and (box := event.next_box()):
                 event.examined_us.append(box.at_us)
                 return OpinionRequest(event, box)
         return None
 
-    def is_unknown(self, event_id: str) -> bool:
+    def is_unknown(self, event: UnknownEvent) -> bool:
         """Whether an event still lacks a class, and its camera is still this analyst's."""
-        return event_id in self._events and not self._events[event_id].is_named
-
-    def drop_partition(self, partition: int) -> None:
-        """Forget the events of a partition."""
-        self._events = {k: e for k, e in self._events.items() if not e.window.key.is_in(partition)}
+        return self.get(event.key, event.contribution.event_id) is event and not event.is_named

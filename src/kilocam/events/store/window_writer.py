@@ -75,6 +75,7 @@ _write_order = attrgetter("partition", "window.camera", "window.start_us")
 """The order in which one tenant's windows are written."""
 
 _Offered = TypeVar("_Offered", bound=OfferedWindow)
+_Position = TypeVar("_Position", StreamPosition, int)
 FindCameras = Callable[[Transaction, str, Sequence[str]], Awaitable[Sequence[str]]]
 """Finds those of a tenant's cameras that have rules; it saves loading the rules of the others."""
 
@@ -242,7 +243,7 @@ class WindowWriter:
             rows = await transaction.fetch(_SQL["checkpoint"], SYSTEM, related, self._version)
             members = await transaction.fetch(_SQL["members"], SYSTEM, whole)
         saved = {row["partition"]: StreamPosition.parse(row["position"]) for row in rows}
-        position = _resume_position(partition, saved)
+        position = resume_position(partition, saved)
         settled: set[tuple[CameraKey, int]] = set()
         objects: dict[CameraKey, list[Contribution]] = {}
         since_us = self._clock.wall_us() - _RECENT_US
@@ -389,7 +390,7 @@ class WindowWriter:
         return news
 
 
-def _resume_position(partition: int, saved: Mapping[int, StreamPosition]) -> StreamPosition | None:
+def resume_position(partition: int, saved: Mapping[int, _Position]) -> _Position | None:
     """A checkpoint also holds for all parts of its partition, and those of all parts for it."""
     known = [saved[each] for each in (partition, whole_partition(partition)) if each in saved]
     parts = subpartitions_of(partition)

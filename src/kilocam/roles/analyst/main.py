@@ -33,7 +33,6 @@ from kilocam.analysis import (
     models_directory,
 )
 from kilocam.analysis.detection.state_store import DetectionStateStore
-from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed
 from kilocam.analysis.types import has_supported_audio
 from kilocam.analysis.workers.task_batcher import TaskBatcher
 from kilocam.bus import Bus, BusError, LeaseSet
@@ -45,9 +44,10 @@ from kilocam.core.types.analysis_results import Contribution, UnwrittenResults, 
 from kilocam.core.types.device_reports import DeviceReport, DeviceReports
 from kilocam.core.types.sub_streams import sub_stream_key
 from kilocam.database import DatabaseError, TenantDatabase
-from kilocam.enrichments.strong_look.service import StrongLookService, StrongLookWorkers
+from kilocam.enrichments.runner import EnrichmentRunner
 from kilocam.events import DisabledClassLog, WindowWriter, enabled_labels
 from kilocam.events.backfill.skipped_windows import load_objects
+from kilocam.events.store.enrichment_progress import EnrichmentProgress
 from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules
 from kilocam.installation.archive_footage import ArchiveFootage
 from kilocam.installation.archives import is_plain, open_archive, recorder_sockets
@@ -63,7 +63,9 @@ from kilocam.roles.analyst.backfill import backfill_service, show_metrics
 from kilocam.roles.analyst.camera_settings import CameraAnalysisSettings
 from kilocam.roles.analyst.corrections import CorrectingWorkers, CorrectionCache
 from kilocam.roles.analyst.detector_selection import DetectorSelection
-from kilocam.roles.analyst.enrichments import Enrichments, enrichment_services
+from kilocam.roles.analyst.enrichment_metrics import show_enrichment_metrics
+from kilocam.roles.analyst.enrichment_switches import EnrichmentSwitches
+from kilocam.roles.analyst.enrichments import EnrichmentParts, enrichment_runner
 from kilocam.roles.analyst.machine_share import (
     BusyWorkers,
     follow_shares,
@@ -74,11 +76,6 @@ from kilocam.roles.analyst.machine_share import (
 from kilocam.roles.analyst.metrics import show_analysis_metrics
 from kilocam.roles.analyst.picture_health import picture_health_service
 from kilocam.roles.analyst.skipped_windows import SkippedWindowAnalysis
-from kilocam.roles.analyst.strong_look import (
-    find_embedder,
-    show_strong_look_metrics,
-    strong_look_workers,
-)
 from kilocam.roles.analyst.worker import analysis_worker_command, installation_worker_command
 from kilocam.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
@@ -109,13 +106,7 @@ class ArchiveSound(ArchiveFootage):
 class LiveResultStorage(WindowWriter):
     """Stores live analysis. It first records which classes were not searched for."""
 
-    def __init__(
-        self,
-        database: TenantDatabase,
-        disabled_classes: DisabledClassLog,
-        on_saved: Callable[[Window, Sequence[Contribution]], None],
-    ) -> None:
-        """`on_saved` gets the objects of each window that `write_all` has written."""
+    def __init__(self, database: TenantDatabase, disabled_classes: DisabledClassLog) -> None:
         super().__init__(
             database,
             PIPELINE_VERSION,
@@ -123,7 +114,8 @@ class LiveResultStorage(WindowWriter):
             with_rules=find_cameras_with_rules,
         )
         self._disabled_classes = disabled_classes
-        self._on_saved = on_saved
+        self.on_saved: Callable[[Window, Sequence[Contribution]], None] = lambda *_: None
+        """Gets the objects of each window that `write_all` has written."""
 
     @override
     async def write_all(self, results: Sequence[WindowResult]) -> None:
@@ -131,7 +123,7 @@ class LiveResultStorage(WindowWriter):
         await self._disabled_classes.save([each.window for each in results])
         await super().write_all(results)
         for each in results:
-            self._on_saved(each.window, each.objects)
+            self.on_saved(each.window, each.objects)
 
     @override
     async def write_many(self, results: Sequence[WindowResult]) -> UnwrittenResults:
@@ -143,7 +135,7 @@ class LiveResultStorage(WindowWriter):
     async def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
         """Store the objects of a strong look, and pass them on like all others."""
         await super().add_objects(window, objects)
-        self._on_saved(window, objects)
+        self.on_saved(window, objects)
 
     async def load_objects(self, key: CameraKey, from_us: int, to_us: int) -> list[Contribution]:
         """The stored detections of the windows in a range."""
@@ -171,6 +163,10 @@ class _AnalystProcess:
         self._bus = create_bus(child)
         self._database = TenantDatabase(installation.shards, installation.database_secrets)
         self._corrections = CorrectionCache(self._database, self._clock)
+        self._states = DetectionStateStore()
+        analysis = self._settings.analysis
+        labels = enabled_labels(analysis.classes)
+        self._by_camera = CameraAnalysisSettings(self._database, analysis.tenant_weight, labels)
         self._command = _worker_command(installation)
         self._model_file = installation.data.model_status(child.name)
         self._models = DetectorSelection(
@@ -192,70 +188,70 @@ class _AnalystProcess:
             pool = await _start_pool(child, models, options)
             stack.push_async_exit(pool)
             archive = open_archive(self._installation)
-            footage, sound = ArchiveFootage(archive), ArchiveSound(archive)
             await stack.enter_async_context(leases)
-            enrichments = await stack.enter_async_context(
-                enrichment_services(footage, sound, database, self._clock, self._settings)
-            )
+            storage, enrichments = await self._enrichments(stack, archive)
             await asyncio.to_thread(_save_lease_holder, lease_file, leases.name)
-            strong_workers = await stack.enter_async_context(strong_look_workers())
-            analyst, strong, loops = await self._live_analysis(
-                leases, pool, strong_workers, footage, enrichments
-            )
+            analyst, loops = await self._live_analysis(leases, pool, archive, storage, enrichments)
             backfill = await stack.enter_async_context(self._backfill(analyst, enrichments))
             loops.append(self._operations(archive, backfill).run)
-            enrichments.show_metrics(child)
+            show_enrichment_metrics(child, enrichments)
             models.show_metrics(child)
             show_metrics(child, backfill)
             freeze_garbage_collector()
 
             def problems() -> Iterable[str]:
-                return (
-                    enrichments.problem,
-                    models.problem,
-                    strong.problem_report,
-                    backfill.problem_report,
-                )
+                return enrichments.problem, models.problem, backfill.problem_report
 
             def set_shares(shares: CoreShares) -> None:
                 enrichments.set_shares(shares)
-                strong.core_share = shares.strong_look
                 backfill.options = replace(backfill.options, core_share=shares.backfill)
 
             async with asyncio.TaskGroup() as group:
                 group.create_task(follow_shares(child.run_dir, self._limits, set_shares))
-                side = [
-                    (each, 1) for each in (strong_workers, *enrichments.pools, *self._side_pools)
-                ]
+                side = [(each, 1) for each in (*enrichments.pools, *self._side_pools)]
                 group.create_task(report_load(child, [(pool, self._workers), *side]))
-                for loop in backfill.run, *loops, enrichments.run:
+                for loop in backfill.run, *loops:
                     group.create_task(loop())
-                group.create_task(models.run(lambda: enrichments.likeness_problem))
+                group.create_task(models.run(lambda: enrichments.problem_of("embeddings")))
                 if self._installation.is_shared:
                     group.create_task(share_models(self._bus, self._model_file))
                     group.create_task(manage_models(self._bus, self._installation.machine_name))
                 group.create_task(_report(child, self._bus, analyst, problems))
 
+    async def _enrichments(
+        self, stack: AsyncExitStack, archive: Archive
+    ) -> tuple[LiveResultStorage, EnrichmentRunner]:
+        """The storage of live analysis, and the enrichments, which get the objects it stores."""
+        database, by_camera = self._database, self._by_camera
+        switches = EnrichmentSwitches(database, self._clock)
+        disabled_classes = DisabledClassLog(
+            database, lambda key: by_camera.disabled_of(key) | switches.disabled_of(key)
+        )
+        storage = LiveResultStorage(database, disabled_classes)
+        parts = EnrichmentParts(
+            footage=ArchiveFootage(archive), sound=ArchiveSound(archive), database=database,
+            clock=self._clock, settings=self._settings, switches=switches, objects=storage,
+            states=self._states, labels=by_camera.labels_of,
+            corrections=self._corrections.of_camera,
+        )  # fmt: skip
+        enrichments = await stack.enter_async_context(enrichment_runner(parts))
+        storage.on_saved = enrichments.add_objects
+        return storage, enrichments
+
     async def _live_analysis(
         self,
         leases: LeaseSet,
         pool: AnalysisPool,
-        strong_workers: StrongLookWorkers,
-        footage: ArchiveFootage,
-        enrichments: Enrichments,
-    ) -> tuple[AnalysisService, StrongLookService, list[_Loop]]:
-        """The services that analyse new windows, and the loops that must run for them."""
-        database, settings = self._database, self._settings.analysis
-        labels = enabled_labels(settings.classes)
-        by_camera = CameraAnalysisSettings(database, settings.tenant_weight, labels)
-        disabled_classes = DisabledClassLog(
-            database, lambda key: by_camera.disabled_of(key) | enrichments.switches.disabled_of(key)
-        )
-        storage = LiveResultStorage(database, disabled_classes, enrichments.add_objects)
+        archive: Archive,
+        storage: LiveResultStorage,
+        enrichments: EnrichmentRunner,
+    ) -> tuple[AnalysisService, list[_Loop]]:
+        """The service that analyses new windows, and the loops that must run for it."""
+        database, settings, by_camera = self._database, self._settings.analysis, self._by_camera
         devices = DeviceReports(self._clock)
         health = picture_health_service(database)
         batcher = TaskBatcher(pool, lambda task: task.decoder_key)
-        self._models.follow(footage)
+        self._models.follow(ArchiveFootage(archive))
         scheduler = SchedulerOptions(
             workers=self._workers,
             effort=Effort(settings.effort),
@@ -263,14 +259,6 @@ class _AnalystProcess:
             duty=devices.duty_at,
             is_adaptive=settings.quiet_rule == "adaptive",
         )
-        states = DetectionStateStore()
-        strong = StrongLookService(
-            footage=footage, workers=strong_workers, sink=storage, states=states, clock=self._clock,
-            core_share=self._limits.shares.divide(1).strong_look,
-            labels=by_camera.labels_of, corrections=self._corrections.of_camera,
-            is_installed=partial(is_installed, STRONG_MODEL, models_directory()),
-            find_embedder=partial(find_embedder, enrichments, settings.likeness),
-        )  # fmt: skip
         analyst = AnalysisService(
             source=BusWindowSource(self._bus, leases),
             sink=storage,
@@ -284,25 +272,22 @@ class _AnalystProcess:
             ),
             clock=self._clock,
             learnt=await asyncio.to_thread(load_machine_thresholds, self._installation),
-            companions=[by_camera, health, *enrichments.companions, self._models, strong],
-            states=states,
+            companions=[by_camera, health, enrichments, self._models],
+            states=self._states,
         )
         show_analysis_metrics(self._child, analyst, pool, storage)
-        show_strong_look_metrics(self._child, strong)
-        return (
-            analyst,
-            strong,
-            [
-                strong.run,
-                batcher.run,
-                analyst.run,
-                by_camera.run,
-                health.run,
-                partial(receive_device_reports, self._bus, devices, partial(_trigger, analyst)),
-                partial(send_effort_reports, self._bus, analyst.effort_report),
-                partial(save_thresholds_regularly, self._installation, self._child.name, analyst),
-            ],
-        )
+        progress = EnrichmentProgress(database)
+        return analyst, [
+            batcher.run,
+            analyst.run,
+            by_camera.run,
+            health.run,
+            enrichments.run,
+            partial(enrichments.follow_partitions, progress, lambda: analyst.partitions),
+            partial(receive_device_reports, self._bus, devices, partial(_trigger, analyst)),
+            partial(send_effort_reports, self._bus, analyst.effort_report),
+            partial(save_thresholds_regularly, self._installation, self._child.name, analyst),
+        ]
 
     def _operations(self, archive: Archive, backfill: BackfillService) -> OperationWorker:
         database, name = self._database, f"{self._installation.machine_name}/{self._child.name}"
@@ -312,7 +297,7 @@ class _AnalystProcess:
         return worker
 
     def _backfill(
-        self, analyst: AnalysisService, enrichments: Enrichments
+        self, analyst: AnalysisService, enrichments: EnrichmentRunner
     ) -> AbstractAsyncContextManager[BackfillService]:
         command = partial(self._command, kind="seek")
 

@@ -30,8 +30,8 @@ from kilocam.core.cache import Cache
 from kilocam.core.failures import task_failure
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.model_states import DESCRIPTION_MODEL
+from kilocam.enrichments.declaration import PICTURE_US, TIMEOUT_S
 from kilocam.enrichments.embeddings.image_model import is_joint_model
-from kilocam.enrichments.embeddings.service import EmbeddingOptions
 from kilocam.enrichments.embeddings.types import (
     ImageEmbeddingTask,
     ObjectEmbeddingTask,
@@ -41,12 +41,9 @@ from kilocam.events import Event, EventsUnavailable, InvalidEventRequest
 
 _log = logging.getLogger(__name__)
 _Task = ImageEmbeddingTask | ObjectEmbeddingTask | TextEmbeddingTask
-_OPTIONS = PoolOptions(workers=1)
-_FOOTAGE = EmbeddingOptions()
 _TEXT, _PICTURE, _OBJECT = "embed_text", "embed_picture", "embed_asked"
-IDLE_S = 120.0
-"""A worker stops after one to two times this long without a task."""
-_TEXT_IDLE_FACTOR = 15
+IDLE_S = 180.0
+_TEXT_IDLE_S = 1800.0
 """The worker for texts stays longer, because somebody who types waits for its start."""
 RETRY_US = 15_000_000
 """After a failure, no text is embedded for this long."""
@@ -72,7 +69,6 @@ class EmbeddingWorkers:
         self._clock = clock
         self.pools: dict[tuple[str, str], WorkerPool[_Task, EmbeddingOutcome]] = {}
         """By kind of worker and model."""
-        self._idle_rounds: dict[tuple[str, str], int] = {}
         self._texts = Cache[tuple[str, str], Sequence[float]](_MAX_CACHED_TEXTS)
         self._text_failure = "", 0
         """Why the last text was not embedded, and when to try again."""
@@ -149,9 +145,7 @@ class EmbeddingWorkers:
         """
         key, at_us = CameraKey(tenant, event.camera), event.best_us
         try:
-            footage = await read_footage(
-                self._footage, key, at_us, at_us + _FOOTAGE.read_us, _FOOTAGE.read_timeout_s
-            )
+            footage = await read_footage(self._footage, key, at_us, at_us + PICTURE_US, TIMEOUT_S)
             if not footage:
                 return None
             task = ObjectEmbeddingTask(key=key, at_us=at_us, box=event.box, footage=footage)
@@ -164,20 +158,11 @@ class EmbeddingWorkers:
             _log.warning("embedding failed, the picture is skipped: %s", error)
             return None
 
-    async def stop_when_idle(self, idle_s: float = IDLE_S) -> None:
-        """Stop workers whenever they are idle, until cancelled."""
-        while True:
-            await asyncio.sleep(idle_s)
-            for key, pool in list(self.pools.items()):
-                self._idle_rounds[key] += 1
-                if self._idle_rounds[key] > (_TEXT_IDLE_FACTOR if key[0] == _TEXT else 1):
-                    await pool.stop_idle()
-
     async def _do(self, kind: str, model: str, task: _Task) -> EmbeddingOutcome:
         if (kind, model) not in self.pools:
             command = worker_command(self._directory, kind, model)
-            self.pools[kind, model] = WorkerPool(command, _OPTIONS)
-        self._idle_rounds[kind, model] = 0
+            options = PoolOptions(workers=1, idle_s=_TEXT_IDLE_S if kind == _TEXT else IDLE_S)
+            self.pools[kind, model] = WorkerPool(command, options)
         return await self.pools[kind, model].do(task)
 
     def _manifest(self, reference: str) -> ModelManifest | None:
@@ -201,10 +186,7 @@ async def embedding_workers(
 ) -> AsyncIterator[EmbeddingWorkers]:
     """Create `EmbeddingWorkers`, and stop their processes afterwards."""
     workers = EmbeddingWorkers(directory, appearance, footage, clock)
-    stopping = asyncio.create_task(workers.stop_when_idle())
     try:
         yield workers
     finally:
-        stopping.cancel()
-        await asyncio.wait([stopping])
         await asyncio.gather(*(pool.__aexit__() for pool in workers.pools.values()))

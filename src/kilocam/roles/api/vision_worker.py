@@ -9,6 +9,7 @@ import time
 from collections import deque
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
@@ -71,8 +72,8 @@ class LocalVisionModel(InstalledVisionModel):
 
     def __init__(self, directory: Path, idle_s: float = IDLE_S) -> None:
         super().__init__(directory)
-        self._idle_s = idle_s
-        self.pool = WorkerPool[VisionTask, float](worker_command(directory, "vision"), _OPTIONS)
+        options = replace(_OPTIONS, idle_s=idle_s)
+        self.pool = WorkerPool[VisionTask, float](worker_command(directory, "vision"), options)
         self._urgent: deque[_WaitingPicture] = deque()
         self._others: deque[_WaitingPicture] = deque()
         self._wake = asyncio.Event()
@@ -110,22 +111,14 @@ class LocalVisionModel(InstalledVisionModel):
     async def _run(self) -> None:
         try:
             while True:
-                await self._wait_for_work()
+                await self._wake.wait()
+                self._wake.clear()
                 with suppress(AnalysisError):  # the pictures that wait get the error
                     await self._load()
                 while queue := self._urgent or self._others:
                     await self._answer(queue.popleft())
         finally:
             await self.pool.__aexit__()
-
-    async def _wait_for_work(self) -> None:
-        try:
-            async with asyncio.timeout(self._idle_s):
-                await self._wake.wait()
-        except TimeoutError:
-            await self._unload()
-            await self._wake.wait()
-        self._wake.clear()
 
     async def _answer(self, picture: _WaitingPicture) -> None:
         if picture.answers.cancelled():
@@ -139,14 +132,13 @@ class LocalVisionModel(InstalledVisionModel):
 
     async def _load(self) -> None:
         reference, (problem, retry_s) = self.reference(), self._failure
-        if reference and reference == self._loaded:
-            return
         if time.monotonic() < retry_s:
             raise ModelError(problem)
-        await self._unload()
+        if not reference or reference != self._loaded:
+            await self.pool.stop_idle()
         failure = LastingFailure(TASK_FAILING, "models", f"starting {VISION_MODEL}", after_s=0)
         try:
-            await self.pool.__aenter__()
+            await self.pool.keep_started()
         except (ModelError, WorkerStartError) as error:
             if str(error) != problem:
                 _log.warning("the vision-language model does not start: %s", error)
@@ -156,7 +148,3 @@ class LocalVisionModel(InstalledVisionModel):
             raise
         failure.clear()
         self._loaded = reference
-
-    async def _unload(self) -> None:
-        self._loaded = ""
-        await self.pool.stop_idle()

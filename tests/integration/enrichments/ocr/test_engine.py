@@ -12,6 +12,7 @@ import pytest
 from av.video.frame import VideoFrame
 from PIL import Image, ImageDraw, ImageFont
 from tests.fakes.encoded_footage import T0, Recording, encode, pictures_of, record
+from tests.fakes.enrichments import runner_of
 
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH
 from kilocam.analysis.errors import FootageError
@@ -21,7 +22,6 @@ from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core import SystemClock, Window
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.enrichments.ocr.engine import OcrEngine
-from kilocam.enrichments.ocr.request_queue import OcrOptions
 from kilocam.enrichments.ocr.service import OcrService
 from kilocam.enrichments.ocr.types import OcrTask
 
@@ -97,7 +97,7 @@ async def test_start_of_a_sign_is_found_in_unanalysed_footage(reader, street) ->
     camera = _signed(street, "LOADING BAY 7", (240, 150), 26, since_s=3, until_s=9)
     footage = SimpleNamespace(read=AsyncMock(side_effect=lambda _, *span: camera.between(*span)))
     workers, storage = SimpleNamespace(do=AsyncMock(side_effect=reader.read)), AsyncMock()
-    service = OcrService(footage, workers, storage, SystemClock(), OcrOptions(core_share=1))
+    service = OcrService(footage, SystemClock(), workers, storage)
     for at_us, changed in ((T0, None), (T0 + 8 * S, (0.3, 0.24, 0.28, 0.1))):
         window = replace(_task(camera).window, start_us=at_us, end_us=at_us + S)
         service.looked(
@@ -107,7 +107,7 @@ async def test_start_of_a_sign_is_found_in_unanalysed_footage(reader, street) ->
             )
         )  # fmt: skip
     async with asyncio.timeout(60), asyncio.TaskGroup() as tasks:
-        running = tasks.create_task(service.run())
+        running = tasks.create_task(runner_of(service).run())
         while service.counts["read"] < service.counts["wished"]:
             await asyncio.sleep(0.01)
         running.cancel()

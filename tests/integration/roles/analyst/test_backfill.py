@@ -57,7 +57,7 @@ class BackfillFixture:
     async def look_live(self, labels=OBJECT_LABELS - {"person"}, first=0) -> None:
         """Store the result of live analysis, by default without people."""
         disabled = DisabledClassLog(self.database, lambda _: OBJECT_LABELS - labels)
-        storage = LiveResultStorage(self.database, disabled, lambda *_: None)
+        storage = LiveResultStorage(self.database, disabled)
         key, memory = self.street.key, DetectionState()
         for number, start_us in enumerate(self.street.keys_us[first:]):
             window = Window(

@@ -16,6 +16,7 @@ from bench.harness.clock import FakeClock
 from bench.harness.postgres import Installation, PostgresServer
 from PIL import Image
 from tests.fakes.encoded_footage import T0, Recording, encode, record
+from tests.fakes.enrichments import analyst_enrichments
 from tests.fakes.llm_server import ModelServer, answers, hangs_up, model_server, never_ends, says
 
 from kilocam.analysis import (
@@ -29,11 +30,10 @@ from kilocam.analysis import (
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.bus import StreamPosition
 from kilocam.core import CameraKey, Window
-from kilocam.core.settings import LlmSettings
+from kilocam.core.settings import LlmSettings, Settings
 from kilocam.database import TenantDatabase
 from kilocam.enrichments.captions.service import CaptionService
 from kilocam.events import (
-    EnrichmentStore,
     Event,
     EventFilter,
     EventQueries,
@@ -41,7 +41,6 @@ from kilocam.events import (
     create_partitions,
 )
 from kilocam.installation.installation import MIGRATION_PACKAGES
-from kilocam.roles.analyst.captions import caption_service
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000
@@ -145,11 +144,10 @@ async def _running(
     settings = LlmSettings(
         base_url=server.base_url, model="eye-1", api_key=KEY, descriptions_per_day=budget
     )
-    async with caption_service(
-        settings, RecordedFootage(recording), EnrichmentStore(database), clock
-    ) as service:
-        assert service is not None
-        running = asyncio.create_task(service.run())
+    footage = RecordedFootage(recording)
+    async with analyst_enrichments(footage, database, clock, Settings(llm=settings)) as (runner, _):
+        service = runner.loops["captions"].service
+        running = asyncio.create_task(runner.loops["captions"].run())
         try:
             yield CaptionScenario(database, service, clock)
         finally:
@@ -259,10 +257,11 @@ async def test_captions_are_disabled_without_endpoint_or_budget(database: Tenant
     nothing = LlmSettings(base_url="http://127.0.0.1:9/v1", model="m", descriptions_per_day=0)
     for settings in (none, nothing):
         footage = RecordedFootage(Recording(CameraKey("default", "gate"), None, (), ()))  # type: ignore[arg-type] # never read
-        async with caption_service(
-            settings, footage, EnrichmentStore(database), FakeClock()
-        ) as service:
-            assert service is None
+        async with analyst_enrichments(footage, database, None, Settings(llm=settings)) as (
+            runner,
+            _,
+        ):
+            assert "captions" not in runner.loops
 
 
 def _failed(counts: dict[str, int]) -> dict[str, int]:

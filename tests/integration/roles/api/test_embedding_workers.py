@@ -71,8 +71,10 @@ async def test_malicious_files_are_refused_without_a_crash(
     assert (pool.counts.started, pool.counts.crashed) == (1, 0)
 
 
-async def test_idle_worker_is_stopped(workers: EmbeddingWorkers) -> None:
-    stopping = asyncio.create_task(workers.stop_when_idle(0.05))
+async def test_idle_worker_is_stopped(
+    workers: EmbeddingWorkers, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("kilocam.roles.api.embedding_workers.IDLE_S", 0.05)
     for started in (1, 2):
         await workers.encode_picture(encode_picture(three_colour_picture()), WHOLE)
         [pool] = workers.pools.values()
@@ -81,8 +83,6 @@ async def test_idle_worker_is_stopped(workers: EmbeddingWorkers) -> None:
             while pool.counts.recycled < started:
                 await asyncio.sleep(0.02)
         assert _children() == 0
-    stopping.cancel()
-    await asyncio.wait([stopping])
 
 
 def _children() -> int:

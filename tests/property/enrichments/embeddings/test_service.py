@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from kilocam.core import Window
 from kilocam.core.types.analysis_results import Contribution, TimedBox
-from kilocam.enrichments.embeddings.service import MIN_SCORE_GAIN, EmbeddingQueue, EmbeddingRequest
+from kilocam.enrichments.best_pictures import MIN_SCORE_GAIN, BestPicture, BestPictureQueue
 
 MOST = 3
 WINDOW = Window(tenant="default", camera="gate", start_us=0, end_us=2)
@@ -20,9 +20,9 @@ STEPS = st.lists(
 )
 
 
-def _request(event: int, score: int) -> EmbeddingRequest:
+def _request(event: int, score: int) -> BestPicture:
     box = TimedBox(at_us=0, box=(0.1, 0.1, 0.1, 0.1), score=score / 100)
-    return EmbeddingRequest(
+    return BestPicture(
         window=WINDOW,
         contribution=Contribution(
             event_id=str(event), opens=True, label="car", still=False, boxes=(box,)
@@ -35,7 +35,7 @@ def test_every_request_ends_once_and_embeddings_need_a_score_gain(
     steps: list[tuple[int, int] | str],
 ) -> None:
     counts: Counter[str] = Counter()
-    queue = EmbeddingQueue(counts, MOST)
+    queue = BestPictureQueue(counts, MOST)
     taken = 0
     made: dict[str, float] = {}
     for step in steps:

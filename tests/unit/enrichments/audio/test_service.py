@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 
 import pytest
 from tests.fakes import pieces as made
+from tests.fakes.enrichments import runner_of
 
 from kilocam.analysis.errors import ModelError, WorkerError, WorkerStartError
 from kilocam.analysis.interfaces import AnalysisSummary
@@ -145,7 +146,7 @@ class RunningService:
         )
         options = AudioServiceOptions(queue=queue, save_interval_us=10_000)
         self.service = AudioService(
-            FakeFootage(), self.workers, self.storage, SystemClock(), options
+            FakeFootage(), SystemClock(), self.workers, self.storage, options
         )
 
     def looked(self, codec: str = "pcmu", camera: str = "gate") -> None:
@@ -161,7 +162,7 @@ class RunningService:
 @asynccontextmanager
 async def _running() -> AsyncIterator[RunningService]:
     scenario = RunningService()
-    task = asyncio.create_task(scenario.service.run())
+    task = asyncio.create_task(runner_of(scenario.service).run())
     yield scenario
     task.cancel()
     await asyncio.wait([task])
@@ -311,7 +312,7 @@ async def test_failed_request_is_counted_and_repeated() -> None:
 
 @pytest.mark.asyncio
 async def test_no_audio_is_skipped_while_no_worker_starts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("kilocam.analysis.throttled_service.RETRY_S", 0.01)
+    monkeypatch.setattr("kilocam.enrichments.enrichment_loop.RETRY_S", 0.01)
     async with _running() as scenario:
         scenario.workers.errors += [WorkerStartError("not ready in 60 s")] * 4
         scenario.looked()

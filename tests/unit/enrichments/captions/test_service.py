@@ -11,6 +11,7 @@ from itertools import pairwise
 import pytest
 from bench.harness.clock import FakeClock
 from tests.fakes import pieces as made
+from tests.fakes.enrichments import runner_of
 
 from kilocam.analysis.errors import FootageError, WorkerError
 from kilocam.analysis.interfaces import AnalysisSummary
@@ -163,7 +164,7 @@ class RunningService:
 @asynccontextmanager
 async def _running(budget: int = 100) -> AsyncIterator[RunningService]:
     scenario = RunningService(budget)
-    running = asyncio.create_task(scenario.service.run())
+    running = asyncio.create_task(runner_of(scenario.service).run())
     try:
         yield scenario
     finally:

@@ -8,6 +8,7 @@ from dataclasses import replace
 
 import pytest
 from tests.fakes import pieces as made
+from tests.fakes.enrichments import runner_of
 
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError
 from kilocam.analysis.pictures import StoredPieces
@@ -21,12 +22,8 @@ from kilocam.core.types.analysis_results import (
     ResultRejected,
     TimedBox,
 )
-from kilocam.enrichments.embeddings.service import (
-    MIN_SCORE_GAIN,
-    EmbeddingQueue,
-    EmbeddingRequest,
-    EmbeddingService,
-)
+from kilocam.enrichments.best_pictures import MIN_SCORE_GAIN, BestPicture, BestPictureQueue
+from kilocam.enrichments.embeddings.service import EmbeddingService
 from kilocam.enrichments.embeddings.types import ObjectEmbeddingTask
 
 S = 1_000_000
@@ -53,8 +50,8 @@ def _window(start_us: int = 0) -> Window:
     )
 
 
-def _request(number: int, score: float = 0.6) -> EmbeddingRequest:
-    return EmbeddingRequest(window=_window(), contribution=_seen(number, score))
+def _request(number: int, score: float = 0.6) -> BestPicture:
+    return BestPicture(window=_window(), contribution=_seen(number, score))
 
 
 class QueueWithSavedRequests:
@@ -62,7 +59,7 @@ class QueueWithSavedRequests:
 
     def __init__(self, most: int = 10) -> None:
         self.counts: Counter[str] = Counter()
-        self.queue = EmbeddingQueue(self.counts, most)
+        self.queue = BestPictureQueue(self.counts, most)
 
     def take_all(self) -> list[float]:
         """Take all requests. Returns their scores."""
@@ -113,7 +110,7 @@ def test_full_queue_drops_the_oldest_request() -> None:
     for number in range(5):
         saving.queue.add(_request(number, 0.5 + number / 100))
     assert saving.take_all() == [0.52, 0.53, 0.54]
-    assert saving.counts == {"wished": 5, "replaced": 0, "crowded_out": 2}
+    assert saving.counts == {"wished": 5, "crowded_out": 2}
 
 
 class FakeFootage:
@@ -151,7 +148,7 @@ class MemoryStorage:
 class RunningService:
     def __init__(self) -> None:
         self.footage, self.workers, self.storage = FakeFootage(), FakeWorkers(), MemoryStorage()
-        self.service = EmbeddingService(self.footage, self.workers, self.storage, SystemClock())
+        self.service = EmbeddingService(self.footage, SystemClock(), self.workers, self.storage)
 
     def add_object(self, number: int, at_us: int = 4 * S) -> None:
         self.service.add_objects(_window(at_us), [_seen(number, at_us=at_us)])
@@ -172,7 +169,7 @@ class RunningService:
 @asynccontextmanager
 async def _running() -> AsyncIterator[RunningService]:
     scenario = RunningService()
-    task = asyncio.create_task(scenario.service.run())
+    task = asyncio.create_task(runner_of(scenario.service).run())
     yield scenario
     task.cancel()
     await asyncio.wait([task])
@@ -252,6 +249,6 @@ def test_unknown_thing_is_embedded_again_when_it_gets_a_class() -> None:
     scores = []
     for label, score in (("unknown", 0.4), ("dog", 0.35), ("unknown", 0.9), ("dog", 0.36)):
         seen = replace(_seen(0, score), label=label)
-        saving.queue.add(EmbeddingRequest(window=_window(), contribution=seen))
+        saving.queue.add(BestPicture(window=_window(), contribution=seen))
         scores += saving.take_all()
     assert scores == [0.4, 0.35]

@@ -10,6 +10,7 @@ from unittest.mock import AsyncMock
 import numpy as np
 import pytest
 from tests.fakes import pieces as made
+from tests.fakes.enrichments import runner_of
 
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Grey
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError
@@ -312,7 +313,7 @@ class MemoryStorage:
 class RunningService:
     def __init__(self) -> None:
         self.footage, self.workers, self.storage = FakeFootage(), FakeWorkers(), MemoryStorage()
-        self.service = OcrService(self.footage, self.workers, self.storage, SystemClock())
+        self.service = OcrService(self.footage, SystemClock(), self.workers, self.storage)
 
     def looked(self, key: CameraKey = GATE) -> None:
         self.service.looked(_summary(now_us() / S, key))
@@ -324,9 +325,9 @@ class RunningService:
 
 
 @asynccontextmanager
-async def _running() -> AsyncIterator[RunningService]:
+async def _running(**declared: object) -> AsyncIterator[RunningService]:
     scenario = RunningService()
-    task = asyncio.create_task(scenario.service.run())
+    task = asyncio.create_task(runner_of(scenario.service, **declared).run())
     yield scenario
     task.cancel()
     await asyncio.wait([task])
@@ -389,8 +390,7 @@ async def test_camera_that_is_switched_off_is_not_read() -> None:
     async def is_on(key: CameraKey) -> bool:
         return key == other
 
-    async with _running() as scenario:
-        scenario.service.is_on = is_on
+    async with _running(switch=is_on) as scenario:
         scenario.looked()
         await scenario.until(lambda: scenario.service.counts["off"] == 1)
         scenario.looked()

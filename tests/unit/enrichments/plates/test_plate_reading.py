@@ -9,6 +9,7 @@ from unittest.mock import AsyncMock, call
 import pytest
 from bench.harness.sample_windows import GATE, make_contribution, window_at
 from PIL import Image, ImageDraw, ImageFont
+from tests.fakes.enrichments import runner_of
 
 from kilocam.analysis.models.manifest import OCR_MODEL, load_model, models_directory
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
@@ -96,8 +97,8 @@ async def test_service_stores_a_settled_plate_once_unless_it_is_switched_off(is_
     parts = AsyncMock()
     parts.do.return_value = PlateOutcome(reading=reading, picture_size=(1920, 1080), cost_us=1)
     parts.is_on.return_value, parts.masks.return_value = is_on, ("heads",)
-    service = PlateService(parts, parts, parts, SystemClock(), parts.is_on, parts.masks)
-    running = asyncio.create_task(service.run())
+    service = PlateService(parts, SystemClock(), parts, parts, parts.masks)
+    running = asyncio.create_task(runner_of(service, switch=parts.is_on).run())
     car = make_contribution(0, 0, label="car")
     service.add_objects(window_at(0), [car, make_contribution(0, 0, ordinal=1)])
     async with asyncio.timeout(30):

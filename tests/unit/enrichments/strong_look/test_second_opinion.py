@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 import pytest
+from tests.fakes.enrichments import runner_of
 
 from kilocam.analysis import AnalysisSummary, ModelError
 from kilocam.analysis.detection.corrections import CameraCorrections
@@ -73,9 +74,6 @@ class Parts:
         self.look_count += 1
         return StrongLookOutcome(found=self.found, aspect=16 / 9, cost_us=self.cost_us)
 
-    async def stop_idle(self) -> None:
-        pass
-
     async def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
         self.stored += [(window, each) for each in objects]
 
@@ -91,12 +89,11 @@ async def running(
 ) -> AsyncIterator[StrongLookService]:
     service = StrongLookService(
         footage=parts, workers=parts, sink=parts, states=DetectionStateStore(),
-        clock=SystemClock(), core_share=0.25, is_installed=lambda: has_detector,
+        clock=SystemClock(), is_installed=lambda: has_detector,
         find_embedder=lambda: embedder, **more,
     )  # fmt: skip
     async with asyncio.timeout(60), asyncio.TaskGroup() as tasks:
-        task = tasks.create_task(service.run())
-        await until(lambda: service.is_on)
+        task = tasks.create_task(runner_of(service, 0.25, advance_s=20.0).run())
         yield service
         task.cancel()
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 import pytest
+from tests.fakes.enrichments import runner_of
 
 from kilocam.analysis import AnalysisSummary, ModelError
 from kilocam.analysis.detection.motion.motion_detection import cells_under
@@ -77,9 +78,6 @@ class Parts:
         ]
         return StrongLookOutcome(found=found, aspect=16 / 9, cost_us=1)
 
-    async def stop_idle(self) -> None:
-        pass
-
     async def add_objects(self, _: Window, objects: Sequence[Contribution]) -> None:
         self.stored.put_nowait(objects)
 
@@ -89,7 +87,7 @@ async def test_looks_at_one_walk_make_one_event_of_an_enabled_class() -> None:
     parts, states = Parts(), DetectionStateStore()
     service = StrongLookService(
         footage=parts, workers=parts, sink=parts, states=states, clock=SystemClock(),
-        core_share=1.0, is_installed=lambda: True, labels=lambda _: frozenset({"person"}),
+        is_installed=lambda: True, labels=lambda _: frozenset({"person"}),
     )  # fmt: skip
 
     def offer(at: int) -> None:
@@ -100,9 +98,8 @@ async def test_looks_at_one_walk_make_one_event_of_an_enabled_class() -> None:
         ))  # fmt: skip
 
     async with asyncio.timeout(30), asyncio.TaskGroup() as tasks:
-        running = tasks.create_task(service.run())
-        while not service.is_on:
-            await asyncio.sleep(0.01)
+        runner = runner_of(service)
+        running = tasks.create_task(runner.run())
         offer(2)
         [first] = await parts.stored.get()
         offer(8)
@@ -115,4 +112,4 @@ async def test_looks_at_one_walk_make_one_event_of_an_enabled_class() -> None:
     assert (first.label, first.event_id, second.opens) == ("person", second.event_id, False)
     [known] = states.load(_window("gate").key, 10 * S).known  # for live analysis
     assert known.event_id == first.event_id
-    assert "damaged" in service.problem_report
+    assert "damaged" in runner.problem

@@ -1,0 +1,115 @@
+"""The checkpoints of enrichments, and the stored analysis from which their work is made up."""
+
+import json
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+
+from kilocam.core import CameraKey, Window
+from kilocam.core.ids import subpartitions_of, whole_partition
+from kilocam.core.types.analysis_results import Contribution, TimedBox
+from kilocam.core.types.stored_analysis import (
+    MAX_AGE_US,
+    ChangedWindow,
+    StoredAnalysis,
+    StoredEvent,
+)
+from kilocam.database import SYSTEM, Row, TenantDatabase, TenantUnavailable, UnknownTenant
+from kilocam.events.columns import load_event_queries
+from kilocam.events.store.window_writer import resume_position
+
+_SQL = load_event_queries("kilocam.events.store", "enrichment_progress.sql")
+_EVENT_SQL = load_event_queries()
+
+MAX_ROWS = 2_000
+"""Windows, and contributions, that are loaded for one tenant and partition: the newest."""
+_VERSION = "enrichments"
+"""In the table of checkpoints, in place of the version of a pipeline."""
+
+
+class EnrichmentProgress:
+    """Every call may raise `DatabaseError` and can be repeated."""
+
+    def __init__(self, database: TenantDatabase) -> None:
+        self._database = database
+
+    async def save(self, checkpoints: Mapping[int, Mapping[str, int]]) -> None:
+        """Save the times of the enrichments by partition, in one statement."""
+        texts = {partition: json.dumps(each) for partition, each in checkpoints.items() if each}
+        async with self._database.for_tenant(SYSTEM) as transaction:
+            await transaction.execute(
+                _EVENT_SQL["put_checkpoint"], SYSTEM, _VERSION, [*texts], [*texts.values()]
+            )
+
+    async def load(self, partition: int) -> dict[str, int]:
+        """The saved times of a partition or subpartition, by enrichment."""
+        whole = whole_partition(partition)
+        related = [whole, *subpartitions_of(whole)]
+        async with self._database.for_tenant(SYSTEM) as transaction:
+            rows = await transaction.fetch(_EVENT_SQL["checkpoint"], SYSTEM, related, _VERSION)
+        saved = defaultdict[str, dict[int, int]](dict)
+        for row in rows:
+            for name, at_us in json.loads(row["position"]).items():
+                saved[name][row["partition"]] = at_us
+        times = {name: resume_position(partition, each) for name, each in saved.items()}
+        return {name: at_us for name, at_us in times.items() if at_us is not None}
+
+    async def load_analysis(
+        self, partition: int, looked_us: int, before_us: int
+    ) -> list[StoredAnalysis]:
+        """What was analysed since `looked_us`, of the hour of footage that ends at `before_us`."""
+        whole, cameras = whole_partition(partition), list[StoredAnalysis]()
+        async with self._database.for_tenant(SYSTEM) as transaction:
+            members = await transaction.fetch(_EVENT_SQL["members"], SYSTEM, whole)
+        for tenant in (row["member"] for row in members):
+            at = (tenant, whole, before_us - MAX_AGE_US, before_us, looked_us, MAX_ROWS)
+            try:
+                async with self._database.for_tenant(tenant) as transaction:
+                    windows = await transaction.fetch(_SQL["changed_windows"], *at)
+                    objects = await transaction.fetch(_SQL["objects"], *at)
+            except (UnknownTenant, TenantUnavailable):
+                continue  # deleted or away; the other tenants do not wait for it
+            cameras += _by_camera(tenant, windows[::-1], objects[::-1])
+        return [each for each in cameras if each.key.is_in(partition)]
+
+
+def _by_camera(tenant: str, windows: Sequence[Row], objects: Sequence[Row]) -> list[StoredAnalysis]:
+    names = sorted({row["camera"] for row in (*windows, *objects)})
+    cameras = {name: StoredAnalysis(CameraKey(tenant, name)) for name in names}
+    for row in windows:
+        window = _window(tenant, row, row["start_us"])
+        cameras[row["camera"]].windows.append(
+            ChangedWindow(window=window, looked_us=row["looked_us"], changed=tuple(row["changed"]))
+        )
+    by_event = defaultdict[str, list[Row]](list)
+    for row in objects:
+        by_event[row["id"]].append(row)
+    last_start_us = {(row["camera"], row["end_us"]): row["start_us"] for row in objects}
+    for rows in by_event.values():
+        last = rows[-1]
+        window = _window(tenant, last, last_start_us[last["camera"], last["end_us"]])
+        cameras[window.camera].events.append(_event(window, rows))
+    return list(cameras.values())
+
+
+def _window(tenant: str, row: Row, start_us: int) -> Window:
+    return Window(tenant=tenant, camera=row["camera"], start_us=start_us, end_us=row["end_us"])
+
+
+def _event(window: Window, rows: Sequence[Row]) -> StoredEvent:
+    boxes = {
+        at: TimedBox(at_us=at, box=tuple(box), score=s, quality=r["quality"] * (at == r["best_us"]))
+        for r in rows
+        for at, s, box in r["sights"]
+    }
+    last = rows[-1]
+    return StoredEvent(
+        window=window,
+        looked_us=max(row["looked_us"] for row in rows),
+        contribution=Contribution(
+            event_id=last["id"], opens=True, label=last["label"], still=last["still"],
+            boxes=[boxes[at] for at in sorted(boxes)],
+        ),
+        has_plate=last["has_plate"],
+        has_caption=last["has_caption"],
+        embedded_by=last["models"],
+    )  # fmt: skip
